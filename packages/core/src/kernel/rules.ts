@@ -147,6 +147,11 @@ const FIRST_LEVEL = {
    */
   boundCursors: 5,
   /**
+   * An upgrade checks the indexes that it keeps, and a replica refuses indexes that were edited without a new
+   * version.
+   */
+  checkedIndexes: 5,
+  /**
    * Files, the environment, processes and the network throw in commands, unless the service's definition
    * allows them.
    */

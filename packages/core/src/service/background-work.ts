@@ -25,6 +25,21 @@ export interface CollectionProgress {
   readonly dropping: readonly string[];
 }
 
+/** A difference between a declared index and the stored one. */
+export interface IndexChange {
+  readonly collection: string;
+  readonly index: string;
+  readonly kind: "added" | "removed" | "changed";
+}
+
+/** How declared indexes are compared with the stored ones. */
+export interface IndexCheck {
+  /** How many entries are checked in an indexed collection of this size. */
+  readonly countOf: (size: number) => number;
+  /** Whether changed indexes are built anew. Every replica must then check the same state. */
+  readonly rebuilds: boolean;
+}
+
 /**
  * The work that a state does between commands: it converts entries, and builds and deletes indexes
  * (docs/adr/background-steps.md).
@@ -41,4 +56,6 @@ export interface BackgroundWork {
   progress(): CollectionProgress[];
   /** Throws a `ConfigurationError` if stored entries need a conversion that the program lacks. */
   checkProgram(): void;
+  /** Finds the indexes that were edited without a new version. Absent before version 0.5.0. */
+  checkIndexes?(check: IndexCheck): IndexChange[];
 }

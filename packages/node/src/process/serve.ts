@@ -64,6 +64,7 @@ export async function serve(
   const options = {
     log: hostLog(log, "service"),
     isDevelopment,
+    directory: configuration.directory,
     assumed: readServiceMemory(configuration.directory)?.service,
     code: code ?? {
       loadedDigest: () => new Error("it has no file"),

@@ -151,6 +151,17 @@ function withUnguardedStore(state: PagedState): PagedState {
       ...background,
       step: () =>
         observed(BACKGROUND_STEP, (onError) => runGuarded(undefined, () => background.step(onError))),
+      checkIndexes: ({ countOf, rebuilds }) =>
+        observed("the check of indexes", () =>
+          runGuarded(
+            undefined,
+            () =>
+              background.checkIndexes?.({
+                rebuilds,
+                countOf: (size) => inScope("replica", () => countOf(size)),
+              }) ?? [],
+          ),
+        ),
     },
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),

@@ -24,6 +24,7 @@ import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import { ApprovedCode, type ProgramCode } from "./approved-code.ts";
 import { CallUpgrade } from "./call-upgrade.ts";
+import { EditedIndexes } from "./edited-indexes.ts";
 import { guardForGenesis } from "./guard-service.ts";
 import { runConversion, tryConversion } from "./guarded-conversion.ts";
 import { lastingState } from "./lasting-state.ts";
@@ -43,6 +44,8 @@ export interface ServiceVersionsOptions {
   readonly code?: ProgramCode | undefined;
   /** Whether the author may edit the version in force, as under `destiny up`. */
   readonly isDevelopment?: boolean | undefined;
+  /** The folder of a replica that serves. Only such a replica checks its indexes. */
+  readonly directory?: string | undefined;
   /** Wraps each service that has code of a user, as `WatchedService` does. */
   readonly watch?: ((service: Service) => Service) | undefined;
 }
@@ -67,6 +70,7 @@ export class ServiceVersions {
   readonly #program: Program;
   readonly #ids: readonly (ServiceId | null)[];
   readonly #approved: ApprovedCode | undefined;
+  readonly #indexes: EditedIndexes | undefined;
   readonly #options: ServiceVersionsOptions;
   /**
    * The state that all epochs share, if the program is a service instance and so cannot create a new service
@@ -82,6 +86,7 @@ export class ServiceVersions {
   constructor(program: Program | undefined, options: ServiceVersionsOptions) {
     this.#program = program ?? STORE_PROGRAM;
     this.#options = options;
+    this.#indexes = options.directory === undefined ? undefined : new EditedIndexes(options);
     this.#ids = versionsOf(this.#program);
     const { code, log, isDevelopment } = options;
     this.#approved = code && new ApprovedCode(code, this.#ids.at(-1) ?? null, log, isDevelopment);
@@ -133,6 +138,9 @@ export class ServiceVersions {
     if (!(made instanceof KeyValue)) {
       const guarded = guardForGenesis(service, genesis, log, { allow: made.allow ?? [], onUse: uses.note });
       service = watch?.(guarded) ?? guarded;
+      // An upgrade repairs the indexes, so a program with a later version must be able to start.
+      const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
+      service = this.#indexes?.wrap(service, mayRefuse) ?? service;
     }
     this.#runningEpoch = { genesis, place, convertible, service, uses };
     this.#conversionFailure = null;

@@ -4,6 +4,7 @@ import type { TreeView } from "../../state-tree/state-tree.ts";
 import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import { type Cursor, type Layout, rowsOf } from "./catalog.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
+import { continueCheck } from "./stale-indexes.ts";
 import { decodeEntry, type StoredEntry } from "./stored-entry.ts";
 import type { Storage, Table } from "./table.ts";
 
@@ -11,9 +12,9 @@ import type { Storage, Table } from "./table.ts";
 const VISIT_BYTES = 32;
 
 /**
- * One step of the background work: brings outdated entries of one collection up to date, or else deletes
- * nodes of a dropped index. The step is bounded by counts and bytes, so every replica does the same
- * (docs/adr/background-steps.md).
+ * One step of the background work: brings outdated entries of one collection up to date, or else checks
+ * the indexes that an upgrade has kept, or else deletes nodes of a dropped index. The step is bounded by
+ * counts and bytes, so every replica does the same (docs/adr/background-steps.md).
  */
 export class BackgroundStep {
   readonly #storage: Storage;
@@ -37,9 +38,12 @@ export class BackgroundStep {
     const [layout] = catalog.layouts
       .filter(({ cursor }) => cursor !== null)
       .sort((a, b) => a.total - b.total);
+    const unchecked = catalog.layouts.find(({ uncheckedFrom }) => uncheckedFrom !== undefined);
     const [dropped] = catalog.dropped;
-    if (layout !== undefined)
-      layout.cursor = this.#advance(present(tables.get(layout.name), "a table"), layout);
+    const tableOf = ({ name }: Layout): Table => present(tables.get(name), "a table");
+    if (layout !== undefined) layout.cursor = this.#advance(tableOf(layout), layout);
+    else if (unchecked !== undefined)
+      continueCheck(catalog, tableOf(unchecked), unchecked, COLLECTION_LIMITS.stepEntriesMax);
     else if (dropped !== undefined && rowsOf(changes, dropped.id).discard(COLLECTION_LIMITS.stepNodesMax))
       catalog.dropped.shift();
   }

@@ -1,4 +1,5 @@
 import { rulesOf } from "../../kernel/rules.ts";
+import type { IndexChange } from "../background-work.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { KeyIndex } from "../key-index.ts";
 import type { CollectionRules, LayoutRules } from "./layout-rules.ts";
@@ -60,6 +61,8 @@ export interface Layout {
   pass: number;
   /** Null between passes. */
   cursor: Cursor | null;
+  /** After an upgrade that has kept indexes: the key from which steps have yet to check these indexes. */
+  uncheckedFrom?: string;
 }
 
 interface CatalogRecord {
@@ -93,6 +96,13 @@ export class Catalog {
   #isUnsaved = false;
   /** The layouts in which the fitting has begun a generation. */
   readonly #renewed = new Set<Layout>();
+  /** The indexes that the fitting has added to stored data, or removed from it. */
+  fitted: IndexChange[] = [];
+  /**
+   * The ids of the indexes that the fitting builds anew. Once the fitted record is stored, no index has such
+   * an id.
+   */
+  staleIds: ReadonlySet<number> = new Set();
 
   constructor(changes: CollectionChanges, rules: LayoutRules, upgrade?: LayoutUpgrade) {
     this.#changes = changes;
@@ -115,7 +125,10 @@ export class Catalog {
 
   /** Whether a background step has anything to do. */
   get hasWork(): boolean {
-    return this.dropped.length > 0 || this.layouts.some(({ cursor }) => cursor !== null);
+    return (
+      this.dropped.length > 0 ||
+      this.layouts.some(({ cursor, uncheckedFrom }) => cursor !== null || uncheckedFrom !== undefined)
+    );
   }
 
   hasNewGeneration(layout: Layout): boolean {
@@ -133,11 +146,25 @@ export class Catalog {
     this.#layouts = new Map(this.#record.layouts.map((layout) => [layout.name, layout]));
     this.#isUnsaved = false;
     this.#renewed.clear();
+    this.fitted = [];
     for (const [name, rules] of [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1))) {
       this.#fit(name, rules);
       this.#fitReversion(name, rules);
     }
     this.#record.layouts.sort((a, b) => (a.name < b.name ? -1 : 1));
+    for (const layout of this.layouts) this.rebuild(layout, this.staleIds);
+  }
+
+  /** Drops those indexes of a collection that have one of the ids, and begins to build them anew. */
+  rebuild(layout: Layout, ids: ReadonlySet<number>): void {
+    const stale = layout.indexes.filter(({ id }) => ids.has(id));
+    if (stale.length === 0) return;
+
+    this.#isUnsaved = true;
+    this.#dropIndexes(layout, stale);
+    for (const { name } of stale) this.#addIndex(layout, name);
+    this.#beginGeneration(layout);
+    this.#beginPass(layout);
   }
 
   /**
@@ -159,19 +186,20 @@ export class Catalog {
     if (known === undefined && rules.indexes.size === 0 && conversion?.convert === undefined) return;
     const layout = known ?? this.#addLayout(name);
     const converts = conversion?.convert !== undefined;
-    const { hasAdded, hasDropped } = this.#fitIndexes(layout, rules, converts);
-    if (!(hasAdded || hasDropped || conversion !== undefined)) return;
+    const changes = this.#fitIndexes(layout, rules, converts);
+    if (changes.length === 0 && conversion === undefined) return;
 
     this.#isUnsaved = true;
-    if (converts || hasAdded) {
-      layout.total = keysOf(this.#changes, name).size;
-      layout.remaining = layout.total;
-      layout.generation += Number(layout.total > 0);
-      this.#renewed.add(layout);
-    }
+    if (converts || changes.some(({ kind }) => kind === "added")) this.#beginGeneration(layout);
+    // A new cluster stores no record before its first write, so an empty collection's indexes seem new.
+    if (layout === known || layout.total > 0) this.fitted.push(...changes);
+    this.#beginPass(layout, conversion && this.#upgrade?.version);
+  }
+
+  /** `version` is that of the conversion which the pass adds, if it adds one. */
+  #beginPass(layout: Layout, version?: string): void {
     if (layout.remaining === 0) return complete(layout);
-    if (this.#upgrade !== undefined && conversion !== undefined)
-      layout.conversions.push({ generation: layout.generation, version: this.#upgrade.version });
+    if (version !== undefined) layout.conversions.push({ generation: layout.generation, version });
     // The new pass also tries the failed entries again.
     layout.pass += 1;
     layout.cursor = {};
@@ -194,23 +222,35 @@ export class Catalog {
    * A key function cannot be compared with another, so an upgrade keeps an index only if both versions
    * declare the same object.
    */
-  #fitIndexes(
-    layout: Layout,
-    { indexes }: CollectionRules,
-    converts: boolean,
-  ): Record<"hasAdded" | "hasDropped", boolean> {
+  #fitIndexes(layout: Layout, { indexes }: CollectionRules, converts: boolean): IndexChange[] {
     const before = this.#upgrade?.from.get(layout.name)?.indexes ?? indexes;
     const isKept = ({ name }: IndexRecord): boolean =>
       !converts && indexes.has(name) && indexes.get(name) === before.get(name);
     const dropped = layout.indexes.filter((index) => !isKept(index));
-    this.#record.dropped.push(...dropped.map(({ name, id }) => ({ collection: layout.name, name, id })));
-    layout.indexes = layout.indexes.filter(isKept);
+    this.#dropIndexes(layout, dropped);
     const added = [...indexes.keys()].filter((name) => !layout.indexes.some((index) => index.name === name));
-    for (const name of added) {
-      layout.indexes.push({ name, id: this.#record.nextIndexId, isComplete: false });
-      this.#record.nextIndexId += 1;
-    }
-    return { hasAdded: added.length > 0, hasDropped: dropped.length > 0 };
+    for (const name of added) this.#addIndex(layout, name);
+    return [
+      ...dropped.map(({ name }) => ({ collection: layout.name, index: name, kind: "removed" as const })),
+      ...added.map((index) => ({ collection: layout.name, index, kind: "added" as const })),
+    ];
+  }
+
+  #dropIndexes(layout: Layout, dropped: readonly IndexRecord[]): void {
+    this.#record.dropped.push(...dropped.map(({ name, id }) => ({ collection: layout.name, name, id })));
+    layout.indexes = layout.indexes.filter((index) => !dropped.includes(index));
+  }
+
+  #addIndex(layout: Layout, name: string): void {
+    layout.indexes.push({ name, id: this.#record.nextIndexId, isComplete: false });
+    this.#record.nextIndexId += 1;
+  }
+
+  #beginGeneration(layout: Layout): void {
+    layout.total = keysOf(this.#changes, layout.name).size;
+    layout.remaining = layout.total;
+    layout.generation += Number(layout.total > 0);
+    this.#renewed.add(layout);
   }
 
   #addLayout(name: string): Layout {

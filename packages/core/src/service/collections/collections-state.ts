@@ -1,7 +1,7 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { present } from "../../kernel/invariant.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
-import type { BackgroundWork } from "../background-work.ts";
+import type { BackgroundWork, IndexChange, IndexCheck } from "../background-work.ts";
 import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
 import type { HeldState, StateRules } from "../held-state.ts";
 import type { Invocation } from "../invocation.ts";
@@ -12,6 +12,7 @@ import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import type { LayoutRules } from "./layout-rules.ts";
 import { checkProgram, checkReversion, checkSample, progressOf } from "./progress.ts";
+import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
 import { type Storage, Table } from "./table.ts";
 
@@ -99,6 +100,8 @@ export class CollectionsState<State> implements HeldState<State> {
     const { catalog } = this.#storage;
     this.change((collections) => {
       catalog.saveFitted();
+      for (const layout of this.levelRules.checkedIndexes ? catalog.layouts : [])
+        beginCheck(catalog, present(this.#tables.get(layout.name), "a table"), layout);
       convert(collections);
       this.#storage.changes.open?.save();
       for (const layout of catalog.layouts) {
@@ -135,6 +138,25 @@ export class CollectionsState<State> implements HeldState<State> {
         ),
       progress: () => this.read(() => progressOf(this.#storage.catalog, this.#tables)),
       checkProgram: () => this.read(() => checkProgram(this.#tables.values())),
+      checkIndexes: (check) => this.#checkIndexes(check),
     };
+  }
+
+  #checkIndexes({ countOf, rebuilds }: IndexCheck): IndexChange[] {
+    this.#loadCatalogWith([]);
+    const stale = [...this.#tables].flatMap(([collection, table]) =>
+      findStaleIndexes(table, countOf).map((index) => ({ collection, ...index })),
+    );
+    if (rebuilds) this.#loadCatalogWith(stale.map(({ id }) => id));
+    return [
+      ...this.#storage.catalog.fitted,
+      ...stale.map(({ collection, name }) => ({ collection, index: name, kind: "changed" as const })),
+    ];
+  }
+
+  #loadCatalogWith(staleIds: readonly number[]): void {
+    this.#storage.catalog.staleIds = new Set(staleIds);
+    this.#catalogGeneration = null;
+    this.#begin();
   }
 }

@@ -76,7 +76,7 @@ export function convertEntry(
 
 /** The keys of a value in the indexes of its collection. Throws {@link indexKeyFailed}. */
 export function indexKeysOf(
-  layout: Layout,
+  layout: Pick<Layout, "name" | "indexes">,
   rules: CollectionRules,
   key: string,
   json: Uint8Array,

@@ -73,7 +73,7 @@ export function keysIn(
 }
 
 /** The first `limit` keys. */
-export function* firstOf(keys: Iterable<string>, limit: number): Generator<string> {
+export function* firstOf<Key>(keys: Iterable<Key>, limit: number): Generator<Key> {
   let count = 0;
   for (const key of keys) {
     yield key;

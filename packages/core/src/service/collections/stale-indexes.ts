@@ -1,0 +1,67 @@
+// An index is stale if its key function gives some entry another key than the one that is stored with the
+// entry (docs/adr/edited-indexes.md).
+import type { Catalog, IndexRecord, Layout } from "./catalog.ts";
+import { indexKeysOf } from "./entry-functions.ts";
+import { indexKeyFailed } from "./errors.ts";
+import { COLLECTION_LIMITS } from "./limits.ts";
+import { firstOf } from "./ranges.ts";
+import type { StoredEntry } from "./stored-entry.ts";
+import type { Table } from "./table.ts";
+
+/** The indexes that are stale in the first entries. Leaves out the entries that steps have yet to check. */
+export function findStaleIndexes(table: Table, countOf: (size: number) => number): IndexRecord[] {
+  const { layout } = table;
+  if (layout === undefined || layout.indexes.length === 0) return [];
+  const [end] = layout.uncheckedFrom === undefined ? [] : table.keys.ascending(layout.uncheckedFrom);
+  const stale = new Set<IndexRecord>();
+  for (const [key, entry] of firstOf(table.entriesFrom(""), countOf(table.keys.size))) {
+    if (key === end || stale.size === layout.indexes.length) break;
+    for (const index of staleIn(table, layout, key, entry)) stale.add(index);
+  }
+  return [...stale];
+}
+
+/**
+ * Begins the check of the indexes that an upgrade keeps. Two versions may share a key function that was
+ * edited for the later one. Must run inside a change of the state.
+ */
+export function beginCheck(catalog: Catalog, table: Table, layout: Layout): void {
+  if (!layout.indexes.some(({ isComplete }) => isComplete || !catalog.hasNewGeneration(layout))) return;
+  layout.uncheckedFrom = "";
+  continueCheck(catalog, table, layout, COLLECTION_LIMITS.sampleEntries);
+}
+
+/** Checks the next entries, and rebuilds the stale indexes. Must run inside a change of the state. */
+export function continueCheck(catalog: Catalog, table: Table, layout: Layout, entriesMax: number): void {
+  const entries = table.entriesFrom(layout.uncheckedFrom ?? "");
+  const stale = new Set<number>();
+  let [count, bytes] = [0, 0];
+  delete layout.uncheckedFrom;
+  for (const [key, entry] of entries) {
+    if (count >= entriesMax || bytes >= COLLECTION_LIMITS.stepBytesMax) {
+      layout.uncheckedFrom = key;
+      break;
+    }
+    for (const { id } of staleIn(table, layout, key, entry)) stale.add(id);
+    count += 1;
+    bytes += entry.json.length * layout.indexes.length;
+  }
+  catalog.rebuild(layout, stale);
+  catalog.save();
+}
+
+function staleIn(table: Table, layout: Layout, key: string, entry: StoredEntry): IndexRecord[] {
+  const isMended =
+    entry.failure?.[0] === layout.pass && !(table.tryUpdate(layout, key, entry) instanceof Error);
+  return layout.indexes.filter((index) => {
+    // Steps give an outdated entry its keys in the incomplete indexes, unless the entry has failed.
+    if (!index.isComplete && entry.generation < layout.generation) return isMended;
+    try {
+      const keys = indexKeysOf({ name: layout.name, indexes: [index] }, table.rules, key, entry.json);
+      return keys[index.id] !== entry.indexKeys[index.id];
+    } catch (error) {
+      if (indexKeyFailed.is(error)) return true;
+      throw error;
+    }
+  });
+}
