@@ -26,6 +26,10 @@ test("destiny up shows a service's output and errors once, and a restarted repli
   await buggy(db).later();
   await until("the scheduled command has run", () => up.stderr.includes("scheduled command"));
   const log = (): string => readFileSync(join(directory, "replica-2", "replica.log"), "utf8");
+  await expect(buggy(db).half()).rejects.toThrow("the result of half does not fit");
+  const { http } = new LocalCluster(directory).genesis.replicas[0] ?? {};
+  const refused = await fetch(`http://${http?.host}:${http?.port}/call/hidden`, { method: "POST" });
+  expect(await refused.text()).toContain("the command hidden is internal");
   await buggy(db).say("second");
   await until("replica 2 has executed", () => log().includes("second { count: 2 }"));
 
@@ -43,15 +47,17 @@ test("destiny up shows a service's output and errors once, and a restarted repli
     ...["command bug", "query ask", "scheduled command bug"].map(
       (call) => `${call} ${by} failed:\n  TypeError: the original text`,
     ),
+    expect.stringContaining(`command half ${by} failed:\n  Error: the result of half does not fit`),
     `command say ${by} printed:\n  second { count: 2 }`,
     `command say ${by} printed:\n  third { count: 3 }`,
   ]);
-  expect(up.stderr).toMatch(/at mistake .*buggy-service\.ts:11:9/);
+  expect(up.stderr).toMatch(/at mistake .*buggy-service\.ts:12:9/);
   expect(up.stderr).not.toContain("typed-service");
   expect(log().match(/count: 1|(scheduled )?command failed/g)).toEqual([
     "count: 1",
     "command failed",
     "scheduled command failed",
+    "command failed",
   ]);
 });
 

@@ -109,10 +109,8 @@ test("only other members bid, once, with money that they own", async () => {
   expect(await balances()).toEqual([1000, 999, 1000, 1000]);
 });
 
-test("no member closes or settles a lot", async () => {
-  const { as, lot } = await withOpenLot();
-  await expect(as("alder").close(lot)).rejects.toThrow("by itself");
-  await expect(as("alder").settle(lot)).rejects.toThrow("by itself");
+test("the commands that close and settle a lot are internal", () => {
+  expect(auction.describe?.().internalCommands).toEqual(["close", "settle"]);
 });
 
 test("a seller has ten unsettled lots at most, which does not limit other sellers", async () => {

@@ -1,5 +1,5 @@
 // A sealed-bid auction with escrow. README.md gives the reason for each rule.
-import { command, defineService, event } from "destiny";
+import { command, defineService, event, internal } from "destiny";
 import { z } from "zod";
 import { sealOf } from "./seal.ts";
 
@@ -55,13 +55,12 @@ export const auction = defineService({
       bids.push({ bidder, seal, escrow, amount: null });
       emit("bid", { lot, bidder, seal, escrow });
     }),
-    close(state, lot: number, { scheduled, now, emit, schedule }) {
-      if (!scheduled) refuse("a lot closes by itself");
+    close: internal((state, lot: number, { now, emit, schedule }) => {
       const until = now + state.revealSeconds * 1000;
       Object.assign(lotOf(state, lot), { closed: true, until });
       schedule(until, "settle", lot);
       emit("closed", { lot, until });
-    },
+    }),
     reveal: command(secret, (state, { lot, amount, salt }, { caller, now, emit }) => {
       const bidder = nameOf(state, caller);
       const { closed, until, bids } = lotOf(state, lot);
@@ -74,8 +73,7 @@ export const auction = defineService({
       emit("revealed", { lot, bidder, amount });
     }),
     /** Needs no member's help. The earliest of the highest bids wins, and unrevealed bids lose their escrow. */
-    settle(state, lot: number, { scheduled, emit }) {
-      if (!scheduled) refuse("a lot is settled by itself");
+    settle: internal((state, lot: number, { emit }) => {
       const { seller, bids } = lotOf(state, lot);
       const price = Math.max(0, ...bids.map(({ amount }) => amount ?? 0));
       const winner = bids.find(({ amount }) => amount === price)?.bidder ?? null;
@@ -87,7 +85,7 @@ export const auction = defineService({
       credit(state, seller, price + forfeited);
       delete state.lots[lot];
       emit("settled", { lot, winner, price, forfeited });
-    },
+    }),
   },
   queries: { members: ({ members }) => members },
 });

@@ -1,5 +1,5 @@
 // The parts that versions 1 and 2 share. An audit executes version 1 again, so a change to these rules belongs in a new version.
-import { type Collection, type CommandContext, command, refusal } from "destiny";
+import { type Collection, type CommandContext, command, internal, refusal } from "destiny";
 import { z } from "zod";
 
 /** A shipment without its weight. An organisation is its public key, as `db.id` and `destiny key show` give it. */
@@ -55,8 +55,7 @@ export const deliver = command(byId, ({ shipments }: State, { id }, context: Com
 });
 
 /** Runs at a shipment's deadline. */
-export const expire = command(byId, ({ shipments }: State, { id }, context: CommandContext<Events>) => {
-  if (!context.scheduled) throw new Error("a deadline expires by itself");
+export const expire = internal(byId, ({ shipments }: State, { id }, context: CommandContext<Events>) => {
   find(shipments, id).status = "overdue";
   context.emit("overdue", { id });
 });

@@ -33,7 +33,7 @@ test("a delivery cancels the deadline, and a missed deadline makes the shipment 
   expect(tested.advance(2000)).toEqual([{ command: "expire", at: 2000 }]);
   expect(tested.events.at(-1)).toEqual({ type: "overdue", data: { id: "b" } });
   expect(await tested.client("birch").deliver({ id: "b" })).toEqual({ onTime: false });
-  await expect(tested.client("alder").expire({ id: "a" })).rejects.toThrow("expires by itself");
+  expect(tested.client("alder")).not.toHaveProperty("expire");
 });
 
 test("refusals have a code and typed data", async () => {

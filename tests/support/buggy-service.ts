@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noConsole: the output of a service is under test.
 import { fileURLToPath } from "node:url";
-import { defineService } from "destiny";
+import { command, defineService, internal } from "destiny";
+import { z } from "zod";
 
 /** The path of this file, for `--program`. */
 export const BUGGY_FILE: string = fileURLToPath(import.meta.url);
@@ -24,6 +25,8 @@ export default defineService({
       return context.now;
     },
     bug: () => mistake(),
+    half: command({ result: z.int() }, (state) => ++state.count + 0.5),
+    hidden: internal(() => null),
     later: (_state, _, { now, schedule }) => schedule(now, "bug"),
   },
   queries: { ask: () => mistake() },

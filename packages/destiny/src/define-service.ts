@@ -6,6 +6,7 @@ import type {
   NoFunctions,
   QueriesOver,
 } from "@destiny/core/service/call-types";
+import { partsOf } from "@destiny/core/service/checked-function";
 import type {
   Collection,
   CollectionKinds,
@@ -38,12 +39,12 @@ type Arguments = readonly unknown[];
 
 /**
  * The functions of a service as a client calls them: without the state and the context, and with a promise of
- * what they return.
+ * what they return. Internal commands are left out.
  */
 export type Calls<Functions> = {
-  readonly [Name in keyof Functions & string]: (
-    ...args: ArgumentsOf<Functions[Name]>
-  ) => Call<Answer<Functions[Name]>>;
+  readonly [Name in keyof Functions & string as Functions[Name] extends { readonly isInternal: true }
+    ? never
+    : Name]: (...args: ArgumentsOf<Functions[Name]>) => Call<Answer<Functions[Name]>>;
 };
 
 /**
@@ -96,7 +97,9 @@ function callableService(
   sameAs?: Contract,
 ): Service<CommandsOver<object>, QueriesOver<object>> {
   const defined = buildService(definition, sameAs);
-  const commands = Object.keys(definition.commands);
+  const commands = Object.entries(definition.commands)
+    .filter(([, each]) => partsOf(each).isInternal !== true)
+    .map(([name]) => name);
   const queries = Object.keys(definition.queries ?? {});
   if ([...commands, ...queries].includes("then")) {
     throw new TypeError(`${definition.name} has a function called then: await would take it for a promise`);

@@ -1,7 +1,7 @@
 export type { Receipt, VerifiedReceipt } from "@destiny/client/proofs/receipt";
 export type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
 export type { Json } from "@destiny/core/service/canonical-json";
-export { command, query } from "@destiny/core/service/checked-function";
+export { command, internal, query } from "@destiny/core/service/checked-function";
 export {
   type Collection,
   type CollectionDeclaration,

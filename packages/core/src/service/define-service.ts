@@ -241,8 +241,9 @@ export function buildService(
   checkOptionNames({ ...definition }, MEMBER_NAMES, (message) => new TypeError(`defineService: ${message}`));
   const commands = functionsOf(definition.commands);
   const queries = functionsOf(definition.queries ?? {});
-  for (const name of commands.keys()) {
-    if (queries.has(name)) throw new TypeError(`${name} is a command and a query of ${definition.name}`);
+  for (const [name, { isInternal }] of queries) {
+    if (isInternal) throw new TypeError(`the query ${name} cannot be internal: only commands are scheduled`);
+    if (commands.has(name)) throw new TypeError(`${name} is a command and a query of ${definition.name}`);
   }
   const events = eventsOf(definition);
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };

@@ -12,6 +12,7 @@ export function describeService(
 ): ServiceDescription {
   const { commands, queries, events } = contract;
   const formerFunctions = formerFunctionsOf(contract);
+  const internalCommands = [...commands].filter(([, { isInternal }]) => isInternal).map(([each]) => each);
   return {
     name,
     version,
@@ -20,6 +21,7 @@ export function describeService(
     ...(refusals.length > 0 && {
       refusals: refusals.map(({ code, schema }) => ({ code, ...describeData(schema) })),
     }),
+    ...(internalCommands.length > 0 && { internalCommands }),
     ...(formerFunctions.length > 0 && { formerFunctions }),
   };
 }
@@ -33,7 +35,7 @@ function formerFunctionsOf(contract: Contract): Pick<FunctionDescription, "name"
   return contractsUpTo(contract)
     .reverse()
     .flatMap(({ commands, queries }) => [
-      ...Array.from(commands.keys(), (name) => ({ name, kind: "command" as const })),
+      ...callable(commands).map(([name]) => ({ name, kind: "command" as const })),
       ...Array.from(queries.keys(), (name) => ({ name, kind: "query" as const })),
     ])
     .filter(({ name }) => kindOf(contract, name) === undefined)
@@ -44,23 +46,30 @@ function describeAll(
   kind: FunctionDescription["kind"],
   functions: ReadonlyMap<string, FunctionParts>,
 ): FunctionDescription[] {
-  return Array.from(functions, ([name, { schema }]) => {
+  return callable(functions).map(([name, { schema, resultSchema }]) => {
     const input = schema && jsonSchemaOf(schema, "input");
-    const needsArgument = schema !== undefined && !acceptsUndefined(schema);
+    const needsArgument = schema !== undefined && outputOfUndefined(schema) === "refused";
+    const result = resultSchema && jsonSchemaOf(resultSchema, "output");
+    const mayReturnNothing = resultSchema !== undefined && outputOfUndefined(resultSchema) === "nothing";
     return {
       name,
       kind,
       ...(input !== undefined && { arguments: input }),
       ...(needsArgument && { needsArgument }),
+      ...(result !== undefined && { result }),
+      ...(mayReturnNothing && { mayReturnNothing }),
     };
   });
 }
 
-function acceptsUndefined(schema: StandardSchema): boolean {
+function callable(functions: ReadonlyMap<string, FunctionParts>): [string, FunctionParts][] {
+  return [...functions].filter(([, { isInternal }]) => isInternal !== true);
+}
+
+function outputOfUndefined(schema: StandardSchema): "refused" | "nothing" | "default" {
   try {
-    applySchema(schema, undefined, "no argument");
-    return true;
+    return applySchema(schema, undefined, "no value") === undefined ? "nothing" : "default";
   } catch {
-    return false;
+    return "refused";
   }
 }

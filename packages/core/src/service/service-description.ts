@@ -14,6 +14,10 @@ export interface FunctionDescription {
    * Present if the function's schema refuses a call without an argument, which a JSON Schema cannot express.
    */
   readonly needsArgument?: true;
+  /** The JSON Schema of the result. Absent under the same conditions as `arguments`. */
+  readonly result?: JsonSchema;
+  /** Present if the result's schema allows `undefined`, for which a client gets null. */
+  readonly mayReturnNothing?: true;
 }
 
 /** A type of event in a {@link ServiceDescription}. */
@@ -40,8 +44,10 @@ interface RefusalDescription {
 export interface ServiceDescription {
   readonly name: string;
   readonly version: string;
-  /** The commands and then the queries, in the order of the definition. */
+  /** The commands that clients may call and then the queries, in the order of the definition. */
   readonly functions: readonly FunctionDescription[];
+  /** The names of the commands that only run when they are scheduled. Absent if there are none. */
+  readonly internalCommands?: readonly string[];
   /** The declared types of events. A service that declares none may emit any type. */
   readonly events: readonly EventDescription[];
   /** The refusals that the service lists. Absent if it lists none. */

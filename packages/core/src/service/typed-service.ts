@@ -4,7 +4,7 @@ import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { CallContext, type Declarations } from "./call-context.ts";
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
-import type { FunctionParts } from "./checked-function.ts";
+import { applyResultSchema, type FunctionParts, internalCommandError } from "./checked-function.ts";
 import { describeService } from "./describe-service.ts";
 import { type Beginning, foundState } from "./founding.ts";
 import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
@@ -104,11 +104,13 @@ export class TypedService<State> implements Service {
     const route = routeOfCall(this.#parts.contract, isOwn ? this.id.version : tag || undefined, name);
     const target = functions.get(route.name);
     if (target === undefined) throw new MalformedOperation("nothing of this name");
+    if (target.isInternal === true && invocation?.isScheduled !== true)
+      throw internalCommandError(`the command ${route.name}`);
     return { route, args, target, isTagged: tag !== undefined };
   }
 
   #run(
-    { route, args, target: { run, schema }, isTagged }: ParsedCall,
+    { route, args, target: { run, schema, resultSchema }, isTagged }: ParsedCall,
     state: State,
     invocation: Invocation | undefined,
     declarations: Declarations | null,
@@ -122,8 +124,9 @@ export class TypedService<State> implements Service {
       const checked = schema === undefined ? given : applySchema(schema, given, route.name, Failure);
       // Below feature level 3, a function without a schema gets no context. It may have an optional third
       // parameter of its own, and the cluster's log must replay with the same results as before.
-      const takesContext = this.#rules.applications || schema !== undefined;
-      const result = this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked));
+      const takesContext = this.#rules.applications || (schema ?? resultSchema) !== undefined;
+      const returned = this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked));
+      const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
       return encodeResult(convertBack(route, result), this.#rules, isTagged ? route.version : undefined);
     } finally {
       context.end();

@@ -81,6 +81,8 @@ function functionOf(
   const called =
     functions.find(isNamed) ?? (stated === service.version ? undefined : formerFunctions.find(isNamed));
   if (called !== undefined) return called;
+  // The service refuses the call and names the cause.
+  if (service.internalCommands?.includes(name)) return { kind: "command" };
   if (service.kind === "functions" && (stated ?? service.version) !== service.version)
     return { kind: "query" };
   throw new HttpError(404, "no-such-call", describeCalls(service));

@@ -1,4 +1,4 @@
-import { command } from "@destiny/core/service/checked-function";
+import { command, internal, query } from "@destiny/core/service/checked-function";
 import { defineService } from "@destiny/core/service/define-service";
 import { withDetails } from "@destiny/core/service/failure-details";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
@@ -32,9 +32,10 @@ const counter = defineService({
       context.emit("added", { amount });
       return context.caller;
     }),
-    "plant/tree": command(TREE, () => null),
+    "plant/tree": command({ argument: TREE, result: TREE.optional() }, () => undefined),
+    reset: internal(() => null),
   },
-  queries: { sum: (state) => state.sum },
+  queries: { sum: query({ result: z.int() }, (state) => state.sum) },
 });
 let bed: GatewayBed;
 let events: ServiceEvent[];
@@ -109,6 +110,29 @@ test("each error of a call names its cause, and changes nothing", async () => {
       code: "origin",
     });
   expect((await bed.ask("POST /call/sum")).body).toBe(0);
+});
+
+test("an internal command gives 400 with the cause, and is absent from the help and OpenAPI", async () => {
+  await open();
+  expect(await bed.ask("POST /call/reset")).toMatchObject({
+    status: 400,
+    body: { error: { message: expect.stringContaining("reset is internal") } },
+  });
+  for (const request of ["GET /", "GET /openapi.json", "POST /call/other"])
+    expect(JSON.stringify((await bed.ask(request)).body)).not.toContain("reset");
+});
+
+test("the OpenAPI document has the schemas of results, with null for an optional result", async () => {
+  await open();
+  const { paths, components } = Object((await bed.ask("GET /openapi.json")).body);
+  const resultOf = (name: string) =>
+    paths[`/call/${name}`].post.responses[200].content["application/json"].schema;
+  expect(resultOf("sum")).toEqual({ $ref: "#/components/schemas/sum.result" });
+  expect(components.schemas["sum.result"]).toMatchObject({ type: "integer" });
+  expect(resultOf("plant%2Ftree").anyOf).toEqual([
+    { $ref: "#/components/schemas/plant_tree.result" },
+    { type: "null" },
+  ]);
 });
 
 test("the help names the service, its calls and the caller", async () => {

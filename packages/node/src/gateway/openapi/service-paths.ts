@@ -42,7 +42,14 @@ export function servicePaths(service: ServiceFacts): PathsAndSchemas {
   Object.assign(schemas, errorSchemas(declared));
   const calls = functions.map((each) => [
     `/call/${encodeURIComponent(each.name)}`,
-    { post: callOperation(each, add(`${each.name}.argument`, each.arguments), stated) },
+    {
+      post: callOperation(
+        each,
+        add(`${each.name}.argument`, each.arguments),
+        add(`${each.name}.result`, each.result),
+        stated,
+      ),
+    },
   ]);
   if (!hasApplications) return { paths: Object.fromEntries(calls), schemas };
 
@@ -102,9 +109,15 @@ function errorSchemas(refusals: readonly Part[]): Record<string, Part> {
   };
 }
 
-function callOperation({ name, kind, needsArgument }: FunctionDescription, schema: Part, stated: Part): Part {
+function callOperation(
+  { name, kind, needsArgument, mayReturnNothing }: FunctionDescription,
+  schema: Part,
+  result: Part,
+  stated: Part,
+): Part {
+  const answer = mayReturnNothing ? { anyOf: [result, { type: "null" }] } : result;
   const responses = {
-    200: { ...jsonBody("The result; null for none.", {}), headers: ANSWER_VERSION },
+    200: { ...jsonBody("The result; null for none.", answer), headers: ANSWER_VERSION },
     400: errorResponse("The argument is not JSON, or does not fit its schema. Nothing has changed."),
     409: jsonBody(
       "The cluster runs a version that does not take this call. Nothing has changed.",
