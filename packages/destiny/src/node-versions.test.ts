@@ -73,7 +73,9 @@ test("the built-ins are Node's own again after a call", async () => {
   expect(own()).toEqual(before);
 });
 
-test.each(["emit('a', 1, { key: 'k' })", "schedule(1, 'run', null, { every: 5 })"])(
-  "context.%s is refused",
-  (call) => expect(evaluate(`context.${call}`)).rejects.toThrow("takes no options"),
+test.each([
+  ["emit('a', 1, { key: 'k' })", 'there is no option "key"'],
+  ["schedule(1, 'run', null, { every: 5 })", "takes no options"],
+])("context.%s is refused for its option", (call, message) =>
+  expect(evaluate(`context.${call}`)).rejects.toThrow(message),
 );

@@ -54,7 +54,12 @@ export interface UpgradeOptions {
 
 /** An event that a command has emitted. */
 export type TestEvent<Events = AnyEvents> = {
-  readonly [Type in keyof Events & string]: { readonly type: Type; readonly data: Events[Type] };
+  readonly [Type in keyof Events & string]: {
+    readonly type: Type;
+    readonly data: Events[Type];
+    /** The keys and names of the clients that get the event; absent if all do. */
+    readonly readers?: readonly string[];
+  };
 }[keyof Events & string];
 
 /** A scheduled command that `advance` has run. */
@@ -156,9 +161,10 @@ function testedOn<Commands, Queries, Events>(
       return replica.now;
     },
     get events() {
-      return replica.events.map(({ type, data }) => ({
+      return replica.events.map(({ type, data, readers }) => ({
         type,
         data: decodeJson(data),
+        ...(readers && { readers }),
       })) as TestEvent<Events>[];
     },
   };

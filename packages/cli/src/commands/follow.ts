@@ -111,7 +111,7 @@ function explainRefusal(error: unknown): never {
   if (error.code === ReadRefusal.Forbidden) {
     throw new Failure(
       "this key may not read the history: give --key the key of a client that the cluster admits, and that may read " +
-        "every key if the store has access rules",
+        "every key if the store has access rules. Once an event has named its readers, the key must also be an administrator's",
     );
   }
   if (error.code !== ReadRefusal.Unsupported) throw error;

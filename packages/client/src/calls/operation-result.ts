@@ -1,3 +1,4 @@
+import { withReadersAdvice } from "@destiny/core/service/event-readers";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 
 /** A command or query was executed and failed in the same way at every replica. The state is unchanged. */
@@ -8,7 +9,7 @@ export class OperationFailedError extends Error {
   /** `text` is the message of the error that the service threw. */
   constructor(code: OutcomeCode, text?: string) {
     super(
-      text ??
+      (text && withReadersAdvice(text)) ??
         FAILURE_MESSAGES.get(code) ??
         `the operation failed for reason ${code}, which this client does not know`,
     );

@@ -1,4 +1,5 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import {
   ALL_EVENTS,
   FILTER_BYTES_MAX,
@@ -32,11 +33,10 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   readonly #options: EventStreamOptions<T>;
   readonly #filter: NamedFilter;
   #pages: SharedPages | undefined;
-  /**
-   * The description of the epoch in which `#pages` is shared with other keys; undefined if it is the reader's
-   * own cache.
-   */
-  #publicIn: ClusterDescription | undefined;
+  /** The filter with the audience for which the stream asks at present. */
+  #asked: NamedFilter;
+  /** The description of the epoch for which `#pages` and `#asked` were chosen. */
+  #chosenIn: ClusterDescription | undefined;
   /** The number of the last event that the present page covers. */
   #position: number;
   /**
@@ -71,6 +71,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
       isPrefix,
       name: `${isPrefix} ${String.fromCharCode(...key)}`,
     };
+    this.#asked = this.#filter;
     this.#position = after;
     this.#maySkipExpired = options.after === undefined;
   }
@@ -134,12 +135,11 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   async #awaitEvents(): Promise<void> {
     if (this.#release === undefined) this.#begin();
     while (!this.#hasEnded && this.#nextEventIndex >= this.#events.length) {
-      const isOutdated = this.#publicIn !== undefined && this.#publicIn !== this.#reader.cluster;
-      if (this.#pages === undefined || isOutdated) {
+      if (this.#pages === undefined || this.#chosenIn !== this.#reader.cluster) {
         await this.#choosePages();
         continue;
       }
-      const page = this.#pages.find(this.#filter, this.#position) ?? (await this.#fetchPage(this.#pages));
+      const page = this.#pages.find(this.#asked, this.#position) ?? (await this.#fetchPage(this.#pages));
       if (page !== undefined && !this.#hasEnded) this.#usePage(page);
     }
   }
@@ -174,8 +174,18 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
       throw new OtherServiceError(service, facts.service);
     // A reader that connects through gateways does not share pages with other readers, because a shared fetch
     // would depend on the other reader's gateways.
-    this.#publicIn = facts.isPublic && !reader.isRelayed ? cluster : undefined;
-    this.#pages = this.#publicIn === undefined ? own : SharedPages.ofCluster(reader);
+    this.#pages = facts.isPublic && !reader.isRelayed ? SharedPages.ofCluster(reader) : own;
+    this.#chosenIn = cluster;
+    if (rulesOf(cluster).eventReaders)
+      this.#asked = { ...this.#filter, audience: "everyone", name: `everyone ${this.#filter.name}` };
+  }
+
+  /** Asks for the pages of the stream's own key until the epoch ends. No other key shares those pages. */
+  #askAsReader(): void {
+    const { key, cluster } = this.#reader;
+    const { epoch = 0 } = cluster;
+    this.#asked = { ...this.#filter, audience: { key, epoch }, name: `${epoch} ${this.#filter.name}` };
+    this.#pages = SharedPages.ofReader(this.#reader);
   }
 
   /**
@@ -185,13 +195,12 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   async #fetchPage(pages: SharedPages): Promise<EventPage | undefined> {
     try {
       return await this.#wait<EventPage>((waiter) =>
-        pages.awaitPage(this.#reader, this.#filter, this.#position, waiter),
+        pages.awaitPage(this.#reader, this.#asked, this.#position, waiter),
       );
     } catch (error) {
       if (error instanceof EpochEndedError) this.#pages = undefined;
-      else if (error instanceof ReadRefusedError && this.#publicIn !== undefined) {
+      else if (error instanceof ReadRefusedError && pages !== SharedPages.ofReader(this.#reader)) {
         // The refusal may concern another key: a faulty replica can repeat that the events are public when they no longer are.
-        this.#publicIn = undefined;
         this.#pages = SharedPages.ofReader(this.#reader);
       } else if (!(error instanceof ClosedError)) throw error;
       return undefined;
@@ -208,7 +217,8 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     });
   }
 
-  #usePage({ after, last, events }: EventPage): void {
+  #usePage({ after, last, events, isRestricted }: EventPage): void {
+    if (isRestricted) return this.#askAsReader();
     const position = this.#position;
     if (events === null && !this.#maySkipExpired) throw new CursorTooOldError(position, last);
     this.#position = last;

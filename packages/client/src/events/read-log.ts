@@ -1,5 +1,6 @@
 import {
   ALL_EVENTS,
+  type Audience,
   decodeEventPage,
   decodeEventQuestion,
   decodeLogFacts,
@@ -23,6 +24,8 @@ export interface EventPage {
   /** The events that pass the filter; null if the events have expired. */
   readonly events: readonly NumberedEvent[] | null;
   readonly bytes: number;
+  /** Whether the page was for everyone, and is empty because one of its events names readers. */
+  readonly isRestricted?: boolean;
 }
 
 /**
@@ -65,6 +68,7 @@ function isFactsQuestion(question: Uint8Array): boolean {
 interface PageRequest {
   readonly filter: EventFilter;
   readonly after: number;
+  readonly audience?: Audience | undefined;
 }
 
 /**
@@ -85,15 +89,22 @@ export async function readEventPage(
  * Whether the answer to this question continues the stream without a gap, or says that its next event has
  * expired. Throws `DecodeError`.
  */
-export function isQuestionFor({ filter, after }: PageRequest, bytes: Uint8Array): boolean {
+export function isQuestionFor({ filter, after, audience }: PageRequest, bytes: Uint8Array): boolean {
   const question = decodeEventQuestion(bytes);
   if (question.type !== "page") return question.type === "expired" && question.last > after;
+  if (!isSameAudience(question.audience, audience)) return false;
   const { key, isPrefix } = question.filter;
   return question.after === after && isPrefix === filter.isPrefix && sameBytes(key, filter.key);
+}
+
+function isSameAudience(a: Audience | undefined, b: Audience | undefined): boolean {
+  return typeof a === "object" && typeof b === "object" ? a.key === b.key && a.epoch === b.epoch : a === b;
 }
 
 /** Decodes the page in a verified read. {@link isQuestionFor} must have accepted the read's question. */
 export function eventPageOf(after: number, { question, answer }: CertifiedRead): EventPage {
   const { type, last } = decodeEventQuestion(question);
-  return { after, last, events: type === "page" ? decodeEventPage(answer) : null, bytes: answer.length };
+  const page = { after, last, bytes: answer.length, isRestricted: type === "page" && answer.length === 0 };
+  if (type !== "page") return { ...page, events: null };
+  return { ...page, events: page.isRestricted ? [] : decodeEventPage(answer) };
 }

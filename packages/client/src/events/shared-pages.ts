@@ -1,3 +1,4 @@
+import type { Audience } from "@destiny/core/replica/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import { clusterDescriptionToJson } from "../cluster-description.ts";
 import type { CertifiedReader } from "../reads/certified-reader.ts";
@@ -13,9 +14,10 @@ const LARGE_PAGE_THRESHOLD = { events: 1_024, bytes: 131_072 } as const;
 const KEPT_PAGES_MAX = 64;
 const KEPT_BYTES_MAX = 4_194_304;
 
-/** An event filter with a name that serves as its key in maps. Equal filters have equal names. */
+/** An event filter with a name that serves as its key in maps. The name covers filter and audience. */
 export interface NamedFilter extends EventFilter {
   readonly name: string;
+  readonly audience?: Audience | undefined;
 }
 
 interface CachedPage {
@@ -39,16 +41,11 @@ export class SharedPages {
   readonly #fetches = new SharedWork<EventPage>();
   /** The cached pages, newest first. */
   readonly #cache: CachedPage[] = [];
-  readonly #isAmongKeys: boolean;
   #cachedBytes = 0;
-
-  private constructor(isAmongKeys: boolean) {
-    this.#isAmongKeys = isAmongKeys;
-  }
 
   /** Returns the cache for the streams that use this reader, and therefore the same client key. */
   static ofReader(reader: CertifiedReader): SharedPages {
-    const pages = cachesByReader.get(reader) ?? new SharedPages(false);
+    const pages = cachesByReader.get(reader) ?? new SharedPages();
     cachesByReader.set(reader, pages);
     return pages;
   }
@@ -63,7 +60,7 @@ export class SharedPages {
     if (known !== undefined) return known;
     for (const [other, pages] of cachesByCluster)
       if (pages.deref() === undefined) cachesByCluster.delete(other);
-    const pages = new SharedPages(true);
+    const pages = new SharedPages();
     cachesByCluster.set(name, new WeakRef(pages));
     return pages;
   }
@@ -86,8 +83,8 @@ export class SharedPages {
 
   /**
    * Fetches the page after an event through this reader, or joins a fetch of the same page that is already
-   * running. Returns the function that cancels this waiter's wait. A fetch for several keys fails with
-   * `EpochEndedError` when its epoch ends, because the next epoch may have other clients and access rules.
+   * running. Returns the function that cancels this waiter's wait. A fetch fails with `EpochEndedError` when
+   * its epoch ends, because the next epoch may have other clients, names and access rules.
    */
   awaitPage(
     reader: CertifiedReader,
@@ -95,14 +92,18 @@ export class SharedPages {
     after: number,
     waiter: Waiter<EventPage>,
   ): () => void {
-    const within = this.#isAmongKeys ? reader.cluster : undefined;
+    const within = reader.cluster;
     const fetch = async (signal: AbortSignal): Promise<EventPage> => {
       const before = this.#cache.find((kept) => kept.filter === filter.name && kept.page.last === after);
       const early =
         before === undefined || isLarge(before.page) ? 0 : before.askedAt + PACE_MILLIS - performance.now();
       if (early > 0) await new Promise<void>((resolve) => setTimeout(resolve, early));
       const askedAt = performance.now();
-      const page = await readEventPage(reader, { filter, after }, { signal, within });
+      const page = await readEventPage(
+        reader,
+        { filter, after, audience: filter.audience },
+        { signal, within },
+      );
       if (page.events !== null) this.#addToCache({ filter: filter.name, page, askedAt });
       return page;
     };

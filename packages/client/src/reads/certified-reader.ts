@@ -1,5 +1,5 @@
 import { randomBytes, randomInt } from "node:crypto";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientId } from "@destiny/core/wire/client-id";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { QUESTION_BYTES_MAX } from "@destiny/core/wire/read-messages";
@@ -96,6 +96,8 @@ interface PendingRead {
  */
 export class CertifiedReader {
   readonly isRelayed: boolean;
+  /** The public key that signs the requests. */
+  readonly key: Digest;
   readonly #links: ReadLinks;
   readonly #closeListeners = new Set<() => void>();
   readonly #pendingReads = new Set<PendingRead>();
@@ -119,14 +121,10 @@ export class CertifiedReader {
   }: CertifiedReaderOptions) {
     this.isRelayed = isRelayed;
     const signer = key ?? openEd25519().keyFromSeed(seed ?? randomBytes(32));
+    this.key = toDigest(signer.publicKey);
     const pool: LinkSource = links ?? new LinkPool(cluster);
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
-    this.#links = new ReadLinks(
-      cluster,
-      signer,
-      pool,
-      client ?? drawClientId(this.#cluster, toDigest(signer.publicKey)),
-    );
+    this.#links = new ReadLinks(cluster, signer, pool, client ?? drawClientId(this.#cluster, this.key));
     this.#proofs = new EpochVerifiers(cluster, proofs);
     this.#proofs.enter(this.#cluster);
     this.#firstReplica = first ?? randomInt(this.#cluster.faults.n);

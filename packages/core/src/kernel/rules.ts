@@ -163,6 +163,8 @@ const FIRST_LEVEL = {
   loadedDigests: 5,
   /** An epoch may give keys names, which services see. Earlier versions cannot read such a description. */
   clientNames: 5,
+  /** An event can name its readers, and a page of events names the clients for which it is complete. */
+  eventReaders: 5,
   /** A client can request a checkpoint before the period ends. */
   requestedCheckpoints: 5,
   /** Work is counted, and limited for each request, slot and identity. */

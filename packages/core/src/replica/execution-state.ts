@@ -11,6 +11,7 @@ import { ClientTable } from "./client-table.ts";
 import { EpochState, type EpochStateOptions } from "./epochs/epoch-state.ts";
 import { EventLog } from "./events/event-log.ts";
 import { EventSource } from "./events/event-source.ts";
+import { restrictHistory } from "./events/restricted-reads.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
 import { KeyTable } from "./idempotency/key-table.ts";
 import { KeyedRunner } from "./idempotency/keyed-runner.ts";
@@ -61,6 +62,8 @@ export interface ExecutionStateOptions
   readonly keptBytesMax?: number | undefined;
   /** Lowers the share of the room for idempotency keys in the same way. */
   readonly keyShareBytes?: number | undefined;
+  /** The driver's sources of certified reads. */
+  readonly readSources?: readonly ReadSource[] | undefined;
   /** Emits the effects that follow when a replica's new trusted subsystem is admitted. */
   readonly push: (effect: Effect) => void;
 }
@@ -77,7 +80,7 @@ export interface ExecutionState extends StateParts {
   readonly events: EventLog;
   readonly keys: KeyTable;
   readonly executor: Executor;
-  /** The sources of certified reads that answer from this state. */
+  /** The sources of certified reads that answer from this state, and the driver's. */
   readonly sources: readonly ReadSource[];
   /**
    * The background work of the service's collections; undefined for other states, and after the end of the
@@ -115,8 +118,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`
   // below.
   const events = new EventLog(parameters);
-  // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
-  const sources = parameters.treeFrom === 0 ? [new EventSource(events, service, time)] : [];
+  const sources = readSourcesOf(options, events, time);
   const quota = rulesOf(parameters).stateQuota
     ? new StateQuota({ ...options, hostKeys, events, isStore: isKeyValue(service) })
     : undefined;
@@ -148,4 +150,13 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     rules: rulesOf(parameters),
   };
   return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
+}
+
+function readSourcesOf(options: ExecutionStateOptions, events: EventLog, time: AgreedTime): ReadSource[] {
+  const { parameters, service, epoch, clientPolicy: policy, readSources = [] } = options;
+  const ofDriver = readSources.map((source) => restrictHistory(source, events, epoch?.administrators?.keys));
+  // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
+  if (parameters.treeFrom !== 0) return ofDriver;
+  const clients = rulesOf(parameters).eventReaders ? { epoch: epoch?.number ?? 0, policy } : undefined;
+  return [new EventSource(events, service, time, clients), ...ofDriver];
 }

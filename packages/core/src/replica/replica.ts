@@ -34,6 +34,7 @@ import { EffectFilter } from "./effect-filter.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
 import { Epochs } from "./epochs/epochs.ts";
 import { historyInEpoch, observerInEpoch } from "./epochs/slot-offset.ts";
+import { provable } from "./events/restricted-reads.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import { createExecutionState, type ExecutionState, type StateHooks } from "./execution-state.ts";
 import type { HistoryObserver } from "./history-observer.ts";
@@ -282,7 +283,8 @@ export class Replica {
   }
 
   /** Proves the service's value for a key at the newest stable checkpoint; null if that is impossible. */
-  readonly prove: Checkpointer["prove"] = (key) => this.#checkpointer.prove(key);
+  readonly prove: Checkpointer["prove"] = (key) =>
+    this.#checkpointer.prove(provable(key, this.#state.events));
 
   /** The replica that proposes a client's commands, according to the executed state. */
   coordinatorOf(client: Digest): ReplicaId {

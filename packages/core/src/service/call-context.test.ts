@@ -6,6 +6,7 @@ import { collection } from "./collection.ts";
 import type { CommandContext } from "./context.ts";
 import { defineService } from "./define-service.ts";
 import { event } from "./event-kinds.ts";
+import { withReadersAdvice } from "./event-readers.ts";
 import { type Invocation, TimeNeeded } from "./invocation.ts";
 import { InvalidArguments } from "./service.ts";
 import type { StandardSchema } from "./standard-schema.ts";
@@ -223,4 +224,17 @@ test("below level 3 the context names the level, and a schema fails with an outc
   const released = defineService({ name: "released", initial: () => ({}), commands }).create();
   released.state.setFeatureLevel?.(2);
   expect(decodeJson(released.apply(encodeJson(["depth"])))).toBe(0);
+});
+
+test.each([
+  [3, "the readers of an event need a cluster of feature level 5: run destiny upgrade"],
+  [4, "context.emit takes no options"],
+])("at level %i, emit with readers emits nothing, and its caller is told to upgrade", (level, text) => {
+  const asked: unknown[] = [];
+  const { run } = start(undefined, level);
+  expect(() => run((_, { emit }) => emit("paid", 1, { readers: ["bank"] }), asked)).toThrow(
+    new RegExp(`^${text}$`),
+  );
+  expect(asked).toEqual([]);
+  expect(withReadersAdvice(text)).toContain("feature level 5");
 });

@@ -4,6 +4,7 @@ import { agreedRandom } from "./agreed-random.ts";
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { CommandContext } from "./context.ts";
+import { NO_READERS, readersOf } from "./event-readers.ts";
 import { freezeClass } from "./freeze-class.ts";
 import type { StateRules } from "./held-state.ts";
 import { cancelThrough, type Invocation } from "./invocation.ts";
@@ -103,15 +104,16 @@ export class CallContext implements CommandContext {
     };
   }
 
-  get emit(): (type: string, data: unknown) => void {
-    return (type, data, options?: unknown) => {
+  get emit(): (type: string, data: unknown, options?: unknown) => void {
+    return (type, data, options) => {
       const invocation = this.#invocationFor("emit");
-      this.#refuseOptions("emit", options);
+      const readers = options === undefined ? undefined : this.#readersIn(options);
       const { events, taggedVersion } = this.#declarationsFor("emit");
       invocation.emit({
         type,
         key: NO_KEY,
         data: withVersion(encodeEvent(events, type, data, this.#rules), taggedVersion),
+        ...(readers && { readers }),
       });
     };
   }
@@ -136,6 +138,14 @@ export class CallContext implements CommandContext {
       this.#declarationsFor("cancel");
       return cancelThrough(invocation, numberOfId(id));
     };
+  }
+
+  #readersIn(options: unknown): string[] | undefined {
+    if (this.#rules.eventReaders) return readersOf(options);
+    this.#refuseOptions("emit", options);
+    // Level 3 ignores a third argument, but must not publish an event that names readers.
+    if (typeof options === "object" && options !== null && "readers" in options) throw new Error(NO_READERS);
+    return undefined;
   }
 
   #refuseOptions(member: string, options: unknown): void {

@@ -41,8 +41,15 @@ export interface Context<Events = AnyEvents> extends QueryContext {
    * not decide anything of value.
    */
   random(): number;
-  /** Adds an event with plain data to the service's events. */
-  emit<K extends keyof Events>(type: K, data: Events[K]): void;
+  /**
+   * Adds an event with plain data to the service's events. With `readers`, only the clients with these keys
+   * or names get the event. Replicas and administrators see every event.
+   */
+  emit<K extends keyof Events>(
+    type: K,
+    data: Events[K],
+    options?: { readonly readers: readonly string[] },
+  ): void;
   /**
    * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
    * 1970).

@@ -24,7 +24,7 @@ export interface HeldState<State> {
 
 /** The rules of a state that depend on the feature level. */
 export type StateRules = Pick<Rules, "plainReferences" | "checkedOptions" | "undefinedMembers"> &
-  Partial<Pick<Rules, "clientNames">>;
+  Partial<Pick<Rules, "clientNames" | "eventReaders">>;
 
 /** The rules for `initial` and for conversions, which have plain references at every feature level. */
 export function setupRulesAt(featureLevel: number | undefined): StateRules {

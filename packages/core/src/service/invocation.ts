@@ -14,6 +14,8 @@ export interface ServiceEvent {
    * otherwise any bytes.
    */
   readonly data: Uint8Array;
+  /** The only clients that get the event: keys in hexadecimal, or names from the client list. */
+  readonly readers?: readonly string[] | undefined;
 }
 
 /** Selects the events whose key equals `key`, or begins with `key`. The empty prefix selects all events. */

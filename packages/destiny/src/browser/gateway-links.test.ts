@@ -6,6 +6,7 @@ import { writeEpochPage } from "@destiny/client/epochs/epoch-page";
 import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
+import { encodeReadReply, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { encodeBroken, encodeHeartbeat, encodeRelayed } from "@destiny/core/wire/relayed";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
@@ -214,5 +215,21 @@ test("a page follows the epoch that a gateway names only by a handover that hold
   expect(epochs.epoch).toBe(0);
   announce(FIRST_KEYS);
   await eventually(() => expect(epochs.epoch).toBe(1));
+  link.close();
+});
+
+test("a read's answer from a gateway in a later epoch than the client's arrives as unavailable", async () => {
+  const gateway = await openGateway();
+  const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn(), read: vi.fn() };
+  const links = new GatewayLinks([gateway.url], new EpochFollower(cluster.description([])));
+  const link = links.open(0, { client, hello: Uint8Array.of(1), events });
+  await eventually(() => expect(gateway.streams).toHaveLength(1));
+  const outcome = { question: Uint8Array.of(1), answer: Uint8Array.of(2), certificate: Uint8Array.of(3) };
+  for (const epoch of [0, 1]) {
+    gateway.streams[0]?.write(encodeHeartbeat(epoch));
+    gateway.send(0, encodeReadReply({ client, id: epoch, outcome }));
+  }
+  await eventually(() => expect(events.read).toHaveBeenCalledTimes(2));
+  expect(events.read.mock.calls.map(([, read]) => read.outcome)).toEqual([outcome, ReadRefusal.Unavailable]);
   link.close();
 });

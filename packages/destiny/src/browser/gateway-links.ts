@@ -6,7 +6,7 @@ import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeNotice, type Notice } from "@destiny/core/wire/client-link";
 import { decodeReplicaMessage } from "@destiny/core/wire/client-protocol";
-import { decodeReadReply } from "@destiny/core/wire/client-reads";
+import { decodeReadReply, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import { decodeBroken, type Relayed } from "@destiny/core/wire/relayed";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { GatewayRelay, type RelayEvents } from "./gateway-relay.ts";
@@ -29,6 +29,8 @@ interface Gateway {
   readonly url: string;
   relay: GatewayRelay | undefined;
   failures: number;
+  /** The epoch that the gateway's last heartbeat named. */
+  epoch: number;
   /** The replicas to which the relay has a link, and the coordinator that each of them named. */
   readonly welcomes: Map<ReplicaId, ReplicaId>;
 }
@@ -47,7 +49,13 @@ export class GatewayLinks {
   constructor(gateways: readonly string[], epochs?: EpochFollower, token?: string) {
     this.#token = token;
     this.epochs = epochs;
-    this.#gateways = gateways.map((url) => ({ url, relay: undefined, failures: 0, welcomes: new Map() }));
+    this.#gateways = gateways.map((url) => ({
+      url,
+      relay: undefined,
+      failures: 0,
+      epoch: 0,
+      welcomes: new Map(),
+    }));
   }
 
   /** As `LinkPool.open`, for a single client. */
@@ -88,6 +96,7 @@ export class GatewayLinks {
     const events: RelayEvents = {
       receive: (relayed) => this.#receive(gateway, relayed),
       epoch: (epoch) => {
+        gateway.epoch = epoch;
         if (epoch > (this.epochs?.epoch ?? 0))
           void this.epochs?.look(gateway.url, pagesOfGateway(gateway.url, this.#token));
       },
@@ -121,7 +130,7 @@ export class GatewayLinks {
 
   #pass(gateway: Gateway, { replica, message }: Relayed, path: Path): void {
     const read = decodeReadReply(message);
-    if (read !== null) return path.user.events.read?.(replica, read);
+    if (read !== null) return path.user.events.read?.(replica, this.#unlessBehind(gateway, read));
     const notice = decodeNotice(message);
     if (notice !== null) return path.user.events.notice(replica, bounded(notice));
     const reply = decodeReplicaMessage(message);
@@ -132,6 +141,14 @@ export class GatewayLinks {
     gateway.welcomes.set(replica, reply.coordinator);
     path.gateway = this.#gateways.indexOf(gateway);
     this.#up(replica, path, reply.coordinator);
+  }
+
+  /**
+   * Drops the answer to a read while the client has yet to enter the gateway's epoch. A request of a lower
+   * feature level would miss the events that name this client as a reader.
+   */
+  #unlessBehind({ epoch }: Gateway, read: ReadReply): ReadReply {
+    return epoch > (this.epochs?.epoch ?? epoch) ? { ...read, outcome: ReadRefusal.Unavailable } : read;
   }
 
   /**

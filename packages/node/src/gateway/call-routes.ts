@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { PlainDataError } from "@destiny/core/service/canonical-json";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
+import { withReadersAdvice } from "@destiny/core/service/event-readers";
 import { readFailure } from "@destiny/core/service/failure-details";
 import { OperationKind } from "@destiny/core/service/operation";
 import { encodeWrapped } from "@destiny/core/service/plain-data";
@@ -53,7 +54,10 @@ export async function callRoute(
   }
   switch (outcome.code) {
     case OutcomeCode.ServiceFailed:
-      throw failureError(outcome.text ?? "", withRetryAfter(headers, retryMillisOf(outcome)));
+      throw failureError(
+        withReadersAdvice(outcome.text ?? ""),
+        withRetryAfter(headers, retryMillisOf(outcome)),
+      );
     case OutcomeCode.InvalidArguments:
     case OutcomeCode.Malformed:
       throw new HttpError(

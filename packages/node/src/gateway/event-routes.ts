@@ -32,7 +32,8 @@ export async function eventsRoute(request: IncomingMessage, context: RouteContex
   };
   return streams.answer(request, {
     after: after === undefined ? undefined : cursorOf(events, after),
-    read: (signal) => events.read({ after, signal, present }),
+    read: (signal, onProgress) =>
+      events.read({ after, signal, present, onProgress: (number) => onProgress(cursorOf(events, number)) }),
   });
 }
 

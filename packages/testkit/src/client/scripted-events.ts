@@ -4,15 +4,16 @@ import type { Link } from "@destiny/client/links/link-pool";
 import type { LinkUser } from "@destiny/client/links/link-user";
 import { ProofVerifier } from "@destiny/client/proof-verifier";
 import { CertifiedReader } from "@destiny/client/reads/certified-reader";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { EventLog } from "@destiny/core/replica/events/event-log";
-import { EventSource } from "@destiny/core/replica/events/event-source";
+import { type EpochClients, EventSource } from "@destiny/core/replica/events/event-source";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import type { Service } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { identityOf } from "@destiny/core/wire/client-id";
 import {
   type CertifiedRead,
   decodeReadMessage,
@@ -40,6 +41,12 @@ const SERVICE_ID = { name: "scripted", version: "1" };
 
 let clusters = 0;
 
+type Names = ReadonlyMap<Digest, string>;
+
+function clientsOf(epoch: number, names: Names | undefined): EpochClients | undefined {
+  return names && { epoch, policy: { type: "anyone", clientsMax: 100, names } };
+}
+
 /** Three replicas in memory that serve one real event log, each by its own script. */
 export class ScriptedEvents {
   readonly description: ClusterDescription;
@@ -54,28 +61,33 @@ export class ScriptedEvents {
   #isUpgraded = false;
   readonly #followers = new WeakMap<LinkUser, EpochFollower>();
 
-  constructor(eventsKept = 1_000, service: Pick<Service, "mayReadEvents"> = {}) {
+  /** With the clients' `names`, the cluster is of feature level 5. */
+  constructor(eventsKept = 1_000, service: Pick<Service, "mayReadEvents"> = {}, names?: Names) {
     clusters += 1;
     // Streams share pages by the description, so each cluster needs its own.
-    this.description = { ...this.#cluster.description([]), pipeline: clusters };
+    this.description = {
+      ...this.#cluster.description([]),
+      pipeline: clusters,
+      ...(names && { featureLevel: 5 }),
+    };
     this.#log = new EventLog({ eventsKept });
     this.#log.open(new StateTree(new HotNodes(digestOf, new MemoryNodes())));
-    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service });
+    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service }, undefined, clientsOf(0, names));
   }
 
   /**
-   * Begins epoch 1 with other access rules and the same keys. Each reader learns of the epoch when it has or
-   * makes a request.
+   * Begins epoch 1 with other access rules and names, and the same keys. Each reader learns of the epoch when
+   * it has or makes a request.
    */
-  upgrade(service: Pick<Service, "mayReadEvents">): void {
-    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service });
+  upgrade(service: Pick<Service, "mayReadEvents">, names?: Names): void {
+    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service }, undefined, clientsOf(1, names));
     this.#isUpgraded = true;
     for (const waiting of [...this.waiting]) this.#serve(waiting);
   }
 
   /** The script of a correct replica. */
   readonly honest: ReadScript = ({ client, request }) => {
-    if (!this.#source.allows(client, request)) return ReadRefusal.Forbidden;
+    if (!this.#source.allows(identityOf(client), request)) return ReadRefusal.Forbidden;
     const question = this.#source.resolve(request);
     return question && this.certify(question);
   };
@@ -98,10 +110,10 @@ export class ScriptedEvents {
   }
 
   /** Emits events whose data is `{ "numbers": [their number] }`. */
-  emit(count: number, key = ""): void {
+  emit(count: number, key = "", readers?: readonly string[]): void {
     for (let i = 0; i < count; i += 1) {
       const data = encodeUtf8(JSON.stringify({ numbers: [this.#log.count + 1] }));
-      this.#log.append({ type: "counted", key: encodeUtf8(key), data });
+      this.#log.append({ type: "counted", key: encodeUtf8(key), data, readers });
     }
     for (const waiting of this.waiting) this.#serve(waiting);
   }

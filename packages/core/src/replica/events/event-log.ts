@@ -19,7 +19,8 @@ const HEADER_BYTES = 12;
 const TAG_FACTOR = 16_777_216;
 /**
  * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore
- * also `#shift` and `#restoreMark`. The first event or a restore creates the entry.
+ * also `#shift` and `#restoreMark`, which a last byte for `#hasRestricted` may follow. The first event or a
+ * restore creates the entry.
  */
 const MARKS_KEY = new Uint8Array(0);
 /**
@@ -64,11 +65,14 @@ export class EventLog implements DirectPart {
   /** An event's number minus the number in the keys of its entries. Only restores raise the shift. */
   #shift = 0;
   #restoreMark = 0;
+  #hasRestricted = false;
   /**
    * The keys of the newest events, indexed by event number modulo `RECENT_KEYS`. A key is truncated to one
    * byte more than the longest filter, so filters match as they would on the whole key.
    */
   readonly #recentKeys: Uint8Array[] = [];
+  /** The readers of the same events. */
+  readonly #recentReaders: (ReadonlySet<string> | undefined)[] = [];
   /** The number of events when the log was opened. `#recentKeys` has no keys of those events. */
   #openedAt = 0;
 
@@ -105,6 +109,11 @@ export class EventLog implements DirectPart {
     return this.#restoreMark;
   }
 
+  /** Whether any event has named its readers, even one that has expired since. */
+  get hasRestricted(): boolean {
+    return this.#hasRestricted;
+  }
+
   /**
    * The events that are kept for their writers after they have left the log; null if the log has no shares.
    */
@@ -129,6 +138,7 @@ export class EventLog implements DirectPart {
     const read = (): Mark => (input === null ? LOG_START : { count: input.u48(), bytes: input.u48() });
     [this.#end, this.#expiredUpTo, this.#deletedUpTo] = [read(), read(), read()];
     [this.#shift, this.#restoreMark] = input?.remaining ? [input.u48(), input.u48()] : [0, 0];
+    this.#hasRestricted = input?.remaining ? input.flag() : false;
     if (this.#hasShares) this.#shares = new EventShares(entries, this.#retentionLimit, this.deleted);
     this.#openedAt = this.count;
   }
@@ -167,6 +177,8 @@ export class EventLog implements DirectPart {
       .u48(this.#end.bytes + (tag ?? 0) * TAG_FACTOR);
     this.#stored.add(this.count - this.#shift, out.raw(encoded).finish());
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
+    this.#recentReaders[this.#end.count % RECENT_KEYS] = event.readers && new Set(event.readers);
+    this.#hasRestricted ||= event.readers !== undefined;
     this.#trim();
     if (this.#groupsEvents) this.#hasUnwrittenMarks = true;
     else this.#writeMarks(entries);
@@ -190,6 +202,11 @@ export class EventLog implements DirectPart {
     return isRecent ? this.#recentKeys[number % RECENT_KEYS] : undefined;
   }
 
+  /** The readers of an event that has a {@link recentKey}; undefined if it names none. */
+  recentReaders(number: number): ReadonlySet<string> | undefined {
+    return this.#recentReaders[number % RECENT_KEYS];
+  }
+
   /** The size of the stored events `after` + 1 to `last`. */
   bytesOf(after: number, last: number): number {
     return this.#header(last).end - this.#header(after + 1).start;
@@ -210,7 +227,8 @@ export class EventLog implements DirectPart {
     const marks = Writer.pooled(48);
     for (const { count, bytes } of [this.#end, this.#expiredUpTo, this.#deletedUpTo])
       marks.u48(count).u48(bytes);
-    if (this.#restoreMark > 0) marks.u48(this.#shift).u48(this.#restoreMark);
+    if (this.#restoreMark > 0 || this.#hasRestricted) marks.u48(this.#shift).u48(this.#restoreMark);
+    if (this.#hasRestricted) marks.u8(1);
     entries.put(MARKS_KEY, marks.finish());
   }
 

@@ -2,7 +2,7 @@
 export const INVOCATION_LIMITS = {
   /** The maximum number of events that one command emits. */
   eventsMax: 4096,
-  /** The maximum total size of the types, keys and data of one command's events: 1 MiB. */
+  /** The maximum total size of the types, keys, data and readers of one command's events: 1 MiB. */
   eventsBytesMax: 1_048_576,
   /** The maximum length of an event's type, in UTF-16 code units. */
   eventTypeLengthMax: 128,

@@ -1,5 +1,6 @@
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
+import { checkReaders, NO_READERS } from "../../service/event-readers.ts";
 import { type Invocation, type ServiceEvent, type StateSize, TimeNeeded } from "../../service/invocation.ts";
 import { WORK, type WorkMeter } from "../../service/work.ts";
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
@@ -192,7 +193,7 @@ export class RunningInvocation implements Invocation {
     if (this.#needsTime) throw TIME_NEEDED;
   }
 
-  emit({ type, key, data }: ServiceEvent): void {
+  emit({ type, key, data, readers: named }: ServiceEvent): void {
     const { eventsMax, eventTypeLengthMax } = INVOCATION_LIMITS;
     if (!this.#isInCommand) throw new Error("only a command can emit events, and a query cannot");
     if (typeof type !== "string" || type.length > eventTypeLengthMax || /\p{Surrogate}/u.test(type))
@@ -200,7 +201,14 @@ export class RunningInvocation implements Invocation {
     if (!(key instanceof Uint8Array && data instanceof Uint8Array))
       throw new Error("the key and the data of an event must be Uint8Arrays");
     if (this.#events.length >= eventsMax) throw new Error(`a command can emit at most ${eventsMax} events`);
-    const bytes = this.#eventBytes + type.length + key.length + data.length;
+    let bytes = this.#eventBytes + type.length + key.length + data.length;
+    let readers: string[] | undefined;
+    if (named !== undefined) {
+      if (!rulesOf(this.#options.parameters).eventReaders) throw new Error(NO_READERS);
+      readers = checkReaders(named);
+      // The log stores each reader after its length.
+      for (const reader of readers) bytes += 4 + encodeUtf8(reader).length;
+    }
     if (bytes > this.#eventsBytesMax)
       throw new Error(`the events of a command can have at most ${this.#eventsBytesMax} bytes together`);
 
@@ -208,7 +216,7 @@ export class RunningInvocation implements Invocation {
     this.#eventBytes = bytes;
     const copy = pooledBytes(data.length);
     copy.set(data);
-    this.#events.push({ type, key: new Uint8Array(key), data: copy });
+    this.#events.push({ type, key: new Uint8Array(key), data: copy, readers });
   }
 
   schedule(at: number, command: Uint8Array): number | undefined {

@@ -15,8 +15,6 @@ import { type ClientRead, WaitingReads } from "./waiting-reads.ts";
 export interface CertifiedReadsOptions extends ReadCollectorOptions {
   readonly parameters: Pick<Parameters, "featureLevel">;
   readonly clientPolicy: ClientPolicy;
-  /** Sources of the driver, in addition to the `sources` that the constructor gets. */
-  readonly readSources?: readonly ReadSource[] | undefined;
 }
 
 /**
@@ -36,8 +34,7 @@ export class CertifiedReads {
 
   constructor(options: CertifiedReadsOptions, sources: readonly ReadSource[]) {
     this.#options = options;
-    const { parameters, readSources = [] } = options;
-    const served = rulesOf(parameters).applications ? [...sources, ...readSources] : [];
+    const served = rulesOf(options.parameters).applications ? sources : [];
     this.#sources = new Map(served.map((source) => [source.topic, source]));
     this.#collector = new ReadCollector(options);
     this.#signer = new ReadSigner({ ...options, sources: this.#sources });

@@ -8,6 +8,7 @@ import {
   RefusedError,
   SupersededError,
 } from "@destiny/client/client-errors";
+import { RestrictedProofError } from "@destiny/core/replica/events/restricted-reads";
 import type { FailureDetails } from "@destiny/core/service/failure-details";
 import { readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
@@ -84,6 +85,10 @@ function httpErrorOfRead(error: unknown): HttpError | undefined {
   if (error instanceof BadCursorError) return new HttpError(400, "bad-cursor", toSentence(error.message));
   if (error instanceof CursorTooOldError)
     return new HttpError(410, "cursor-too-old", toSentence(error.message));
+  if (error instanceof RestrictedProofError) {
+    const message = "A proof could show events that name their readers. Ask for the receipt of a query.";
+    return new HttpError(403, "access-denied", message);
+  }
   if (!(error instanceof ReadRefusedError)) return undefined;
   return error.code === ReadRefusal.Forbidden
     ? new HttpError(403, "access-denied", "The gateway's key may not read these events.")
