@@ -268,6 +268,8 @@ export default {
     },
   ],
   options: {
+    // A test installs the packages of this folder.
+    exclude: { path: "^tests/full/libraries/" },
     doNotFollow: { path: "node_modules|/dist/" },
     tsPreCompilationDeps: true,
     combinedDependencies: true,

@@ -43,7 +43,8 @@ function writeProgram(name: string, price: number, newest = 2): string {
     `import { defineService } from ${JSON.stringify(LIBRARY)};
     const common = { name: "shop", initial: () => ({}) };
     const v1 = defineService({ ...common, commands: { price: () => 1 } });
-    const commands = { price: () => ${price}, path: () => process.env.PATH };
+    const caught = () => { try { return process.env.PATH; } catch { return null; } };
+    const commands = { price: () => ${price}, path: () => process.env.PATH, caught };
     const v2 = defineService({ ...common, version: 2, previous: v1, commands });
     const v3 = defineService({ ...common, version: 3, previous: v2, commands });
     export default v${newest};`,
@@ -111,7 +112,8 @@ test(
     const program = writeProgram("shop.mjs", 50, 3);
     await Promise.all([0, 1, 2].map((id) => local.startReplica(id)));
     expect(JSON.parse(await call("price"))).toBe(2);
-    expect(await call("path")).toContain("process.env.PATH cannot be used in a service");
+    for (const name of ["path", "caught"])
+      expect(await call(name)).toContain("process.env.PATH cannot be used in a service");
     expect(await destiny("upgrade", "--program", program, ...where)).toMatchObject({ code: 0 });
     expect(JSON.parse(await call("price"))).toBe(50);
   },

@@ -84,9 +84,15 @@ test("a failed command leaves no state, event or scheduled command, and gives a 
 test.each<[string, (context: Context) => unknown]>([
   ["crypto.randomUUID() cannot be used in a service", () => randomUUID()],
   ["Intl cannot be used in a service", () => new Intl.NumberFormat().format(1)],
+  ["Intl cannot be used in a service", () => void new Intl.DateTimeFormat().format()],
   ["the service threw a TypeError", () => (undefined as unknown as string).length],
   ["a command can emit at most", ({ emit }) => Array.from({ length: 5000 }, () => emit("a", 1))],
 ])("the rules of a replica hold: %s", (text, run) => expect(running(run)).rejects.toThrow(text));
+
+test("Date.now and Math.random that a module has stored give the agreed values", async () => {
+  const [now, random] = [Date.now, Math.random];
+  expect(await running(() => [now(), random()])).toEqual(await running(() => [1000, Math.random()]));
+});
 
 test("Date and Math.random give the agreed values in UTC, and the runner keeps its own", async () => {
   vi.stubEnv("TZ", "Asia/Tokyo");

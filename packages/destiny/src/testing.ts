@@ -117,8 +117,8 @@ const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { steps: true };
 
 /**
  * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors
- * that a client would get, whose `cause` is what the service threw. Built-in functions such as `Date.now` are
- * replaced only while a function of the service runs. Throws a `DestinyError` if a replica would not start
+ * that a client would get, whose `cause` is what the service threw. Built-in functions such as `Date.now`
+ * differ only while a function of the service runs. Throws a `DestinyError` if a replica would not start
  * with the service or the founding data.
  */
 export function testService<Commands, Queries, Events>(

@@ -100,6 +100,7 @@ test.each([
   ["returns no state", () => 7, /must return the new state/],
   ["returns no plain data", () => ({ at: new Map() }), /not plain data/],
   ["is async", async () => ({}), /must not be async/],
+  ["goes on after a use of Intl", () => ({ at: typeof new Intl.DateTimeFormat().format() }), /Intl cannot/],
   ["reads the clock", () => ({ at: Date.now() }), /Date.now\(\) cannot be used here/],
   ["writes too much", () => ({ text: "x".repeat(2 ** 24) }), /may write 16777216 bytes/],
 ])("a conversion that %s changes nothing", async (_, convert, message) => {

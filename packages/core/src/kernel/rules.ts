@@ -157,6 +157,16 @@ const FIRST_LEVEL = {
    */
   guardedResources: 5,
   /**
+   * A function of a service fails even if it catches an error of the guard, and a call is repeated if only
+   * its first run may have met the guard or the clock.
+   */
+  caughtViolations: 5,
+  /**
+   * Objects of a plain state inherit from `Object.prototype`, and a change to a frozen value of a collection
+   * throws outside strict mode too.
+   */
+  ordinaryObjects: 5,
+  /**
    * An upgrade names a digest of all modules that its program loads, packages included. Earlier versions
    * cannot compute that digest.
    */

@@ -187,7 +187,7 @@ function encodeEvent(
   return withSubjectInError(subject, () => {
     if (schema === undefined) return encodeData(data ?? null, ["data"], undefinedMembers);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
-    // objects lack the inherited members that a schema may use.
+    // objects may lack the inherited members that a schema uses.
     const copy = data === undefined ? data : copyData(data, ["data"], undefinedMembers);
     return encodeData(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
   });

@@ -1,11 +1,14 @@
 import { PlainDataError } from "./canonical-json.ts";
 import type { Growth } from "./growth.ts";
+import type { InheritedMembers } from "./inherited-members.ts";
 import type { Path } from "./plain-data.ts";
 
 /** The methods that a draft needs from the transaction to which it belongs. */
 export interface DraftOwner {
   /** Present while a quota limits the state. */
   readonly growth: Growth | undefined;
+  /** Present with the rule `ordinaryObjects`. */
+  readonly inherited: InheritedMembers | undefined;
   /** Throws if the transaction has ended. */
   checkReadable(): void;
   /** Throws unless a command is running. */
@@ -88,7 +91,8 @@ export abstract class Draft<Target extends object = object> {
 
   has(target: Target, key: string | symbol): boolean {
     this.owner.checkReadable();
-    return Array.isArray(target) ? key in target : Object.hasOwn(target, key);
+    if (Array.isArray(target)) return key in target;
+    return Object.hasOwn(target, key) || (typeof key === "string" && this.owner.inherited?.has(key) === true);
   }
 
   defineProperty(): never {

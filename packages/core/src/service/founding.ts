@@ -1,6 +1,7 @@
 import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { errorText } from "../kernel/thrown.ts";
 import type { Json } from "./canonical-json.ts";
+import { functionGuard } from "./function-guard.ts";
 import type { HeldState, StateRules } from "./held-state.ts";
 import { withOriginal } from "./original-error.ts";
 import { copyData } from "./plain-data.ts";
@@ -58,7 +59,7 @@ export function foundState<State>(
     throw new ConfigurationError(`${errorText(error)}${advice}`);
   }
   try {
-    return hold(rules, data);
+    return functionGuard().pure(() => hold(rules, data));
   } catch (error) {
     const message = `the function initial of the service "${name}" failed: ${errorText(error)}${advice}`;
     throw withOriginal(new ConfigurationError(message), error);

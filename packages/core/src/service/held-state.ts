@@ -1,6 +1,7 @@
 import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../kernel/rules.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
+import type { InheritedMembers } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { copyData } from "./plain-data.ts";
 import { CopyingTree } from "./released/copying-tree.ts";
@@ -17,9 +18,13 @@ export interface HeldState<State> {
   /** Throws a `ConfigurationError` if the state's declarations need a higher feature level. */
   setFeatureLevel?(featureLevel: number): void;
   /** Runs a command. If it throws, the state is as it was before. */
-  change<Result>(run: (state: State) => Result, invocation?: Invocation): Result;
+  change<Result>(
+    run: (state: State) => Result,
+    invocation?: Invocation,
+    inherited?: InheritedMembers,
+  ): Result;
   /** Runs a query. */
-  read<Result>(run: (state: State) => Result, invocation?: Invocation): Result;
+  read<Result>(run: (state: State) => Result, invocation?: Invocation, inherited?: InheritedMembers): Result;
 }
 
 /** The rules of a state that depend on the feature level. */
@@ -52,21 +57,28 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
     this.#tree = new CopyingTree(copyData(initial, ["state"]));
   }
 
-  change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {
+  change<Result>(
+    run: (state: State) => Result,
+    invocation?: Invocation,
+    inherited?: InheritedMembers,
+  ): Result {
     const tree = this.#tree;
     const result = this.rules.plainReferences
-      ? new Transaction(this.rules.undefinedMembers, invocation?.reserve).change(tree.root, (state) =>
-          run(state as State),
+      ? new Transaction(this.rules.undefinedMembers, invocation?.reserve, inherited).change(
+          tree.root,
+          (state) => run(state as State),
         )
       : tree.change(() => run(tree.draft as State));
     this.pages.invalidate();
     return result;
   }
 
-  read<Result>(run: (state: State) => Result): Result {
+  read<Result>(run: (state: State) => Result, _?: Invocation, inherited?: InheritedMembers): Result {
     const tree = this.#tree;
     if (this.rules.plainReferences)
-      return new Transaction(this.rules.undefinedMembers).read(tree.root, (state) => run(state as State));
+      return new Transaction(this.rules.undefinedMembers, undefined, inherited).read(tree.root, (state) =>
+        run(state as State),
+      );
     return tree.read(() => run(tree.draft as State));
   }
 

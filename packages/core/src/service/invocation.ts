@@ -118,6 +118,15 @@ export interface Invocation {
    */
   check(): void;
   /**
+   * Asks that the operation run again at once if it throws. Returns false if this run is the repetition.
+   */
+  repeat?(): boolean;
+  /**
+   * The latest agreed time, or 0, if this is the first run of an ordered operation whose `now` would throw.
+   * A run that has used this time must be repeated.
+   */
+  provisionalTime?(): number | undefined;
+  /**
    * Runs a function in which `Date.now()` and `Math.random()` throw. It is for code whose result must not
    * depend on the operation that happens to run it, such as the conversion of an entry. Absent where these
    * built-ins are not guarded.

@@ -3,10 +3,7 @@ import { Draft, isIndex } from "./draft.ts";
 
 type Members = Record<string, unknown>;
 
-/**
- * The proxy handler for a stored object during one transaction. The object has no inherited members, so a key
- * that a client chooses, such as `constructor`, is a key like any other.
- */
+/** The proxy handler for a stored object during one transaction. */
 export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members> {
   /**
    * The existing keys that the command assigned, and whether each is new. New keys are in the order of their
@@ -25,7 +22,8 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
   get(target: Members, key: string | symbol): unknown {
     this.owner.checkReadable();
     if (typeof key !== "string") return key === Symbol.toPrimitive ? toPrimitive : undefined;
-    return Object.hasOwn(target, key) ? this.owner.expose(target[key], this, key) : undefined;
+    if (Object.hasOwn(target, key)) return this.owner.expose(target[key], this, key);
+    return this.owner.inherited?.has(key) === true ? target[key] : undefined;
   }
 
   /**
@@ -39,16 +37,25 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const firstName = keys.findIndex((key) => !isIndex(key));
     if (firstName === -1) return keys;
     const names = keys.splice(firstName);
+    for (const name of names) this.owner.inherited?.noteText(name);
     const isNew = (key: string): boolean => this.#written?.get(key) === true;
     return keys.concat(names.filter((key) => !isNew(key)).sort(), names.filter(isNew));
   }
 
   getOwnPropertyDescriptor(target: Members, key: string | symbol): PropertyDescriptor | undefined {
-    if (!this.has(target, key)) return undefined;
+    this.owner.checkReadable();
+    if (!Object.hasOwn(target, key)) return undefined;
     return { value: this.get(target, key), writable: true, enumerable: true, configurable: true };
   }
 
-  set(target: Members, key: string | symbol, value: unknown): boolean {
+  set(target: Members, key: string | symbol, value: unknown, receiver: object): boolean {
+    // An assignment to an object that inherits from this one changes only that object.
+    if (
+      receiver !== this.proxy &&
+      this.owner.inherited &&
+      Object.prototype.isPrototypeOf.call(this.proxy, receiver)
+    )
+      return Reflect.set({}, key, value, receiver);
     this.owner.checkWritable();
     if (typeof key !== "string") this.refuse("a symbol as a key is not plain data");
     try {

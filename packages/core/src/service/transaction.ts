@@ -1,6 +1,7 @@
 import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 import type { Draft, DraftOwner, Location } from "./draft.ts";
 import { Growth } from "./growth.ts";
+import type { InheritedMembers } from "./inherited-members.ts";
 import { ListDraft } from "./list-draft.ts";
 import { ObjectDraft } from "./object-draft.ts";
 import { withPath } from "./plain-data.ts";
@@ -26,6 +27,7 @@ export class StateOutsideCommandError extends Error {
  */
 export class Transaction implements DraftOwner {
   readonly growth: Growth | undefined;
+  readonly inherited: InheritedMembers | undefined;
   readonly #reserve: ((bytes: number) => void) | undefined;
   /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
   readonly #drafts = new Map<object, Draft>();
@@ -41,9 +43,10 @@ export class Transaction implements DraftOwner {
 
   /**
    * `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. `reserve` is that of the
-   * invocation.
+   * invocation. Without `inherited`, objects inherit nothing.
    */
-  constructor(dropsUndefined = true, reserve?: (bytes: number) => void) {
+  constructor(dropsUndefined = true, reserve?: (bytes: number) => void, inherited?: InheritedMembers) {
+    this.inherited = inherited;
     this.#reserve = reserve;
     this.growth = reserve && new Growth((value) => this.unwrap(value));
     this.#dropsUndefined = dropsUndefined;
@@ -87,6 +90,7 @@ export class Transaction implements DraftOwner {
   }
 
   expose(value: unknown, parent: Draft, key: string): unknown {
+    if (typeof value === "string") this.inherited?.noteText(value);
     if (typeof value !== "object" || value === null) return value;
     const draft = this.#drafts.get(value);
     if (draft !== undefined) return draft.proxy;

@@ -7,7 +7,9 @@ import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "./checked-function.ts";
 import { describeService } from "./describe-service.ts";
 import { type Beginning, foundState } from "./founding.ts";
+import { functionGuard } from "./function-guard.ts";
 import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
+import { InheritedMembers } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { encodeData } from "./plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "./refusal.ts";
@@ -74,15 +76,24 @@ export class TypedService<State> implements Service {
     this.#isProvisional = false;
     // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
     return this.#heldState.change(
-      (state) => this.#run(call, state, invocation, this.#declarations),
+      (state) => functionGuard().call(() => this.#run(call, state, invocation, this.#declarations)),
       invocation,
+      this.#inheritedIn(operation),
     );
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
     const call = this.#parse(question, this.#parts.queries, invocation);
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
-    return this.#heldState.read((state) => this.#run(call, state, invocation, null), invocation);
+    return this.#heldState.read(
+      (state) => functionGuard().call(() => this.#run(call, state, invocation, null)),
+      invocation,
+      this.#inheritedIn(question),
+    );
+  }
+
+  #inheritedIn(call: Uint8Array): InheritedMembers | undefined {
+    return this.#rules.ordinaryObjects ? new InheritedMembers(call) : undefined;
   }
 
   describe(): ServiceDescription {

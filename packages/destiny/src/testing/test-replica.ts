@@ -23,13 +23,17 @@ import type { ClientNames } from "@destiny/node/genesis/genesis";
 import { inScope, setPortable } from "@destiny/node/service/built-ins/command-scope";
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
 import { CallUpgrade } from "@destiny/node/service/call-upgrade";
-import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
+import { guardStoredFunctions, withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { setFunctionObserver } from "@destiny/node/service/function-observer";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
 import { refuseUse, setResourcePolicy } from "@destiny/node/service/resource-guard";
+import { setViolationPolicy } from "@destiny/node/service/violations";
 import { unguardConsole } from "./unguarded-console.ts";
+
+// Now, because a test imports its service and the service's libraries next.
+guardStoredFunctions();
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;
@@ -177,6 +181,7 @@ export class TestReplica {
       const removePortableBuiltIns = installPortableBuiltIns();
       const wasPortable = setPortable(true);
       const policy = setResourcePolicy({ allow: this.#service.allow ?? [], onUse: refuseUse });
+      const violations = setViolationPolicy({ isStrict: true });
       const observer = setFunctionObserver((_, error) => {
         this.#thrown = error;
       });
@@ -193,6 +198,7 @@ export class TestReplica {
           setFunctionObserver(observer);
           setPortable(wasPortable);
           setResourcePolicy(policy);
+          setViolationPolicy(violations);
           removePortableBuiltIns();
         }
       }

@@ -3,9 +3,12 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import promisedTimers from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { FUNCTION_GUARD } from "@destiny/core/service/function-guard";
 import { currentScope } from "./built-ins/command-scope.ts";
 import { type AgreedValues, agreedValues } from "./guarded-invocation.ts";
 import { guardResources } from "./resource-guard.ts";
+import { markRandomPool, unusableResult } from "./unusable-values.ts";
+import { isStrictRun, provisionalTime, VIOLATION_GUARD, violation } from "./violations.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 /** The function that runs in place of a built-in function when a guarded service calls it. */
@@ -22,7 +25,7 @@ const LOCALE_REASON =
   "the result depends on the machine's locale and version of Node. Compare with <, and format in the client";
 
 const TIMER_FUNCTIONS = ["setTimeout", "setInterval", "setImmediate"];
-const NODE_RANDOM_FUNCTIONS = ["randomBytes", "randomFill", "randomFillSync", "randomInt", "randomUUID"];
+const NODE_RANDOM_FUNCTIONS = ["randomBytes", "randomFill", "randomInt", "randomUUID"];
 const NODE_KEY_GENERATORS = ["generateKeySync", "generateKeyPairSync", "generatePrimeSync"];
 
 let isInstalled = false;
@@ -42,11 +45,28 @@ export function installDeterminismGuard(): void {
   guardTimers();
   guardLocale();
   guardResources(assign);
+  assign(Reflect, FUNCTION_GUARD, VIOLATION_GUARD);
   // A service's state consists of proxies, which `structuredClone` refuses. So the proxies are replaced by
   // plain copies first.
   replaceBuiltIn(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
     original.call(self, withoutProxies(value, new Map()), ...rest),
   );
+  syncBuiltinESMExports();
+}
+
+/**
+ * Guards the clock's and the random functions for good, so that a module that stores one while it loads
+ * stores the replacement. For a test's process, which has the whole guard only during calls.
+ */
+export function guardStoredFunctions(): void {
+  if (restorers.length > 0) {
+    // The whole guard is installed, and covers these functions until it is removed.
+    restorers.unshift(guardStoredFunctions);
+    return;
+  }
+  guardClockFunctions();
+  guardRandomness();
+  restorers.length = 0;
   syncBuiltinESMExports();
 }
 
@@ -94,21 +114,23 @@ export function useUtc(): void {
   throw new ConfigurationError("the replica cannot set its time zone: start the process with TZ=UTC");
 }
 
-function guardClock(): void {
-  replaceBuiltIn(Date, "now", () => requireAgreedValues("Date.now").now());
+function guardClockFunctions(): void {
+  replaceBuiltIn(Date, "now", () => readClock("Date.now"));
   forbidFunctions(performance, "performance.", ["now"], CLOCK_REASON);
   forbidFunctions(process.hrtime, "process.hrtime.", ["bigint"], CLOCK_REASON);
   forbidFunctions(process, "process.", ["hrtime", "uptime"], CLOCK_REASON);
   const { Temporal } = globalThis as { Temporal?: { Now: object } };
   if (Temporal !== undefined)
     forbidFunctions(Temporal.Now, "Temporal.Now.", Object.getOwnPropertyNames(Temporal.Now), CLOCK_REASON);
+}
 
+function guardClock(): void {
+  guardClockFunctions();
   const NativeDate = Date;
   function GuardedDate(...args: unknown[]): unknown {
     const isGuarded = currentScope() === "guarded service";
-    if (new.target === undefined)
-      return isGuarded ? String(new NativeDate(requireAgreedValues("Date").now())) : NativeDate();
-    const given = isGuarded && args.length === 0 ? [requireAgreedValues("new Date").now()] : args;
+    if (new.target === undefined) return isGuarded ? String(new NativeDate(readClock("Date"))) : NativeDate();
+    const given = isGuarded && args.length === 0 ? [readClock("new Date")] : args;
     return Reflect.construct(NativeDate, given, new.target === GuardedDate ? NativeDate : new.target);
   }
   Object.defineProperties(GuardedDate, Object.getOwnPropertyDescriptors(NativeDate));
@@ -118,20 +140,40 @@ function guardClock(): void {
   assign(globalThis, "Date", GuardedDate);
 }
 
+function readClock(name: string): number {
+  const values = requireAgreedValues(name);
+  return provisionalTime() ?? values.now();
+}
+
 /**
  * The agreed time and random numbers of the running command or query. Throws in a service's `initial`, which
  * has none, because every replica runs it at another time.
  */
 function requireAgreedValues(name: string): AgreedValues {
   const values = agreedValues();
-  if (values === undefined) throw new Error(`${name}() cannot be used here: ${NOT_AGREED_REASON}`);
+  if (values === undefined) throw violation(`${name}() cannot be used here: ${NOT_AGREED_REASON}`);
   return values;
 }
 
 function guardRandomness(): void {
   replaceBuiltIn(Math, "random", () => requireAgreedValues("Math.random").random());
-  forbidFunctions(Object.getPrototypeOf(crypto), "crypto.", ["getRandomValues", "randomUUID"], RANDOM_REASON);
+  forbidFunctions(Object.getPrototypeOf(crypto), "crypto.", ["randomUUID"], RANDOM_REASON);
   forbidFunctions(nodeCrypto, "crypto.", [...NODE_RANDOM_FUNCTIONS, ...NODE_KEY_GENERATORS], RANDOM_REASON);
+  forbidFilling(Object.getPrototypeOf(crypto), "getRandomValues");
+  forbidFilling(nodeCrypto, "randomFillSync");
+}
+
+/** Forbids a function that fills an array with random bytes, and the use of a pool that it has filled. */
+function forbidFilling(owner: object, name: string): void {
+  const message = forbiddenCallText(`crypto.${name}`, RANDOM_REASON);
+  const guarded = new Proxy(Reflect.get(owner, name) as AnyFunction, {
+    apply(original, self, args) {
+      markRandomPool(args[0], message);
+      if (currentScope() === "guarded service") throw violation(message);
+      return Reflect.apply(original, self, args);
+    },
+  });
+  assign(owner, name, guarded);
 }
 
 function guardTimers(): void {
@@ -170,9 +212,13 @@ function guardLocale(): void {
 }
 
 function guardIntlMethods(prototype: object): void {
+  const message = `Intl cannot be used in a service: ${LOCALE_REASON}`;
   const substitute = (): never => {
-    throw new Error(`Intl cannot be used in a service: ${LOCALE_REASON}`);
+    throw violation(message);
   };
+  // Libraries call `format()` to test a time zone, and after an error would cache that the zone is unknown.
+  const substituteBound: Substitute = (_original, _self, args) =>
+    args.length === 0 && isStrictRun() ? unusableResult(message) : substitute();
   for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     if (name !== "constructor" && get === undefined) replaceBuiltIn(prototype, name, substitute);
     if (get === undefined || (name !== "compare" && name !== "format")) continue;
@@ -181,7 +227,7 @@ function guardIntlMethods(prototype: object): void {
     // functions are guarded.
     Object.defineProperty(prototype, name, {
       get(this: unknown) {
-        return wrapBuiltIn(get.call(this) as AnyFunction, substitute);
+        return wrapBuiltIn(get.call(this) as AnyFunction, substituteBound);
       },
     });
   }
@@ -190,13 +236,13 @@ function guardIntlMethods(prototype: object): void {
 function forbidFunctions(owner: object, prefix: string, names: readonly string[], reason: string): void {
   for (const name of names) {
     replaceBuiltIn(owner, name, () => {
-      throw forbiddenCallError(prefix + name, reason);
+      throw violation(forbiddenCallText(prefix + name, reason));
     });
   }
 }
 
-function forbiddenCallError(name: string, reason: string): Error {
-  return new Error(`${name}() cannot be used in a service: ${reason}`);
+function forbiddenCallText(name: string, reason: string): string {
+  return `${name}() cannot be used in a service: ${reason}`;
 }
 
 function replaceBuiltIn(owner: object, name: string, substitute: Substitute): void {
@@ -204,7 +250,7 @@ function replaceBuiltIn(owner: object, name: string, substitute: Substitute): vo
   if (typeof original === "function") assign(owner, name, wrapBuiltIn(original as AnyFunction, substitute));
 }
 
-function assign(owner: object, name: string, value: unknown): void {
+function assign(owner: object, name: PropertyKey, value: unknown): void {
   const original: unknown = Reflect.get(owner, name);
   const isOwn = Object.hasOwn(owner, name);
   Reflect.set(owner, name, value);

@@ -18,6 +18,9 @@ import { surviveLateErrors } from "./late-errors.ts";
 import { installPortableBuiltIns } from "./portable/portable-built-ins.ts";
 import { usePortablePowers } from "./portable/portable-powers.ts";
 import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";
+import { repeatThrough, setViolationPolicy, type ViolationPolicy } from "./violations.ts";
+
+type Policy = ResourcePolicy & Pick<ViolationPolicy, "onCaught">;
 
 interface WithFeatureLevel {
   readonly featureLevel?: number | undefined;
@@ -30,15 +33,16 @@ interface Origin {
 }
 
 /**
- * Installs the determinism guard and sets the time zone, if the cluster's feature level asks for both.
+ * Installs the determinism guard, and sets the time zone if the cluster's feature level guards commands.
  * Returns whether it does. From level 4 on, also selects the portable built-ins.
  */
 export function guardProcess(parameters: WithFeatureLevel): boolean {
   const isPortable = rulesOf(parameters).portableBuiltIns;
   setPortable(isPortable);
   if (isPortable) usePortablePowers();
-  if (!rulesOf(parameters).guardedCommands) return false;
+  // At every level, because a module keeps the functions that it has stored when the level is raised.
   installDeterminismGuard();
+  if (!rulesOf(parameters).guardedCommands) return false;
   useUtc();
   return true;
 }
@@ -70,23 +74,27 @@ export function guardService(
   service: Service,
   { featureLevel = 1, founding, continues }: WithFeatureLevel & Origin,
   log: HostLog,
-  { allow = service.allow ?? [], onUse = () => undefined }: Partial<ResourcePolicy> = {},
+  { allow = service.allow ?? [], onUse = () => undefined, onCaught = () => undefined }: Partial<Policy> = {},
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
   const isGuarded = guardProcess({ featureLevel });
   setResourcePolicy({ allow, onUse: rulesOf({ featureLevel }).guardedResources ? refuseUse : onUse });
+  setViolationPolicy({ isStrict: rulesOf({ featureLevel }).caughtViolations, onCaught });
   const scope = isGuarded ? "guarded service" : "unguarded service";
   runInitial(() => inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues)));
   const enter: typeof runGuarded = isGuarded
     ? runGuarded
     : (invocation, call) => inScope(scope, () => call(invocation));
   const run: typeof runGuarded = (invocation, call) => {
+    repeatThrough(invocation);
     try {
       return enter(invocation, call);
     } catch (error) {
       noteRefusedChange(error, log);
       throw error;
+    } finally {
+      repeatThrough(undefined);
     }
   };
   return {
@@ -120,12 +128,7 @@ function runInitial(run: () => void): void {
  * The service as the cluster of this genesis runs it: at its feature level, with its founding data, and
  * guarded. Throws as {@link guardService}.
  */
-export function guardForGenesis(
-  service: Service,
-  genesis: Genesis,
-  log: HostLog,
-  policy?: ResourcePolicy,
-): Service {
+export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog, policy?: Policy): Service {
   const { founding, start } = genesis;
   return guardService(
     service,

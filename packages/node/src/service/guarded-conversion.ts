@@ -6,6 +6,7 @@ import { inScope } from "./built-ins/command-scope.ts";
 import { withDeterminismGuard } from "./determinism-guard.ts";
 import { observed } from "./function-observer.ts";
 import { runGuarded } from "./guarded-invocation.ts";
+import { VIOLATION_GUARD } from "./violations.ts";
 
 /**
  * After this time, the trial of a conversion that reads no new entries counts as an endless loop. Code that
@@ -99,7 +100,7 @@ function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result
  */
 function runUnderGuard<Result>(version: string, run: () => Result): Result {
   return observed(`the conversion to version ${version}`, () =>
-    withDeterminismGuard(() => runGuarded(undefined, run)),
+    withDeterminismGuard(() => runGuarded(undefined, () => VIOLATION_GUARD.pure(run))),
   );
 }
 

@@ -12,6 +12,7 @@ import v8 from "node:v8";
 import workerThreads from "node:worker_threads";
 import type { Resource } from "@destiny/core/service/resources";
 import { currentScope } from "./built-ins/command-scope.ts";
+import { violation, withoutNoting } from "./violations.ts";
 
 /** How the guard treats a service's use of its machine. */
 export interface ResourcePolicy {
@@ -84,7 +85,7 @@ let policy: ResourcePolicy = { allow: [], onUse: () => undefined };
  * The `onUse` of feature level 5. Its text becomes part of replies, so a change needs a new feature level.
  */
 export function refuseUse(resource: Resource, name: string): never {
-  throw new Error(
+  throw violation(
     `${name} cannot be used in a service: each replica has its own ${resource}. ` +
       `Pass data as an argument or as founding data, or define the service with allow: ["${resource}"]`,
   );
@@ -134,8 +135,12 @@ function isRestricted(resource: Resource): boolean {
 
 function guardFunction(original: AnyFunction, resource: Resource, name: string): AnyFunction {
   function apply(target: AnyFunction, self: unknown, args: unknown[]): unknown {
-    if (isRestricted(resource) && !isHarmless(name, args[0]) && !isCalledFrom(ERROR_DESCRIBERS, apply))
-      policy.onUse(resource, name);
+    if (isRestricted(resource) && !isHarmless(name, args[0]) && !isCalledFrom(ERROR_DESCRIBERS, apply)) {
+      // Node catches errors of calls that it makes only on some machines, such as those that print in colour.
+      if (isCalledFrom(/^node:internal\/(?!modules)/, apply))
+        withoutNoting(() => policy.onUse(resource, name));
+      else policy.onUse(resource, name);
+    }
     return Reflect.apply(target, self, args);
   }
   return new Proxy(original, {

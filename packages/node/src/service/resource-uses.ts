@@ -2,15 +2,17 @@ import type { Rules } from "@destiny/core/kernel/rules";
 import type { Resource } from "@destiny/core/service/resources";
 import type { HostLog } from "../observability/host-log.ts";
 import { inScope } from "./built-ins/command-scope.ts";
+import { describeError } from "./error-description.ts";
 
 /**
- * Records what a service below feature level 5 uses of its machine, so that raising the level does not break
- * the service.
+ * Records what a service below feature level 5 uses of its machine, and whether it catches errors of the
+ * guard, so that raising the level does not break the service.
  */
 export class ResourceUses {
   readonly #log: HostLog;
   /** The first use of each resource. */
   readonly #uses = new Map<Resource, string>();
+  #caught: Error | undefined;
 
   constructor(log: HostLog) {
     this.#log = log;
@@ -27,10 +29,24 @@ export class ResourceUses {
     );
   };
 
+  readonly noteCaught = (violation: Error): void => {
+    if (this.#caught !== undefined) return;
+    this.#caught = violation;
+    this.#log("warn", "the service has gone on after an error of the guard, so a result may be wrong", {
+      error: describeError(violation),
+    });
+  };
+
   /**
    * Why this version of the service is not ready for these rules; null if no use was seen that they refuse.
    */
   flawAt(rules: Rules): string | null {
+    if (rules.caughtViolations && this.#caught !== undefined) {
+      return (
+        `the service has caught an error that fails the call at feature level 5 (${this.#caught.message}): ` +
+        "first upgrade to a version without that use"
+      );
+    }
     if (!rules.guardedResources || this.#uses.size === 0) return null;
     return (
       `the service has used ${[...this.#uses.values()].join(", ")}, which feature level 5 refuses: ` +

@@ -136,7 +136,11 @@ export class ServiceVersions {
     const uses = this.#runningEpoch?.place === place ? this.#runningEpoch.uses : new ResourceUses(log);
     let { service } = convertible;
     if (!(made instanceof KeyValue)) {
-      const guarded = guardForGenesis(service, genesis, log, { allow: made.allow ?? [], onUse: uses.note });
+      const guarded = guardForGenesis(service, genesis, log, {
+        allow: made.allow ?? [],
+        onUse: uses.note,
+        onCaught: uses.noteCaught,
+      });
       service = watch?.(guarded) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
       const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;

@@ -176,14 +176,13 @@ export class OperationRunner {
     const isCommand = operation[0] === OperationKind.Command;
     if (!isCommand && operation[0] !== OperationKind.Query) return MALFORMED;
     const body = operation.subarray(1);
+    const { units } = this.work;
     let result: Uint8Array;
     if (isCommand) invocation?.beginCommand();
     try {
       result = isCommand ? service.apply(body, invocation) : service.query(body, invocation);
     } catch (error) {
-      const failure = invocation?.endCommand(false) ?? this.#failure(error);
-      onCall?.({ operation, occasion, outcome: failure, error });
-      return failure;
+      return this.#endFailed(operation, occasion, error, units);
     }
     // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
     const outcome: Outcome =
@@ -191,6 +190,17 @@ export class OperationRunner {
       (result.length > this.#resultBytesMax ? TOO_LARGE : { ok: true, result });
     onCall?.({ operation, occasion, outcome, error: undefined });
     return outcome;
+  }
+
+  /** Ends a run that has thrown. `units` is the work before that run. */
+  #endFailed(operation: Uint8Array, occasion: Occasion, error: unknown, units: number): Outcome | null {
+    const failure = this.#invocation?.endCommand(false) ?? this.#failure(error);
+    const repeats = this.#invocation?.beginRepetition() === true;
+    this.#options.onCall?.({ operation, occasion, outcome: repeats ? null : failure, error });
+    if (!repeats) return failure;
+    // Other replicas may need only one run, and all must count the same work.
+    this.work.units = units;
+    return this.#call(operation, occasion);
   }
 
   #failure(error: unknown): Outcome | null {

@@ -78,6 +78,7 @@ export class RunningInvocation implements Invocation {
   #operationIndex = 0;
   #isInCommand = false;
   #needsTime = false;
+  #repetition: "none" | "requested" | "running" = "none";
   #events: ServiceEvent[] = [];
   #eventBytes = 0;
   #scheduleChanges: ScheduleChanges | null = null;
@@ -131,6 +132,27 @@ export class RunningInvocation implements Invocation {
     this.isBundled = isBundled;
     this.#operationIndex = index;
     this.#needsTime = false;
+    this.#repetition = "none";
+  }
+
+  repeat(): boolean {
+    if (this.#repetition === "running") return false;
+    this.#repetition = "requested";
+    return true;
+  }
+
+  /** Begins the operation again if {@link repeat} has asked for that, and returns whether it has. */
+  beginRepetition(): boolean {
+    if (this.#repetition !== "requested") return false;
+    this.#repetition = "running";
+    this.#needsTime = false;
+    return true;
+  }
+
+  provisionalTime(): number | undefined {
+    const { time, origin } = this.#occasion;
+    if (typeof time === "number" || origin === null || this.#repetition === "running") return undefined;
+    return this.#options.schedule?.latestTime ?? 0;
   }
 
   /** Allows events and scheduled commands until {@link endCommand}. */

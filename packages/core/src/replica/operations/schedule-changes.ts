@@ -22,6 +22,8 @@ export interface ScheduleDemand {
 
 /** The schedule, to which a command's changes are applied. */
 export interface ScheduleSink {
+  /** The time on which the replicas have agreed last. */
+  readonly latestTime?: number;
   /** The number of the command that was added last. No number is used twice. */
   readonly lastNumber: number;
   /** The reason why the commands cannot be scheduled; null if they can. */

@@ -34,6 +34,10 @@ export class CommandScheduler implements ScheduleSink {
     this.#time = time;
   }
 
+  get latestTime(): number {
+    return this.#time.serviceTime;
+  }
+
   get runsSteps(): boolean {
     return this.#time.turns !== undefined && this.#options.isForLeases;
   }

@@ -1,5 +1,6 @@
 // Runs a user's conversions and key functions on one entry, and names the entry in their errors.
 import { decodeJson, type Json } from "../canonical-json.ts";
+import { functionGuard } from "../function-guard.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { VALUE_BYTES_MAX } from "../key-value.ts";
 import { withOriginal } from "../original-error.ts";
@@ -46,7 +47,7 @@ export function convertEntry(
   let thrown: unknown;
   const run = (convert: EntryFunction, subject: string): string | null => {
     try {
-      const value = synchronous(convert(decodeJson(json), key), "the function");
+      const value = functionGuard().pure(() => synchronous(convert(decodeJson(json), key), "the function"));
       if (value === undefined) throw new Error("the function must return the new value");
       json = encodeValue(layout.name, key, value);
       return null;
@@ -86,7 +87,9 @@ export function indexKeysOf(
   const value = freeze(decodeJson(json));
   for (const { name, id } of layout.indexes) {
     try {
-      const indexKey = synchronous(rules.indexes.get(name)?.(value, key), "the function");
+      const indexKey = functionGuard().pure(() =>
+        synchronous(rules.indexes.get(name)?.(value, key), "the function"),
+      );
       if (indexKey !== undefined && indexKey !== null) keys[id] = encodeIndexKey(indexKey);
     } catch (error) {
       const subject = `the key function of the index ${name} failed for the entry ${quoted(key)} of ${layout.name}`;

@@ -12,6 +12,7 @@ import { KEY_BYTES_MAX } from "../key-value.ts";
 import { encodeValue, freeze } from "./entry-functions.ts";
 import { checkKeyCursor } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf } from "./ranges.ts";
+import { readOnly } from "./read-only.ts";
 import { StoredIndex } from "./stored-index.ts";
 import type { Table } from "./table.ts";
 
@@ -47,7 +48,8 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     const bytes = this.#table.read(key);
     if (bytes === undefined) return undefined;
     const value = decodeJson(bytes);
-    if (typeof value !== "object" || open === null || !open.countRead(bytes.length)) return freeze(value);
+    if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
+      return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
     open.set(entryName, value, this.#saverOf(key, value, new Uint8Array(bytes)));
     return value;
   }

@@ -1,0 +1,21 @@
+import { type Json, PlainDataError } from "../canonical-json.ts";
+
+const REFUSING_CHANGES: ProxyHandler<object> = { set: refuse, deleteProperty: refuse };
+
+/**
+ * Freezes a value deeply, and makes every change throw. Freezing alone is not enough: JavaScript ignores the
+ * changes of code outside strict mode, such as Lodash.
+ */
+export function readOnly(value: Json): Json {
+  if (typeof value !== "object" || value === null) return value;
+  const members = value as Record<string, Json>;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value))
+    members[key] = readOnly(members[key] as Json);
+  return new Proxy(Object.freeze(value), REFUSING_CHANGES) as Json;
+}
+
+function refuse(): never {
+  throw new PlainDataError(
+    "a value of a collection is read only in a query, and after a command has read 16 MiB: change a copy",
+  );
+}

@@ -1,0 +1,20 @@
+/** Runs a user's functions, and throws if one has used a forbidden built-in (docs/adr/libraries.md). */
+export interface FunctionGuard {
+  /** Runs a command or query, whose changes the caller undoes if this method throws. */
+  call<Result>(run: () => Result): Result;
+  /** Runs a function that changes nothing, perhaps twice. */
+  pure<Result>(run: () => Result): Result;
+}
+
+/**
+ * The member of `Reflect` under which a process installs its guard. A variable would not do, because a
+ * service may import another copy of this package than its replica.
+ */
+export const FUNCTION_GUARD: symbol = Symbol.for("destiny.function-guard");
+
+const NO_GUARD: FunctionGuard = { call: (run) => run(), pure: (run) => run() };
+
+/** The guard of this process. */
+export function functionGuard(): FunctionGuard {
+  return (Reflect.get(Reflect, FUNCTION_GUARD) as FunctionGuard | undefined) ?? NO_GUARD;
+}
