@@ -6,6 +6,9 @@ import { type Clients, VALUE_BYTES } from "./clients.ts";
 
 type Method = "Put" | "Range";
 
+/** The first call indexes the keys of earlier loads, which can outlast its deadline. A repeat continues. */
+const FIRST_CALL_REPEATS = 20;
+
 /** Callers of etcd's API at `destiny gateway`, on one connection. Each has its own key, so no two reads are equal. */
 export async function grpcClients(cluster: BenchCluster, count: number, method: Method): Promise<Clients> {
   const session = connect((await cluster.standaloneGateway()).etcdUrl);
@@ -17,6 +20,11 @@ export async function grpcClients(cluster: BenchCluster, count: number, method: 
     await finished(stream.on("response", note).on("trailers", note).end(grpcRequestOf(name, key)).resume());
     if (answer["grpc-status"] !== "0") throw new Error(`${path} has failed: ${answer["grpc-message"]}`);
   };
+  const begin = (repeats: number): Promise<void> =>
+    call("Range", "load-0").catch((error: Error) =>
+      repeats > 0 && error.message.includes("timed out") ? begin(repeats - 1) : Promise.reject(error),
+    );
+  await begin(FIRST_CALL_REPEATS);
   const keys = Array.from({ length: count }, (_, index) => `load-${index}`);
   await Promise.all(keys.map((key) => call("Put", key)));
   return { senders: keys.map((key) => () => call(method, key)), close: async () => session.destroy() };
