@@ -69,6 +69,8 @@ describe.each(versionsOf("etcdctl", "version"))("etcdctl %s", (_, path) => {
   beforeEach(async ({ skip }) => {
     needs({ skip }, "etcdctl");
     program = path;
+    // The put waits for the end of an earlier case's large deletion, which `check perf` would measure.
+    await client.put("first").value("");
     await client.delete().all();
   });
 
