@@ -47,6 +47,7 @@ const COMMANDS = [
   "load",
   "experiment",
   "claims",
+  "data",
   "inspect",
 ] as const;
 

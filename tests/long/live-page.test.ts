@@ -1,7 +1,8 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
-import { Command } from "../support/command.ts";
+import { Command, destiny } from "../support/command.ts";
+import { withInvoices } from "../support/invoices-cluster.ts";
 import { NOTES_FILE } from "../support/notes-service.ts";
 import { pause, until } from "../support/until.ts";
 
@@ -51,6 +52,8 @@ async function open(url: string): Promise<{ readonly page: Page; readonly compla
   return { page, complaints };
 }
 
+const row = (page: Page, key: string) => page.locator(`#data tr[data-key="${key}"]`);
+
 const put = async (page: Page, value: string): Promise<void> => {
   await page.getByLabel("Value").fill(value);
   await page.getByRole("button", { name: "Put" }).click();
@@ -85,6 +88,7 @@ test("a command is followed to its proof, and the cluster survives a kill that t
   expect(page.url()).not.toContain("key");
   await put(page, "one");
   await page.getByText("Proven").waitFor(PATIENCE);
+  await row(page, "greeting").getByText('"one"').waitFor(PATIENCE);
 
   await page.getByRole("button", { name: "Send commands" }).click(PATIENCE);
   await until("some are answered", async () => (await answered(page)) > 20);
@@ -176,6 +180,68 @@ test("the pages of a service name it, call it by a form, and show its events, wi
   await page.getByLabel("Argument").fill('{"text":"after the kill","stars":1}');
   await page.getByRole("button", { name: "Call" }).click();
   await page.getByRole("list", { name: "Events" }).getByText("after the kill").waitFor(PATIENCE);
+  await row(page, "notes").getByRole("button").click(PATIENCE);
+  await row(page, "1").getByText("after the kill").waitFor(PATIENCE);
   const refused = await fetch(`${new URL(cluster.page).origin}/call/all`, { method: "POST" });
   expect(refused.status, "a call needs the page's key").toBe(403);
 });
+
+test("a service's data needs the page's key and origin, and a replica's gateway does not serve it", async () => {
+  const { origin, hash } = new URL(cluster.page);
+  const key = { "Destiny-Key": hash.slice("#key=".length) };
+  const status = async (server: string, headers: Record<string, string>): Promise<number> =>
+    (await fetch(`${server}/data`, { method: "POST", body: '{"view":"state"}', headers })).status;
+  expect(await status(origin, key)).toBe(200);
+  expect(await status(origin, {})).toBe(403);
+  expect(await status(origin, { ...key, Origin: "http://other.example" })).toBe(403);
+  expect((await fetch(`${origin}/data`)).status).toBe(404);
+  expect(await status(`${cluster.replicas[1]?.http}`, key)).toBe(404);
+});
+
+test("the page and destiny data show entries, indexes, calls, scheduled commands and events, with text as text", () =>
+  withInvoices(async ({ page: url, directory, bank }) => {
+    const { page, complaints } = await open(url);
+    const shows = (text: string | RegExp) => page.locator("#data").getByText(text).first().waitFor(PATIENCE);
+    await shows("Nothing is stored here yet.");
+    const memo = `<img src=x>\u001b[2J\u009b\u202e${"long".repeat(100)}`;
+    await Promise.all(Array.from({ length: 21 }, (_, cents) => bank.issue({ payer: "acme", cents, memo })));
+    await expect(bank.pay(memo)).rejects.toThrow("TypeError");
+    await row(page, "inv-101").getByText("<img src=x>").click(PATIENCE);
+    await shows("long".repeat(100));
+    await page.getByRole("button", { name: "Next" }).click(PATIENCE);
+    await row(page, "inv-121").waitFor(PATIENCE);
+    await page.getByLabel("Index").selectOption("byPayer");
+    await page.getByLabel("Prefix").fill('["acme", 7]');
+    await expect.poll(() => page.locator("#data tbody b").allTextContents(), PATIENCE).toEqual(["inv-108"]);
+
+    await page.setViewportSize({ width: 375, height: 700 });
+    const line = /invoices-service\.ts:35:/;
+    for (const [name, text] of [
+      ["Calls", line],
+      ["Scheduled", "scheduled-1"],
+      ["Events", '"bank"'],
+    ] as const) {
+      await page.getByRole("tab", { name }).click(PATIENCE);
+      await shows(text);
+      expect(await page.locator("main img").count()).toBe(0);
+      expect(await page.getByRole("tabpanel").evaluate((each) => each.scrollWidth - each.clientWidth)).toBe(
+        0,
+      );
+    }
+    expect(complaints).toEqual([]);
+
+    const { stdout } = await destiny("data", "calls", "--failed", "--dir", directory);
+    expect(stdout).toMatch(line);
+    expect(stdout).toContain("command pay by bank (");
+    expect(stdout).toContain("\\u001b[2J\\u009b\\u202e");
+    const entry = await destiny(
+      "data",
+      "state",
+      "invoices",
+      "inv-101",
+      "--json",
+      "--dir",
+      `${directory}/replica-0`,
+    );
+    expect(JSON.parse(entry.stdout).rows).toMatchObject([{ key: "inv-101", value: { memo } }]);
+  }));

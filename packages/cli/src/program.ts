@@ -49,6 +49,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   events: async () => (await import("./commands/events.ts")).eventsCommand(),
   verify: async () => (await import("./commands/verify.ts")).verifyCommand(),
   status: async () => (await import("./commands/status.ts")).statusCommand(),
+  data: async () => (await import("./commands/data.ts")).dataCommand(),
   follow: async () => (await import("./commands/follow.ts")).followCommand(),
   audit: async () => (await import("./commands/audit.ts")).auditCommand(),
   bench: async () => (await import("./commands/bench.ts")).benchCommand(),

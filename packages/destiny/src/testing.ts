@@ -14,6 +14,7 @@ import { DestinyError, toDestinyError } from "./errors.ts";
 import type { ClusterOptions, TestCluster } from "./testing/cluster-types.ts";
 import { testId, testNames } from "./testing/test-keys.ts";
 import { type Ran, TestReplica } from "./testing/test-replica.ts";
+import { type ReadonlyState, readonlyState } from "./testing/test-state.ts";
 import type { Transport } from "./transport.ts";
 
 export { type ClusterOptions, type TestCluster, testId };
@@ -76,7 +77,7 @@ export interface ScheduledRun {
 }
 
 /** One service with its own state, clock and events. */
-export interface TestedService<Commands, Queries, Events = AnyEvents> {
+export interface TestedService<Commands, Queries, Events = AnyEvents, State = unknown> {
   /** The calls of a client, as `service(db)` gives them. Its id is `testId(name)`, as in `startCluster`. */
   client(name: string): Calls<Commands> & Calls<Queries>;
   /**
@@ -95,10 +96,10 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
    * If the conversion fails, or a scheduled command could not run, throws and changes nothing. Single entries
    * for which `convertEach` or a new index fails do not stop the upgrade, and are listed in `conversions`.
    */
-  upgrade<NextCommands, NextQueries, NextEvents>(
-    next: Service<NextCommands, NextQueries, NextEvents>,
+  upgrade<NextCommands, NextQueries, NextEvents, NextState = unknown>(
+    next: Service<NextCommands, NextQueries, NextEvents, NextState>,
     options?: UpgradeOptions,
-  ): TestedService<NextCommands, NextQueries, NextEvents>;
+  ): TestedService<NextCommands, NextQueries, NextEvents, NextState>;
   /**
    * Runs `count` background steps, or all that are left. A step converts up to 1,000 entries, or fewer with
    * indexes.
@@ -106,6 +107,11 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
   runSteps(count?: number): void;
   /** The collections whose conversions or indexes are unfinished, as `destiny status --json` lists them. */
   readonly conversions: CollectionProgress[];
+  /**
+   * The state in the version in force: a frozen copy of a plain state, or the collections without `set` and
+   * `delete`. A state with its own `snapshot` is a restored copy.
+   */
+  readonly state: ReadonlyState<State>;
   /** The agreed time, which only `advance` changes. */
   readonly now: number;
   /** All events so far, the oldest first. */
@@ -121,17 +127,17 @@ const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { steps: true };
  * differ only while a function of the service runs. Throws a `DestinyError` if a replica would not start
  * with the service or the founding data.
  */
-export function testService<Commands, Queries, Events>(
-  service: Service<Commands, Queries, Events>,
+export function testService<Commands, Queries, Events, State = unknown>(
+  service: Service<Commands, Queries, Events, State>,
   options: TestOptions = {},
-): TestedService<Commands, Queries, Events> {
+): TestedService<Commands, Queries, Events, State> {
   return testedOn(start(service, options), service);
 }
 
-function testedOn<Commands, Queries, Events>(
+function testedOn<Commands, Queries, Events, State>(
   replica: TestReplica,
-  service: Service<Commands, Queries, Events>,
-): TestedService<Commands, Queries, Events> {
+  service: Service<Commands, Queries, Events, State>,
+): TestedService<Commands, Queries, Events, State> {
   return {
     upgrade(next, options) {
       checkOptionNames(options, UPGRADE_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
@@ -157,6 +163,9 @@ function testedOn<Commands, Queries, Events>(
     },
     advance: (millis) =>
       replica.advanceTo(replica.now + checkMillis("the argument of advance", millis)).map(toRun),
+    get state() {
+      return readonlyState((run) => replica.read(run)) as ReadonlyState<State>;
+    },
     get now() {
       return replica.now;
     },

@@ -6,6 +6,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { CallForm } from "./call-form.tsx";
 import { Charts } from "./charts.tsx";
+import { Data } from "./data/data.tsx";
 import { Events } from "./events.tsx";
 import { Follow } from "./follow.tsx";
 import { Headline } from "./headline.tsx";
@@ -44,18 +45,16 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
   const hasAccess = local === null || key !== null;
   const mayWrite = cluster.keyValue && hasAccess;
   const service = useService(!cluster.keyValue);
-  const runs = serviceOf(report, service);
+  const data = <Data isLocal={local !== null} />;
   return (
     <>
-      <Header>
-        {runs !== null && <strong>{runs}</strong>}
-        {`${runs === null ? "" : ", on "}${view.replicas.length} replicas ${whereOf(report)}, protocol ${cluster.protocol}${epochOf(report)}`}
-      </Header>
+      <ClusterHeader report={report} runs={serviceOf(report, service)} size={view.replicas.length} />
       <main class={lost === false ? undefined : "stale"}>
         {lost}
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
         <Survival report={report} />
         <OwnService service={service} mayCall={hasAccess} follow={follow} />
+        {!cluster.keyValue && data}
         <Charts report={report} series={series} members={view.replicas.map(({ member }) => member)} />
         <Replicas
           view={view}
@@ -64,6 +63,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
           change={local?.change}
           regions={local?.regions}
         />
+        {cluster.keyValue && data}
         <Log replicas={replicas} chosen={place} choose={follow} />
         <Follow
           place={place}
@@ -79,6 +79,17 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
       )}
     </>
   );
+}
+
+interface ClusterHeaderProps { readonly report: LiveReport; readonly runs: string | null; readonly size: number }
+
+function ClusterHeader({ report, runs, size }: ClusterHeaderProps): JSX.Element {
+ return (
+      <Header>
+        {runs !== null && <strong>{runs}</strong>}
+        {`${runs === null ? "" : ", on "}${size} replicas ${whereOf(report)}, protocol ${report.cluster.protocol}${epochOf(report)}`}
+      </Header>
+);
 }
 
 /** The service of the newest epoch that a replica reports. A cluster need not name its service, which the gateway then describes. */
@@ -116,6 +127,7 @@ function Header({ children }: { readonly children?: JSX.Element["props"]["childr
       <img src="./page.svg" alt="" width="26" height="26" />
       <h1>Destiny</h1>
       <p>{children}</p>
+      {children !== undefined && <a href="#data">See the data</a>}
     </header>
   );
 }

@@ -1,3 +1,4 @@
+import type { DataQuestion, DataReport } from "@destiny/node/data/data-report";
 import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
 import type { LiveReport, SlotReport } from "@destiny/node/gateway/live/live-report";
 
@@ -57,6 +58,14 @@ export async function putKey(name: string, value: string): Promise<OrderPosition
 /** The name, version and calls of the cluster's own service. */
 export async function fetchService(): Promise<ServiceFacts> {
   return (await call("/call")).json();
+}
+
+/** Reads a page of a replica's data. Only the server of `destiny up` answers, and only with the key. */
+export async function fetchData(question: DataQuestion): Promise<DataReport> {
+  const response = await call("/data", { method: "POST", body: JSON.stringify(question) }, 60_000);
+  const answer: DataReport | { readonly unavailable: string } = await response.json();
+  if ("unavailable" in answer) throw new Error(answer.unavailable);
+  return answer;
 }
 
 /** Calls a command or query. `argument` is JSON, or empty for no argument. */

@@ -363,6 +363,7 @@ function tableOf(cluster: LocalCluster, page: string, placement?: Placement): st
     ...(!isKeyValue && first ? [`  curl ${urlOf(first)}/`] : []),
     ...(isKeyValue ? [] : [`  destiny call NAME JSON --dir ${shellWord(directory)}`]),
     ...(isKeyValue ? [] : [`  a client of yours, with ${join(directory, CLUSTER_FILES.client)}`]),
+    `  destiny data --dir ${shellWord(directory)}`,
     `  destiny status --dir ${shellWord(directory)}`,
   ];
   return [

@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
 import type { Placement } from "@destiny/experiments/calibrate/placement";
+import { askData, QUESTION_BYTES_MAX } from "@destiny/node/data/data-port";
 import { refuseConditions } from "@destiny/node/gateway/http/conditions";
 import { HttpError, httpErrorOf } from "@destiny/node/gateway/http/http-error";
 import { readBody } from "@destiny/node/gateway/http/read-body";
@@ -132,6 +133,8 @@ export class PageServer {
     const [, first = "", second = "", third = ""] = url.split("/");
     if (method === "PUT" && first === "kv") return this.#put(request, url.slice("/kv/".length));
     if (method !== "POST") throw new HttpError(405, "method", "This path takes GET.");
+    // Data is read by POST, for which the guard demands the page's key and origin.
+    if (url === "/data") return this.#data(request);
     if (first === "replicas") return this.#act(second, third);
     if (first === "members") return this.#change(changeOf(second, third));
     if (first === "traffic") return this.#switchTraffic(second);
@@ -182,6 +185,13 @@ export class PageServer {
         regions: regionsOf(genesis, this.#placement),
       },
     };
+  }
+
+  async #data(request: IncomingMessage): Promise<Answer> {
+    const question = await readBody(request, QUESTION_BYTES_MAX);
+    const folders = this.#running.map((id) => this.#cluster.replicaDirectory(id));
+    // No replica answers between two epochs. That is usual, and a browser would log an error status.
+    return json(await askData(folders, question).catch((error) => ({ unavailable: errorText(error) })));
   }
 
   async #act(replica: string, action: string): Promise<Answer> {

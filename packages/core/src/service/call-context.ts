@@ -34,7 +34,7 @@ const TIME_MAX = 8_640_000_000_000_000;
  * The id of a scheduled command is this text and the command's number, so that no other text is taken for an
  * id by mistake.
  */
-const ID_PREFIX = "scheduled-";
+export const ID_PREFIX = "scheduled-";
 const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
 const NO_KEY = new Uint8Array(0);
 

@@ -7,6 +7,7 @@ import { copyData } from "./plain-data.ts";
 import { CopyingTree } from "./released/copying-tree.ts";
 import type { PagedState } from "./service.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
+import type { StateView } from "./state-view.ts";
 import { Transaction } from "./transaction.ts";
 
 /** A service's state, which each command changes atomically. */
@@ -49,7 +50,9 @@ export interface Snapshots<State> {
  * touches. A query that tries to change the state throws.
  */
 export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
-  readonly pages: SnapshotPages = new SnapshotPages(this);
+  readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
+    view: (): StateView => ({ form: "plain", value: this.#tree.root }),
+  });
   rules: StateRules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
   #tree: CopyingTree;
 
@@ -102,7 +105,9 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
  * throws.
  */
 export class CustomState<State> implements HeldState<State>, Snapshotted {
-  readonly pages: SnapshotPages = new SnapshotPages(this);
+  readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
+    view: (): StateView => ({ form: "custom", value: this.#snapshots.restore(copyOf(this.#bytes)) }),
+  });
   readonly #snapshots: Snapshots<State>;
   rules: StateRules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
   #bytes: Uint8Array = new Uint8Array(0);

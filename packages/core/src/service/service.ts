@@ -5,6 +5,7 @@ import type { Json } from "./canonical-json.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import type { Resource } from "./resources.ts";
 import type { ServiceDescription } from "./service-description.ts";
+import type { StateView } from "./state-view.ts";
 
 /** Identifies a service. The same commands lead to the same state only under the same version. */
 export interface ServiceId {
@@ -76,6 +77,8 @@ export interface PagedState {
   setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean): void;
   /** Present for a state of collections. A state that wraps another must forward this member. */
   readonly background?: BackgroundWork | undefined;
+  /** Present if `defineService` made the state. To be called between commands. Counts as no call's work. */
+  readonly view?: (() => StateView) | undefined;
 }
 
 /** The service cannot parse the operation or query. The client is at fault, and the state is unchanged. */

@@ -12,6 +12,7 @@ import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { withOriginal } from "@destiny/core/service/original-error";
 import type { Service } from "@destiny/core/service/service";
+import type { StateView } from "@destiny/core/service/state-view";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
@@ -128,6 +129,13 @@ export class TestReplica {
     if (failure !== null) throw withOriginal(new ConfigurationError(failure), this.#thrown);
     service.state.load(pagesOf(running.service.state));
     this.#service = service;
+  }
+
+  /** Runs a function on the present state. Conversions of entries and `restore` need the guard. */
+  read<Result>(run: (view: StateView) => Result): Result {
+    const { view } = this.#service.state;
+    if (view === undefined) throw new Error("only a state that defineService has made can be read");
+    return this.#guarded(() => runGuarded(undefined, () => run(view())));
   }
 
   get conversions(): CollectionProgress[] {

@@ -10,6 +10,8 @@ export const FILES = {
   idempotency: "gateway.idempotency",
   /** The present and former identities of the gateway. */
   gatewayIdentities: "gateway.identities",
+  /** While the replica runs: the local port and the secret with which `destiny data` asks it. */
+  dataAccess: "data.access",
   /** The keys of a founder's embedded signer, until `destiny accept` binds them to a cluster. */
   unboundSigner: "signer.unbound",
   /** What `destiny accept` has written and not yet moved into place. */

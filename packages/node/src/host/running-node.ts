@@ -6,7 +6,7 @@ import { asError } from "@destiny/core/kernel/thrown";
 import type { DiskPorts, MachinePorts, Role, RunStart } from "@destiny/core/replica/epochs/machine-ports";
 import { MachineSteps } from "@destiny/core/replica/epochs/machine-steps";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
-import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
+import type { ExecutedParts, QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { Replica } from "@destiny/core/replica/replica";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
@@ -145,6 +145,11 @@ export class RunningNode implements RunningReplica {
   get queries(): QuerySource | null {
     const { queries, isStopped } = this.#run.driver;
     return isStopped ? null : queries;
+  }
+
+  get executedParts(): ExecutedParts | null {
+    const { replica, isStopped } = this.#run.driver;
+    return replica instanceof Replica && !isStopped ? replica.queries.executedParts : null;
   }
 
   get ports(): { mesh: number; client: number } {

@@ -1,7 +1,7 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Role } from "@destiny/core/replica/epochs/machine-ports";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
-import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
+import type { ExecutedParts, QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { LocalClients } from "./local-clients.ts";
@@ -36,6 +36,8 @@ export interface RunningReplica {
   prove(key: Uint8Array): ProvenEntry | null;
   /** Answers queries from the state; null unless a member's `Replica` runs. */
   readonly queries: QuerySource | null;
+  /** Null unless a member's `Replica` runs and has a state that can be read. */
+  readonly executedParts: ExecutedParts | null;
   /**
    * Leaves the protocol, flushes the store and ends the trusted signer. Repeated calls have no further
    * effect.

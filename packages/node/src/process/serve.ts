@@ -4,6 +4,8 @@ import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import { type Program, STORE_PROGRAM } from "../configuration/program.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
+import { openDataPort } from "../data/data-port.ts";
+import { readData } from "../data/read-data.ts";
 import { BatchTrace } from "../gateway/live/batch-trace.ts";
 import { LiveView } from "../gateway/live/live-view.ts";
 import { provesReplies } from "../genesis/check-genesis.ts";
@@ -137,12 +139,27 @@ async function serveWith(
       await gateway.follow();
     });
     parts.onStop(unwatch);
+    parts.onStop(await serveData(replica, executing, log));
     const { failed, ended } = replica;
     return { addresses: own.addressesOf(replica), stop: () => parts.stop(), failed, ended };
   } catch (error) {
     await parts.stop();
     throw error;
   }
+}
+
+function serveData(
+  replica: RunningReplica,
+  { services, serviceLog }: Executing,
+  log: Log,
+): Promise<() => Promise<void>> {
+  return openDataPort(replica.configuration.directory, hostLog(log), (question) => {
+    const [{ current }, { executedParts, configuration }] = [services, replica];
+    if (current === null || executedParts === null) return null;
+    const { service, state, genesis } = current;
+    const own = { replica: configuration.member, calls: serviceLog?.calls, names: genesis.admission.names };
+    return readData({ ...executedParts, ...own, service, state }, question);
+  });
 }
 
 function createBatchTrace({ id, genesis }: ReplicaConfiguration): BatchTrace {

@@ -13,6 +13,7 @@ import { captureOutput } from "./capture-output.ts";
 import { describeError } from "./error-description.ts";
 import { functionNameOf } from "./function-name.ts";
 import { BACKGROUND_STEP, setFunctionObserver } from "./function-observer.ts";
+import { RecentCalls } from "./recent-calls.ts";
 import { REPORT_LIMITS, reportText, type ServiceReport } from "./service-report.ts";
 
 type Entry = Pick<Delivery, "seq" | "entry">;
@@ -24,6 +25,7 @@ type Kind = "output" | "told" | "untold";
 
 /** Logs what a user's service prints and throws, at a limited rate. Has no effect on any outcome. */
 export class ServiceLog {
+  readonly calls: RecentCalls = new RecentCalls();
   readonly #log: HostLog;
   readonly #onReport: ((report: ServiceReport) => void) | undefined;
   readonly #endCapture: () => void;
@@ -78,6 +80,7 @@ export class ServiceLog {
     this.#output = "";
     const isOrdered = occasion.origin !== null;
     if (isOrdered) this.#runsInEntry += 1;
+    this.calls.add(call, output, isOrdered && this.#wasExecuted(this.#entry) ? null : Date.now());
     if (outcome === null || (outcome.ok && output === "")) return;
     const kind = kindOf(call);
     if ((kind === "output" && output === "") || !this.#admits(kind, isOrdered)) return;
@@ -145,7 +148,8 @@ export class ServiceLog {
   }
 }
 
-function subjectOf({ operation, occasion }: ObservedCall): string {
+/** Whether a call is a command, a query or a scheduled command. */
+export function subjectOf({ operation, occasion }: ObservedCall): string {
   if (occasion.isScheduled) return "scheduled command";
   return operation[0] === OperationKind.Query ? "query" : "command";
 }

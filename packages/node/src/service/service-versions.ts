@@ -57,6 +57,8 @@ interface OpenEpoch {
   readonly place: number;
   readonly convertible: Convertible;
   readonly service: Service;
+  /** The service's own state, without the replica's wrappers. */
+  readonly state: PagedState;
   readonly uses: ResourceUses;
 }
 
@@ -95,7 +97,7 @@ export class ServiceVersions {
   }
 
   /** The epoch that was opened last, and its service; null before the first call of {@link open}. */
-  get current(): Pick<OpenEpoch, "genesis" | "service"> | null {
+  get current(): Pick<OpenEpoch, "genesis" | "service" | "state"> | null {
     return this.#runningEpoch;
   }
 
@@ -146,7 +148,7 @@ export class ServiceVersions {
       const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
       service = this.#indexes?.wrap(service, mayRefuse) ?? service;
     }
-    this.#runningEpoch = { genesis, place, convertible, service, uses };
+    this.#runningEpoch = { genesis, place, convertible, service, state: made.state, uses };
     this.#conversionFailure = null;
     this.#lastTrial = null;
     return service;

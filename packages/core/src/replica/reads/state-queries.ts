@@ -8,6 +8,7 @@ import type { Outcome } from "../../wire/reply.ts";
 import type { Checkpointer } from "../checkpointer.ts";
 import type { ExecutionState } from "../execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
+import type { Schedule } from "../time/schedule.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "./order-position.ts";
 import { type PollSource, Polls } from "./polls.ts";
 
@@ -32,12 +33,20 @@ export interface QuerySource extends Pick<StateQueries, "admits" | "hasReached" 
   readonly polls?: PollSource | undefined;
 }
 
+/** What an operator sees of the state beside the service's data. */
+export interface ExecutedParts {
+  /** The last slot that has executed. */
+  readonly slot: number;
+  readonly events: Pick<ExecutionState["events"], "count" | "expired" | "read">;
+  readonly schedule: Pick<Schedule, "size" | "following"> | null;
+}
+
 export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "events" | "schedule"> {
   readonly faults: FaultModel;
   readonly outbox: Outbox;
   readonly port: Port;
   readonly runId?: number | undefined;
-  readonly state: Pick<ExecutionState, "executor" | "members" | "events">;
+  readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time">;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
 }
@@ -84,6 +93,13 @@ export class StateQueries {
     const { state, checkpointer } = this.#options;
     if (state.members.hasEnded || checkpointer.transfer !== null) return false;
     return position.seq <= this.#finishedSlot || !isBefore(this.#lastEntry, position);
+  }
+
+  /** Null while the state is known to be out of date. */
+  get executedParts(): ExecutedParts | null {
+    if (!this.hasReached(START)) return null;
+    const { events, time } = this.#options.state;
+    return { slot: this.#finishedSlot, events, schedule: time.commands.pending };
   }
 
   open(query: StateQuery): void {

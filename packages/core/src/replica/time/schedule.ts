@@ -123,6 +123,21 @@ export class Schedule implements PendingCommands {
     return { caller: new Reader(value).digest(), command: value.subarray(DIGEST_BYTES), at, number };
   }
 
+  /** The first `count` commands that run after a place, in their order. Reads only those from the tree. */
+  *following(after: Place | undefined, count: number): Generator<ScheduledCommand & Place> {
+    const firstOf = (places: Place[]): Place[] =>
+      places.sort((a, b) => (isBefore(a, b) ? -1 : 1)).slice(0, count);
+    let found: Place[] = [];
+    let last: Place | undefined;
+    for (const place of this.#heap) {
+      if ((after !== undefined && !isBefore(after, place)) || isBefore(last, place)) continue;
+      if (found.push(place) < 2 * count) continue;
+      found = firstOf(found);
+      last = found.at(-1);
+    }
+    for (const place of firstOf(found)) yield this.#read(place);
+  }
+
   *commands(): Iterable<Uint8Array> {
     for (const { key, value } of this.#entries.entries())
       if (key[0] === SCHEDULED) yield value.subarray(DIGEST_BYTES);

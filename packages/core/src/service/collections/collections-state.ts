@@ -8,6 +8,7 @@ import type { Invocation } from "../invocation.ts";
 import { OpenValues } from "../open-values.ts";
 import { PagedMap } from "../paged-map.ts";
 import type { PagedState } from "../service.ts";
+import type { StateView } from "../state-view.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import type { LayoutRules } from "./layout-rules.ts";
@@ -49,7 +50,7 @@ export class CollectionsState<State> implements HeldState<State> {
     { initial, entries, upgrade }: CollectionsOptions<State> = {},
   ) {
     this.rules = rules;
-    this.pages = Object.assign(this.#map, { background: this.#backgroundWork() });
+    this.pages = Object.assign(this.#map, { background: this.#backgroundWork(), view: () => this.#view() });
     const changes = new CollectionChanges(entries ?? this.#map);
     this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
     this.#tables = new Map([...layouts].map(([name, each]) => [name, new Table(name, each, this.#storage)]));
@@ -127,6 +128,15 @@ export class CollectionsState<State> implements HeldState<State> {
       this.#catalogGeneration = generation;
     }
     this.#storage.changes.work = invocation?.work ?? { units: 0 };
+  }
+
+  #view(): StateView {
+    this.#begin();
+    const views = [...this.#tables].map(([name, table]) => {
+      const collection = new StoredCollection(table, this.#storage.changes, this);
+      return [name, { collection, indexes: table.rules.indexes }] as const;
+    });
+    return { form: "collections", collections: new Map(views) };
   }
 
   #backgroundWork(): BackgroundWork {

@@ -67,6 +67,7 @@ export class StateChecksums {
       },
       setFeatureLevel: (...given) => state.setFeatureLevel?.(...given),
       background: state.background,
+      view: state.view,
       takeDirty: () => state.takeDirty(),
       page: (index) => state.page(index),
       load: (pages) => {

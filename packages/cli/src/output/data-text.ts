@@ -1,0 +1,112 @@
+import {
+  type CallRow,
+  type DataQuestion,
+  type DataReport,
+  type EntryRow,
+  emptyText,
+  type Invoked,
+} from "@destiny/node/data/data-report";
+import { formatTable } from "./print.ts";
+
+type Listed = Exclude<DataReport, { view: "error" }>;
+
+const CELL_LENGTH_MAX = 120;
+const CALLER_DIGITS = 16;
+const CONTROL = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu;
+
+/** A replica's answer for a terminal. Users' text can neither control the terminal nor begin a row. */
+export function formatData(report: Listed, question: DataQuestion): string {
+  const { replica, slot, form, counts, note, next } = report;
+  const { calls, failed, scheduled, events } = counts;
+  const activity = `; calls: ${calls} (${failed} failed), scheduled: ${scheduled}, events: ${events}`;
+  const heading = `replica ${replica} at slot ${slot}${form === "store" ? "" : activity}`;
+  return [heading, listOf(report, question), note, next && `For the next page, add --after ${next}`]
+    .filter(Boolean)
+    .join("\n\n");
+}
+
+function listOf(report: Listed, question: DataQuestion): string {
+  if (report.view === "state" && report.form === "collections" && !question.path?.length) {
+    const rows = report.collections.map(({ name, size, indexes }) => [name, size, indexes.join(", ")]);
+    return `${table(["collection", "entries", "indexes"], rows)}\n\nFor the entries, add: state COLLECTION`;
+  }
+  if (report.rows.length === 0) return emptyText(question);
+  if (report.view === "state") return entriesOf(report.rows, question);
+  if (report.view === "calls") return report.rows.map(callOf).join("\n");
+  if (report.view === "scheduled") {
+    const rows = report.rows.map((row) => [row.id, timeOf(row), row.name, callerOf(row), json(row.argument)]);
+    return table(["id", "due", "command", "caller", "argument"], rows);
+  }
+  const rows = report.rows.map(({ number, type, readers, data }) => [
+    number,
+    type,
+    readers ? json(readers) : "all",
+    json(data),
+  ]);
+  return table(["number", "type", "readers", "data"], rows);
+}
+
+function entriesOf(rows: readonly EntryRow[], { path, index }: DataQuestion): string {
+  const [first] = rows;
+  if (rows.length === 1 && first !== undefined && first.key === path?.at(-1))
+    return `${escaped(first.key)}\n${indented(first.error ?? JSON.stringify(first.value, undefined, 2), "  ")}`;
+  const cells = rows.map(({ key, indexKey, value, error }) => [
+    ...(index === undefined ? [] : [json(indexKey)]),
+    key,
+    error ?? json(value),
+  ]);
+  return table([...(index === undefined ? [] : [escaped(index)]), "key", "value"], cells);
+}
+
+function callOf(row: CallRow): string {
+  const { kind, name, argument, result, refusal, error, stack, output } = row;
+  const details = {
+    argument: cell(json(argument)),
+    printed: output,
+    result: cell(json(result)),
+    refusal: cell(json(refusal)),
+    error: stack ?? error,
+  };
+  const lines = Object.entries(details).flatMap(([label, text]) =>
+    text ? indented(text, `  ${label.padEnd(10)}`) : [],
+  );
+  return [`${timeOf(row)}  ${kind} ${cell(name)} by ${cell(callerOf(row))}`, ...lines].join("\n");
+}
+
+function timeOf({ at }: Invoked): string {
+  return at === null ? "(replayed)" : new Date(at).toISOString();
+}
+
+function callerOf({ caller, callerName }: Invoked): string {
+  const key = caller.slice(0, CALLER_DIGITS);
+  return callerName === undefined ? key : `${callerName} (${key})`;
+}
+
+function table(headings: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
+  return formatTable(
+    headings,
+    rows.map((row) => row.map((each) => (typeof each === "string" ? cell(each) : each))),
+  );
+}
+
+function json(value: unknown): string {
+  return JSON.stringify(value) ?? "";
+}
+
+function cell(text: string): string {
+  return escaped(text.length > CELL_LENGTH_MAX ? `${text.slice(0, CELL_LENGTH_MAX)}…` : text);
+}
+
+function indented(text: string, label: string): string {
+  return (
+    label +
+    text
+      .split("\n")
+      .map(escaped)
+      .join(`\n${" ".repeat(label.length)}`)
+  );
+}
+
+function escaped(text: string): string {
+  return text.replaceAll(CONTROL, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}

@@ -1,0 +1,112 @@
+import { OperationFailedError } from "@destiny/client/calls/operation-result";
+import type { Digest } from "@destiny/core/kernel/ids";
+import { decodeEvent } from "@destiny/core/replica/events/event-questions";
+import type { ExecutedParts } from "@destiny/core/replica/reads/state-queries";
+import { ID_PREFIX } from "@destiny/core/service/call-context";
+import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { readFailure } from "@destiny/core/service/failure-details";
+import { toHex } from "@destiny/core/wire/hex";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { OutcomeCode } from "@destiny/core/wire/reply";
+import { describeError } from "../service/error-description.ts";
+import { CALL_LIMITS, type RecentCall, type RecentCalls } from "../service/recent-calls.ts";
+import { subjectOf } from "../service/service-log.ts";
+import { reportText } from "../service/service-report.ts";
+import type { CallRow, EventRow, Invoked, Rows, ScheduledRow } from "./data-report.ts";
+import { type Asked, numbersIn, takeRows, textOrHex } from "./rows.ts";
+
+/** A replica's calls, scheduled commands and events. */
+export interface Activity extends ExecutedParts {
+  readonly calls?: RecentCalls | undefined;
+  /** The names of clients, by their keys in hexadecimal. */
+  readonly names?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Lists the latest calls, the newest first. */
+export function callRows({ calls, names }: Activity, { after, failed, limit }: Asked): Rows<CallRow> {
+  const selected = (calls?.list() ?? []).filter(
+    ({ number, outcome }) => !(failed && outcome.ok) && (after === undefined || number < Number(after)),
+  );
+  return takeRows(
+    selected,
+    limit,
+    (call) => callRowOf(call, names),
+    ({ number }) => String(number),
+  );
+}
+
+/** Lists the scheduled commands in the order in which they will run. */
+export function scheduledRows({ schedule, names }: Activity, { after, limit }: Asked): Rows<ScheduledRow> {
+  const [time = -1, last = 0] = after?.split(":").map(Number) ?? [];
+  return takeRows(
+    schedule?.following({ at: time, number: last }, limit + 1) ?? [],
+    limit,
+    ({ number, at, command, caller }) => ({
+      id: ID_PREFIX + number,
+      at,
+      ...partsOf(command),
+      ...callerOf(caller, names),
+    }),
+    ({ at, number }) => `${at}:${number}`,
+  );
+}
+
+/** Lists the kept events of all readers, the newest first. */
+export function eventRows({ events }: Activity, asked: Asked): Rows<EventRow> {
+  const numbers = numbersIn(events.expired + 1, events.count, { ...asked, reverse: !asked.reverse });
+  return takeRows(numbers, asked.limit, (number) => {
+    const { type, data, readers } = decodeEvent(events.read(number));
+    return { number, type, data: decoded(data), readers };
+  });
+}
+
+function callRowOf(call: RecentCall, names: Activity["names"]): CallRow {
+  const { number, at, operation, occasion, outcome, output } = call;
+  return {
+    ...{ number, at, kind: subjectOf(call) },
+    ...(isCut(operation) ? partsOfCut : partsOf)(operation.subarray(1)),
+    ...callerOf(occasion.caller, names),
+    ...endOf(call),
+    output: reportText(textOf(output).trimEnd()) || undefined,
+    shortened: isCut(operation) || (outcome.ok && isCut(outcome.result)) || undefined,
+  };
+}
+
+function endOf({ outcome, error }: RecentCall): Pick<CallRow, "result" | "error" | "refusal" | "stack"> {
+  if (outcome.ok) return { result: (isCut(outcome.result) ? textOf : decoded)(outcome.result) };
+  const { message, refusal } = readFailure(
+    new OperationFailedError(outcome.code, outcome.text || undefined).message,
+  );
+  const wasThrown = outcome.code === OutcomeCode.ServiceFailed && error !== undefined;
+  return { error: message, refusal, stack: wasThrown ? reportText(describeError(error)) : undefined };
+}
+
+function callerOf(key: Digest, names: Activity["names"]): Pick<Invoked, "caller" | "callerName"> {
+  return { caller: toHex(key), callerName: names?.[toHex(key)] };
+}
+
+/** Bytes that are not `[name, argument]` count as the argument of a call without a name. */
+function partsOf(body: Uint8Array): Pick<Invoked, "name" | "argument"> {
+  const call = decoded(body);
+  return Array.isArray(call) && typeof call[0] === "string"
+    ? { name: call[0], argument: call[1] }
+    : { name: "", argument: call };
+}
+
+function partsOfCut(body: Uint8Array): Pick<Invoked, "name" | "argument"> {
+  const text = Buffer.from(body).toString();
+  const [start = "", name = ""] = /^\["([^"]*)",/.exec(text) ?? [];
+  return { name, argument: `${text.slice(start.length)}…` };
+}
+
+function isCut(bytes: Uint8Array): boolean {
+  return bytes.length > CALL_LIMITS.bytesMax;
+}
+
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString() + (isCut(bytes) ? "…" : "");
+}
+
+function decoded(bytes: Uint8Array): Json {
+  return (unlessMalformed(() => ({ value: decodeJson(bytes) })) ?? { value: textOrHex(bytes) }).value;
+}

@@ -1,0 +1,127 @@
+// What `destiny data` and the live page ask a replica, and its answers. The page imports this file.
+import type { Json } from "@destiny/core/service/canonical-json";
+
+/** The lists that an operator can ask for. */
+export const DATA_VIEWS = ["state", "calls", "scheduled", "events"] as const;
+
+/** Limits on one answer. */
+export const DATA_LIMITS = {
+  rows: 20,
+  rowsMax: 1_000,
+  /** A page ends once its rows have this many characters of JSON. */
+  pageLength: 262_144,
+  /** Characters of a member of a plain state, in the list of its parent. */
+  memberLength: 8_192,
+  /** Keys that are read from a store without an ordered index. */
+  scannedKeys: 10_000,
+} as const;
+
+/** Asks for one page of a list. */
+export interface DataQuestion {
+  readonly view: (typeof DATA_VIEWS)[number];
+  /** In the state: nested members, or a collection and a key, or a key of the store. */
+  readonly path?: readonly string[] | undefined;
+  readonly index?: string | undefined;
+  /** The beginning of the keys. For an index, also the JSON of a key or of its first parts. */
+  readonly prefix?: string | undefined;
+  readonly reverse?: boolean | undefined;
+  /** Selects the failed calls. */
+  readonly failed?: boolean | undefined;
+  /** The `next` of the previous page. */
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+/** A member of a plain state, an entry of a collection, or a key of the store. */
+export interface EntryRow {
+  readonly key: string;
+  readonly value?: Json;
+  readonly indexKey?: Json;
+  /** The number of members of an object or a list in a plain state. */
+  readonly size?: number | undefined;
+  /** Whether `value` is only the beginning. */
+  readonly shortened?: true | undefined;
+  /** Why the entry has no readable value. */
+  readonly error?: string;
+}
+
+/** The members that past and scheduled calls share. */
+export interface Invoked {
+  readonly name: string;
+  readonly argument?: Json | undefined;
+  /** The key in hexadecimal. */
+  readonly caller: string;
+  readonly callerName?: string | undefined;
+  /** Milliseconds since 1970; null for a call that was replayed after a restart. */
+  readonly at: number | null;
+}
+
+/** A call that this replica has executed. */
+export interface CallRow extends Invoked {
+  readonly number: number;
+  readonly kind: string;
+  readonly result?: Json;
+  /** The text that the caller got. */
+  readonly error?: string;
+  readonly refusal?: { readonly code: string; readonly data: Json } | undefined;
+  /** What the service threw, with the author's files and lines. */
+  readonly stack?: string | undefined;
+  readonly output?: string | undefined;
+  /** Whether the argument or the result is only the beginning of its JSON, as text. */
+  readonly shortened?: true | undefined;
+}
+
+/** A command that has not run yet. */
+export interface ScheduledRow extends Invoked {
+  readonly id: string;
+}
+
+/** An event. Without `readers`, every client may read it. */
+export interface EventRow {
+  readonly number: number;
+  readonly type: string;
+  readonly data: Json;
+  readonly readers?: readonly string[] | undefined;
+}
+
+/** Some rows of a list. */
+export interface Rows<Row> {
+  readonly rows: readonly Row[];
+  /** Present if there may be further rows. */
+  readonly next?: string | undefined;
+  /** A sentence that the reader needs to understand the rows. */
+  readonly note?: string | undefined;
+}
+
+/** What a replica has, in numbers. */
+export interface DataSummary {
+  readonly replica: number;
+  readonly slot: number;
+  readonly form: "value" | "collections" | "store";
+  readonly collections: readonly {
+    readonly name: string;
+    readonly size: number;
+    readonly indexes: readonly string[];
+  }[];
+  readonly counts: Readonly<Record<"calls" | "failed" | "scheduled" | "events", number>>;
+}
+
+/** A page of the list that was asked for, or the reason why there is none. */
+export type DataList =
+  | ({ readonly view: "state" } & Rows<EntryRow>)
+  | ({ readonly view: "calls" } & Rows<CallRow>)
+  | ({ readonly view: "scheduled" } & Rows<ScheduledRow>)
+  | ({ readonly view: "events" } & Rows<EventRow>)
+  | { readonly view: "error"; readonly error: string };
+
+/** A replica's answer. */
+export type DataReport = DataSummary & DataList;
+
+/** The sentence for a page without rows. */
+export function emptyText({ view, prefix, failed, after }: DataQuestion): string {
+  if (after !== undefined) return "Nothing is on this page.";
+  if (view === "state")
+    return prefix ? "No key with this beginning was found." : "Nothing is stored here yet.";
+  if (view === "calls") return `No call has ${failed ? "failed" : "run"} since this replica started.`;
+  return view === "events" ? "No command has emitted an event yet." : "No command is scheduled.";
+}

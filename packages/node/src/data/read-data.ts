@@ -1,0 +1,106 @@
+import { errorText } from "@destiny/core/kernel/thrown";
+import { isKeyValue } from "@destiny/core/service/key-value";
+import { PagedMap } from "@destiny/core/service/paged-map";
+import type { PagedState, Service } from "@destiny/core/service/service";
+import type { StateView } from "@destiny/core/service/state-view";
+import { observed } from "../service/function-observer.ts";
+import { runGuarded } from "../service/guarded-invocation.ts";
+import { type Activity, callRows, eventRows, scheduledRows } from "./call-rows.ts";
+import { collectionRows } from "./collection-rows.ts";
+import {
+  DATA_LIMITS,
+  type DataList,
+  type DataQuestion,
+  type DataReport,
+  type DataSummary,
+  type EntryRow,
+  type Rows,
+} from "./data-report.ts";
+import type { Asked } from "./rows.ts";
+import { storeRows } from "./store-rows.ts";
+import { valueRows } from "./value-rows.ts";
+
+/** The parts of a replica that an operator may see. */
+export interface DataSource extends Activity {
+  readonly replica: number;
+  readonly service: Service;
+  /** The service's own state, without the replica's wrappers. */
+  readonly state: PagedState;
+}
+
+/** Answers an operator's question without regard to access rules, and changes nothing. Call it between events. */
+export function readData(source: DataSource, question: DataQuestion): DataReport {
+  const summary = summaryOf(source);
+  try {
+    const { view, path = [], prefix = "", reverse = false, limit = DATA_LIMITS.rows } = question;
+    if (question.index !== undefined && (summary.form !== "collections" || path.length !== 1))
+      throw new Error("an index needs the name of a collection, and no key");
+    if (summary.form === "store" && view !== "state")
+      throw new Error("the built-in store shows only its keys: destiny watch follows their changes");
+    const list = listOf(source, { ...question, path, prefix, reverse, limit, after: positionIn(question) });
+    const next =
+      list.next === undefined ? undefined : Buffer.from(`${view} ${list.next}`).toString("base64url");
+    return { ...summary, ...list, next };
+  } catch (error) {
+    return { ...summary, view: "error", error: errorText(error) };
+  }
+}
+
+/** A cursor is encoded, because it has a user's key and is typed into a shell. */
+function positionIn({ view, after }: DataQuestion): string | undefined {
+  if (after === undefined) return undefined;
+  const text = Buffer.from(after, "base64url").toString();
+  if (!text.startsWith(`${view} `)) throw new Error("after must be the next of a page of the same list");
+  return text.slice(view.length + 1);
+}
+
+function listOf(source: DataSource, asked: Asked): Exclude<DataList, { view: "error" }> {
+  const { view } = asked;
+  if (view === "calls") return { view, ...callRows(source, asked) };
+  if (view === "scheduled") return { view, ...scheduledRows(source, asked) };
+  if (view === "events") return { view, ...eventRows(source, asked) };
+  return { view, ...stateRows(source, asked) };
+}
+
+function stateRows({ service, state }: DataSource, asked: Asked): Rows<EntryRow> {
+  if (isKeyValue(service) && state instanceof PagedMap) return storeRows(state.entries, asked);
+  // Conversions, key functions and `restore` are the service's code. What they print belongs to no call, and
+  // a wrong question is no error of the service.
+  const rows = observed("a read by the operator", () => {
+    try {
+      return runGuarded(undefined, () => rowsIn(state.view?.(), asked));
+    } catch (error) {
+      return errorText(error);
+    }
+  });
+  if (typeof rows === "string") throw new Error(rows);
+  return rows;
+}
+
+function rowsIn(view: StateView | undefined, asked: Asked): Rows<EntryRow> {
+  if (view === undefined) throw new Error("only a state that defineService has made can be shown");
+  return view.form === "collections" ? collectionRows(view.collections, asked) : valueRows(view.value, asked);
+}
+
+function summaryOf({ replica, slot, service, state, calls, schedule, events }: DataSource): DataSummary {
+  const view = state.background && state.view?.();
+  const views = view?.form === "collections" ? [...view.collections] : [];
+  const kept = calls?.list() ?? [];
+  const form = view === undefined ? "value" : "collections";
+  return {
+    replica,
+    slot,
+    form: isKeyValue(service) ? "store" : form,
+    collections: views.map(([name, { collection, indexes }]) => ({
+      name,
+      size: collection.size,
+      indexes: [...indexes.keys()],
+    })),
+    counts: {
+      calls: kept.length,
+      failed: kept.filter(({ outcome }) => !outcome.ok).length,
+      scheduled: schedule?.size ?? 0,
+      events: events.count - events.expired,
+    },
+  };
+}

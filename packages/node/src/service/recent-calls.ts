@@ -1,0 +1,60 @@
+import type { ObservedCall } from "@destiny/core/replica/operations/operation-runner";
+import type { Outcome } from "@destiny/core/wire/reply";
+
+/** Limits on the calls that a replica keeps in memory for its operator. */
+export const CALL_LIMITS = {
+  /** Calls that have returned. As many failed calls are kept apart, so that traffic does not displace them. */
+  kept: 200,
+  /** Bytes of a call with its argument, of its result, and of its output. */
+  bytesMax: 4_096,
+} as const;
+
+/** A call whose byte arrays are cut after one byte more than the limit. */
+export interface RecentCall extends ObservedCall {
+  /** Counts the calls of this process. */
+  readonly number: number;
+  readonly outcome: Outcome;
+  readonly output: Uint8Array;
+  /** By this machine's clock; null for a call that was replayed after a restart. */
+  readonly at: number | null;
+}
+
+const ROOM = CALL_LIMITS.bytesMax + 1;
+
+/** The latest calls. Adding one only copies bytes: JSON and stacks are decoded when somebody looks. */
+export class RecentCalls {
+  readonly #bytes = Buffer.alloc(2 * CALL_LIMITS.kept * 3 * ROOM);
+  /** Two rings: even places for calls that have returned, and odd ones for failed calls. */
+  readonly #calls: (RecentCall | undefined)[] = Array.from({ length: 2 * CALL_LIMITS.kept });
+  #returned = 0;
+  #failed = 0;
+
+  add({ operation, occasion, outcome, error }: ObservedCall, output: string, at: number | null): void {
+    // An empty operation only tests whether the cluster serves.
+    if (outcome === null || operation.length === 1) return;
+    if (outcome.ok) this.#returned += 1;
+    else this.#failed += 1;
+    const place = (outcome.ok ? 2 * this.#returned : 2 * this.#failed + 1) % this.#calls.length;
+    const start = place * 3 * ROOM;
+    this.#calls[place] = {
+      number: this.#returned + this.#failed,
+      output: this.#bytes.subarray(start, start + this.#bytes.write(output, start, ROOM)),
+      operation: this.#copy(operation, start + ROOM),
+      outcome: outcome.ok ? { ok: true, result: this.#copy(outcome.result, start + 2 * ROOM) } : outcome,
+      occasion,
+      error,
+      at,
+    };
+  }
+
+  /** The newest call first. The arrays are valid until the next call is added. */
+  list(): RecentCall[] {
+    return this.#calls.filter((call) => call !== undefined).sort((a, b) => b.number - a.number);
+  }
+
+  #copy(bytes: Uint8Array, start: number): Uint8Array {
+    const kept = bytes.length > ROOM ? bytes.subarray(0, ROOM) : bytes;
+    this.#bytes.set(kept, start);
+    return this.#bytes.subarray(start, start + kept.length);
+  }
+}

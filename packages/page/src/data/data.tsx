@@ -1,0 +1,123 @@
+import { type DataQuestion, type DataReport, emptyText } from "@destiny/node/data/data-report";
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { key } from "../server.ts";
+import { Check, Filters, Tabs } from "./controls.tsx";
+import { Entries } from "./entries.tsx";
+import { Calls, EarlierEvents, Scheduled } from "./lists.tsx";
+import { useData } from "./use-data.ts";
+
+/** A replica's data for its operator. Everybody else is told where to find it. */
+export function Data({ isLocal }: { readonly isLocal: boolean }): JSX.Element {
+  if (isLocal && key !== null) return <Browser />;
+  return (
+    <section id="data" class="data">
+      <h2>Data</h2>
+      <p class="hint">
+        Only a replica's operator sees its data: with <code>destiny data</code>, or at the full address from{" "}
+        <code>destiny up</code>.
+      </p>
+    </section>
+  );
+}
+
+function Browser(): JSX.Element {
+  /** The question of this page, and then those of the pages before it. */
+  const [pages, setPages] = useState<readonly DataQuestion[]>([{ view: "state" }]);
+  const [isLive, setLive] = useState(true);
+  const question = pages[0] as DataQuestion;
+  const { answer, failure } = useData(question, isLive);
+  const ask = (next: DataQuestion): void => setPages([{ ...next, after: undefined }]);
+  const corrected = answer && correctionOf(question, answer.report);
+  useEffect(() => {
+    if (corrected) ask(corrected);
+  });
+  const isCurrent = answer?.question === question && !corrected;
+  const next = answer?.report.view === "error" ? undefined : answer?.report.next;
+  return (
+    <section id="data" class="data">
+      <div class="bar">
+        <h2>Data {answer && <span class="hint">at replica {answer.report.replica}</span>}</h2>
+        <Check label="Refresh" isOn={isLive} set={setLive} />
+      </div>
+      {answer && <Tabs summary={answer.report} question={question} ask={ask} />}
+      {answer && <Filters summary={answer.report} question={question} ask={ask} />}
+      {failure !== null && <p class="remark notice">Not up to date: {failure}</p>}
+      <div role="tabpanel" aria-busy={!isCurrent} key={JSON.stringify(answer?.question)}>
+        {answer === null || correctionOf(answer.question, answer.report) ? (
+          <p class="empty">Loading …</p>
+        ) : (
+          <List {...answer} ask={ask} />
+        )}
+      </div>
+      <Pager pages={pages} next={next} turn={(to) => isCurrent && setPages(to)} />
+    </section>
+  );
+}
+
+/** Another question if this one names no collection or index that the service has, as after an edit. */
+function correctionOf(
+  { view, path = [], index }: DataQuestion,
+  { collections }: DataReport,
+): DataQuestion | null {
+  if (view !== "state" || collections[0] === undefined) return null;
+  const chosen = collections.find(({ name }) => name === path[0]);
+  if (chosen === undefined) return { view, path: [collections[0].name] };
+  return index === undefined || chosen.indexes.includes(index) ? null : { view, path };
+}
+
+interface ListProps {
+  readonly question: DataQuestion;
+  readonly report: DataReport;
+  readonly ask: (question: DataQuestion) => void;
+}
+
+function List({ question, report, ask }: ListProps): JSX.Element {
+  if (report.view === "error") return <p class="remark bad">{report.error}</p>;
+  if (report.rows.length === 0)
+    return (
+      <p class="empty">
+        {emptyText(question)} {report.note}
+      </p>
+    );
+  if (report.view === "calls") return <Calls rows={report.rows} />;
+  if (report.view === "scheduled") return <Scheduled rows={report.rows} />;
+  if (report.view === "events") return <EarlierEvents rows={report.rows} />;
+  const open = (member: string): void => ask({ view: "state", path: [...(question.path ?? []), member] });
+  return (
+    <>
+      {report.note && <p class="remark notice">{report.note}</p>}
+      <Entries rows={report.rows} index={question.index} open={open} />
+    </>
+  );
+}
+
+interface PagerProps {
+  readonly pages: readonly DataQuestion[];
+  readonly next: string | undefined;
+  readonly turn: (pages: readonly DataQuestion[]) => void;
+}
+
+function Pager({ pages, next, turn }: PagerProps): JSX.Element | null {
+  const [question, ...before] = pages;
+  if (question === undefined || (before.length === 0 && next === undefined)) return null;
+  return (
+    <div class="bar pager">
+      <span class="hint">Page {pages.length}</span>
+      <button
+        type="button"
+        aria-disabled={before.length === 0}
+        onClick={() => before.length > 0 && turn(before)}
+      >
+        Previous
+      </button>
+      <button
+        type="button"
+        aria-disabled={!next}
+        onClick={() => next && turn([{ ...question, after: next }, ...pages])}
+      >
+        Next
+      </button>
+    </div>
+  );
+}

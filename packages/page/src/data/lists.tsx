@@ -1,0 +1,82 @@
+import type { CallRow, EventRow, Invoked, Rows, ScheduledRow } from "@destiny/node/data/data-report";
+import type { JSX } from "preact";
+import { Table, Value, visible } from "./cells.tsx";
+
+const KEY_DIGITS = 8;
+/** The folders in a line of a stack. */
+const FOLDERS = /(?<=^ +at (?:.*\()?)(?:file:\/\/)?\/.*\//gm;
+
+/** The latest calls, with the author's line for each error. */
+export function Calls({ rows }: Rows<CallRow>): JSX.Element {
+  const shown = rows.map((row) => ({
+    key: row.number,
+    cells: [...cellsOf(row, row.kind), <Outcome key="outcome" row={row} />],
+  }));
+  return <Table headings={["Function", "Time", "Caller", "Argument", "Outcome"]} rows={shown} />;
+}
+
+/** The commands that wait for their time. */
+export function Scheduled({ rows }: Rows<ScheduledRow>): JSX.Element {
+  const shown = rows.map((row) => ({ key: row.id, cells: cellsOf(row, row.id) }));
+  return <Table headings={["Command", "Due", "Caller", "Argument"]} rows={shown} />;
+}
+
+/** The events that the replica keeps, with those who may read them. */
+export function EarlierEvents({ rows }: Rows<EventRow>): JSX.Element {
+  const shown = rows.map(({ number, type, data, readers }) => ({
+    key: number,
+    cells: [
+      <b key="type">{visible(type)}</b>,
+      number,
+      readers ? <Value key="readers" value={readers} /> : <small key="readers">all clients</small>,
+      <Value key="data" value={data} />,
+    ],
+  }));
+  return <Table headings={["Type", "Number", "Readers", "Data"]} rows={shown} />;
+}
+
+function cellsOf({ name, at, caller, callerName, argument }: Invoked, detail: string): JSX.Element[] {
+  return [
+    <span key="name" class="pair">
+      <b>{visible(name)}</b> <small>{detail}</small>
+    </span>,
+    at === null ? <small key="time">replayed</small> : <Time key="time" date={new Date(at)} />,
+    <span key="caller" class="pair" title={caller}>
+      {callerName && <bdi>{callerName}</bdi>}{" "}
+      <small>
+        <code>{caller.slice(0, KEY_DIGITS)}</code>
+      </small>
+    </span>,
+    <Value key="argument" value={argument} />,
+  ];
+}
+
+function Time({ date }: { readonly date: Date }): JSX.Element {
+  const isToday = date.toDateString() === new Date().toDateString();
+  return (
+    <time title={date.toISOString()}>{isToday ? date.toLocaleTimeString() : date.toLocaleString()}</time>
+  );
+}
+
+function Outcome({ row: { result, error, refusal, stack, output } }: { readonly row: CallRow }): JSX.Element {
+  return (
+    <>
+      <Value value={result} />
+      {refusal && (
+        <p>
+          <small class="pill notice">{visible(refusal.code)}</small> <Value value={refusal.data} />
+        </p>
+      )}
+      {error !== undefined && (
+        <pre class={refusal ? "notice" : "bad"} title={stack}>
+          {stack?.replaceAll(FOLDERS, "") ?? visible(error)}
+        </pre>
+      )}
+      {output && (
+        <pre>
+          <small>printed</small> {output}
+        </pre>
+      )}
+    </>
+  );
+}
