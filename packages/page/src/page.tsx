@@ -81,15 +81,19 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
   );
 }
 
-interface ClusterHeaderProps { readonly report: LiveReport; readonly runs: string | null; readonly size: number }
+interface ClusterHeaderProps {
+  readonly report: LiveReport;
+  readonly runs: string | null;
+  readonly size: number;
+}
 
 function ClusterHeader({ report, runs, size }: ClusterHeaderProps): JSX.Element {
- return (
-      <Header>
-        {runs !== null && <strong>{runs}</strong>}
-        {`${runs === null ? "" : ", on "}${size} replicas ${whereOf(report)}, protocol ${report.cluster.protocol}${epochOf(report)}`}
-      </Header>
-);
+  return (
+    <Header>
+      {runs !== null && <strong>{runs}</strong>}
+      {`${runs === null ? "" : ", on "}${size} replicas ${whereOf(report)}, protocol ${report.cluster.protocol}${epochOf(report)}`}
+    </Header>
+  );
 }
 
 /** The service of the newest epoch that a replica reports. A cluster need not name its service, which the gateway then describes. */

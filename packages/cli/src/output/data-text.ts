@@ -48,7 +48,7 @@ function listOf(report: Listed, question: DataQuestion): string {
 
 function entriesOf(rows: readonly EntryRow[], { path, index }: DataQuestion): string {
   const [first] = rows;
-  if (rows.length === 1 && first !== undefined && first.key === path?.at(-1))
+  if (rows.length === 1 && first !== undefined && first.size === undefined && first.key === path?.at(-1))
     return `${escaped(first.key)}\n${indented(first.error ?? JSON.stringify(first.value, undefined, 2), "  ")}`;
   const cells = rows.map(({ key, indexKey, value, error }) => [
     ...(index === undefined ? [] : [json(indexKey)]),

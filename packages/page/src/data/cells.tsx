@@ -19,9 +19,7 @@ export function Value({ value }: { readonly value: unknown }): JSX.Element | nul
   if (line.length <= LINE_LENGTH_MAX) return <code class={`is-${typeof value}`}>{line}</code>;
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
-      <summary>
-        <code>{line.slice(0, LINE_LENGTH_MAX)}…</code>
-      </summary>
+      <summary>{isOpen ? <small>Show less</small> : <code>{line.slice(0, LINE_LENGTH_MAX)}…</code>}</summary>
       {isOpen && <pre>{visible(typeof value === "string" ? value : text)}</pre>}
     </details>
   );
