@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, test } from "vitest";
 import { collection, defineService } from "./index.ts";
-import { testService } from "./testing.ts";
+import { type TestedService, testService } from "./testing.ts";
 
 test("testService gives a plain state as a typed and frozen copy", async () => {
   const list = defineService({
@@ -9,6 +9,9 @@ test("testService gives a plain state as a typed and frozen copy", async () => {
     commands: { add: ({ items }, item: string) => items.push(item) },
   });
   const tested = testService(list);
+  // Programs for earlier versions name this type without the state.
+  const timeOf = <C, Q, E>({ now }: TestedService<C, Q, E>): number => now;
+  expect(timeOf(tested)).toBe(tested.now);
   const before = tested.state;
   await tested.client("ada").add("one");
   expectTypeOf(before.items).toEqualTypeOf<readonly string[]>();
