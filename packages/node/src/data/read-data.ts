@@ -28,7 +28,7 @@ export interface DataSource extends Activity {
   readonly state: PagedState;
 }
 
-/** Answers an operator's question without regard to access rules, and changes nothing. Call it between events. */
+/** Answers an operator's question between two events. Ignores access rules, and changes nothing. */
 export function readData(source: DataSource, question: DataQuestion): DataReport {
   const summary = summaryOf(source);
   try {

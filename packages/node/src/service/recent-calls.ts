@@ -3,7 +3,7 @@ import type { Outcome } from "@destiny/core/wire/reply";
 
 /** Limits on the calls that a replica keeps in memory for its operator. */
 export const CALL_LIMITS = {
-  /** Calls that have returned. As many failed calls are kept apart, so that traffic does not displace them. */
+  /** Calls that have returned. As many failed calls are kept apart, where traffic cannot displace them. */
   kept: 200,
   /** Bytes of a call with its argument, of its result, and of its output. */
   bytesMax: 4_096,

@@ -54,7 +54,7 @@ function Whole({ row: { value, error, shortened } }: { readonly row: EntryRow })
   );
 }
 
-/** The fields of the values; null unless these are whole objects with a few fields, of which they share one. */
+/** The fields of the values; null unless these are whole objects with few fields and a common one. */
 function fieldsOf(rows: readonly EntryRow[]): string[] | null {
   const lists = rows.map(({ value, shortened }) =>
     typeof value !== "object" || value === null || Array.isArray(value) || shortened
