@@ -99,7 +99,7 @@ const nodeSubfolders = {
   service: ["loading", "built-ins", "portable"],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
   gateway: ["http", "live", "idempotency", "backend", "store", "openapi", "etcd"],
-  operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local"],
+  operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local", "editing"],
 };
 
 const betweenPackages = Object.entries(packageMayImport).map(([name, allowed]) => ({

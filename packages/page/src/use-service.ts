@@ -2,9 +2,8 @@ import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
 import { useEffect, useState } from "preact/hooks";
 import { fetchService } from "./server.ts";
 
-const RETRY_MILLIS = 1_000;
-/** An upgrade may bring another version or feature level into force while the page is open. */
-const REFRESH_MILLIS = 5_000;
+/** An edit or an upgrade may bring other commands into force while the page is open. */
+const REFRESH_MILLIS = 1_000;
 
 /**
  * The description of the cluster's own service. Null until the server has answered, and if the description is
@@ -19,8 +18,9 @@ export function useService(isWanted: boolean): ServiceFacts | null {
     const ask = async (): Promise<void> => {
       const found = await fetchService().catch(() => null);
       if (isOver) return;
-      if (found !== null) setService(found);
-      timer = setTimeout(ask, found === null ? RETRY_MILLIS : REFRESH_MILLIS);
+      if (found !== null)
+        setService((known) => (JSON.stringify(known) === JSON.stringify(found) ? known : found));
+      timer = setTimeout(ask, REFRESH_MILLIS);
     };
     void ask();
     return () => {

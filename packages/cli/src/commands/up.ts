@@ -10,14 +10,11 @@ import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { failuresOf } from "@destiny/node/gateway/live/cluster-view";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
-import { memberOf } from "@destiny/node/genesis/epoch";
-import type { Genesis } from "@destiny/node/genesis/genesis";
-import { describeSurvival } from "@destiny/node/genesis/survival";
+import { editsFileOf, forgetEdits, shareEdits } from "@destiny/node/operator/editing/saved-codes";
 import { hasAccessRules, readAccessFile } from "@destiny/node/operator/init/access-file";
 import { initCluster } from "@destiny/node/operator/init/init-cluster";
-import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
-import { describeExit } from "@destiny/node/operator/local/replica-process";
+import { describeExit, type Exit, type ReplicaProcess } from "@destiny/node/operator/local/replica-process";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, type Option } from "commander";
@@ -27,20 +24,19 @@ import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
-import { formatTable, note, printJson, printLine } from "../output/print.ts";
+import { note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { printable } from "../output/user-text.ts";
 import { admittedKey } from "../up/admitted-key.ts";
+import { describe, describeRest, membersOf, tableOf } from "../up/cluster-summary.ts";
 import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
 import { followEpochs } from "../up/follow-epochs.ts";
-import { localAdviceOf } from "../up/local-advice.ts";
 import { PageServer } from "../up/page-server.ts";
 import { adoptProtocolFile } from "../up/protocol-file.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
+import { noProgramError, ServiceWatch } from "../up/service-watch.ts";
 import { showReports } from "../up/show-reports.ts";
 import { allLinked } from "../wan/all-linked.ts";
 import { LocalWan } from "../wan/local-wan.ts";
-import { regionsOf } from "../wan/regions.ts";
 import { placementOf, wanOption } from "../wan/wan-option.ts";
 import {
   checkFoundedAlike,
@@ -68,6 +64,7 @@ Examples:
   destiny up
   destiny up --replicas 3 --dir cluster     run it again to restart that cluster with its data
   destiny up --program ledger.js            a service of your own
+  destiny up --program ledger.js --watch    each saved edit comes into force, and the data stays
   destiny up --protocol ./my-protocol.ts    a protocol of your own
   destiny up --http 8000                    replica 0 at port 8000, replica 1 at 8003, and so on
   destiny up --wan azure                    the replicas as far apart as regions of Azure
@@ -93,6 +90,7 @@ interface UpOptions extends FoundingOptions {
   readonly origin?: readonly string[];
   readonly http?: number;
   readonly wan?: string;
+  readonly watch?: true;
   readonly keep?: true;
   readonly acceptChangedResults?: true;
   readonly json?: true;
@@ -110,6 +108,7 @@ export function upCommand(): Command {
     .addOption(repliesOption())
     .option("--dir <folder>", "the cluster's folder; a new cluster is made if the folder has none")
     .addOption(programOption())
+    .option("--watch", "bring each saved edit of the service into force, and keep the data")
     .addOption(withOption())
     .addOption(clientsOption())
     .addOption(namedOption())
@@ -142,21 +141,26 @@ async function up(options: UpOptions): Promise<void> {
   const placement = placementOf(options.wan);
   const temporary = options.dir === undefined ? mkdtempSync(join(tmpdir(), "destiny-")) : undefined;
   const directory = temporary === undefined ? resolve(options.dir ?? "") : join(temporary, "cluster");
+  const flags = options.watch ? " --watch" : "";
   try {
     await prepare(directory, options, signal);
     const wan = placement && (await LocalWan.open(placement, directory));
     await serve(directory, options, signal, wan).finally(() => wan?.close());
-    if (isKept(options)) note(`start it again with: destiny up --dir ${shellWord(directory)}`);
+    if (isKept(options)) note(`start it again with: destiny up --dir ${shellWord(directory)}${flags}`);
   } catch (error) {
-    if (isKept(options) || !(error instanceof Error)) throw error;
-    // The temporary folder is deleted, so the message must not point to its logs or settings.
-    error.message = error.message
-      .replace(/ \(log: .*\)$/, " (--keep keeps the logs)")
-      .replace(/change "listen\.\w+" in replica\.json/, "give another --http");
-    throw error;
+    throw isKept(options) ? error : withoutFolder(error);
   } finally {
     if (temporary !== undefined && !options.keep) rmSync(temporary, { recursive: true, force: true });
   }
+}
+
+/** The temporary folder is deleted, so a message must not point to its logs or settings. */
+function withoutFolder(error: unknown): unknown {
+  if (!(error instanceof Error)) return error;
+  error.message = error.message
+    .replace(/ \(log: .*\)$/, " (--keep keeps the logs)")
+    .replace(/change "listen\.\w+" in replica\.json/, "give another --http");
+  return error;
 }
 
 /** Whether the cluster's folder outlives the command. */
@@ -168,6 +172,7 @@ function isKept({ dir, keep }: UpOptions): boolean {
 async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
   if (isThere(join(directory, CLUSTER_FILES.genesis))) return checkExisting(directory, options);
   const { protocol = PROTOCOL, slow = 0, http, program, origin: origins } = options;
+  if (options.watch && program === undefined) throw noProgramError();
   const usual = findProtocol(protocol)?.faults(REPLICAS).kind === "byzantine" ? BYZANTINE_REPLICAS : REPLICAS;
   const { replicas = fewestReplicas(protocol, usual) } = options;
   const basePort = http === undefined ? undefined : http - HTTP_PLACE;
@@ -221,31 +226,23 @@ async function serve(
     service: options.program,
     acceptsChangedResults: options.acceptChangedResults,
     isDevelopment: true,
+    editsFile: options.watch && editsFileOf(directory),
     wanRelayPort: wan?.port,
     onSlow: progress.slow,
     onReport: showReports(progress),
     onLost: (lost, exit) => {
-      const position = cluster.positionOf(lost.directory);
-      if (position === undefined) {
-        return progress.line(
-          `destiny: a machine that is no member has ${describeExit(exit)}, its log is ${lost.logPath}`,
-        );
-      }
-      switches.onLost(position);
-      progress.line(
-        `destiny: REPLICA ${lost.id} IS DOWN (${describeExit(exit)}), its log is ${lost.logPath}`,
-      );
-      progress.line(`destiny: ${describeRest(cluster, position)}`);
-      if (cluster.processes.size > 0) return;
+      if (!reportLoss(parts, lost, exit) || cluster.processes.size > 0) return;
       const how = isKept(options) ? "their logs say why" : "with --keep their logs stay, and say why";
       over.abort(new Failure(`all replicas are down: ${how}`));
     },
   });
-  const switches: ReplicaSwitches = new ReplicaSwitches(cluster);
+  const watch = options.watch && new ServiceWatch(cluster, options.program, (line) => progress.line(line));
+  const switches: ReplicaSwitches = new ReplicaSwitches(cluster, watch?.startReplica);
+  const parts: Parts = { cluster, switches, progress, watch };
   const stop = (): void => void cluster.stop(signal.reason);
   signal.addEventListener("abort", stop, { once: true });
   try {
-    await startAll(cluster, progress);
+    await startReplicas(parts, options, signal);
     if (wan !== undefined) await allLinked(cluster, signal);
     progress.stage("waiting for a first command");
     await firstCommand(cluster).catch((error: unknown) => explainSilence(cluster, error));
@@ -254,7 +251,7 @@ async function serve(
     if (options.json) printJson({ ...describe(cluster, placement), page: page.url });
     else printLine(tableOf(cluster, page.url, placement));
     signal.removeEventListener("abort", stop);
-    await keepRunning({ cluster, page, progress, placement }, AbortSignal.any([signal, over.signal]));
+    await keepRunning({ ...parts, page, placement }, AbortSignal.any([signal, over.signal]));
     over.signal.throwIfAborted();
     progress.line("stopping");
     if (isKept(options)) await checkpointBeforeStop(cluster, (line) => progress.line(line));
@@ -266,23 +263,64 @@ async function serve(
   }
 }
 
-/** Resolves when the signal aborts, and shows the members of each epoch that begins until then. */
+interface Parts {
+  readonly cluster: LocalCluster;
+  readonly switches: ReplicaSwitches;
+  readonly progress: Progress;
+  readonly watch: ServiceWatch | undefined;
+}
+
+async function startReplicas(
+  { cluster, progress, watch }: Parts,
+  options: UpOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  shareEdits(cluster);
+  if (watch) return watch.start(() => startAll(cluster, progress), !options.acceptChangedResults, signal);
+  await startAll(cluster, progress);
+  forgetEdits(cluster.directory);
+}
+
+/** Shows that a process has ended by itself. Returns whether it was a member. */
+function reportLoss(
+  { cluster, switches, progress, watch }: Parts,
+  lost: ReplicaProcess,
+  exit: Exit,
+): boolean {
+  const position = cluster.positionOf(lost.directory);
+  if (position === undefined) {
+    progress.line(
+      `destiny: a machine that is no member has ${describeExit(exit)}, its log is ${lost.logPath}`,
+    );
+    return false;
+  }
+  switches.onLost(position);
+  progress.line(`destiny: REPLICA ${lost.id} IS DOWN (${describeExit(exit)}), its log is ${lost.logPath}`);
+  progress.line(`destiny: ${describeRest(cluster, position, watch !== undefined)}`);
+  return true;
+}
+
+/** Resolves when the signal aborts. Until then, applies edits, and shows the members after other changes. */
 async function keepRunning(
   {
     cluster,
+    switches,
     page,
     progress,
     placement,
-  }: { cluster: LocalCluster; page: PageServer; progress: Progress; placement: Placement | undefined },
+    watch,
+  }: Parts & { page: PageServer; placement: Placement | undefined },
   signal: AbortSignal,
 ): Promise<void> {
   const say = (line: string): void => progress.line(line);
   const onEpoch = (): void => {
     page.onEpoch();
+    if (watch && cluster.machines.epochs().at(-2)?.programDigest !== cluster.genesis.programDigest) return;
     say(`\nEpoch ${cluster.genesis.epoch} has begun.\n${membersOf(cluster, placement)}\n`);
   };
   // Not awaited, so that a machine that is starting cannot delay the stop, which ends that start.
   void followEpochs(cluster, { onEpoch, say }, signal);
+  void watch?.run(switches, signal);
   await aborted(signal);
 }
 
@@ -293,89 +331,6 @@ async function keepRunning(
 async function explainSilence({ genesis }: LocalCluster, error: unknown): Promise<never> {
   const failures = failuresOf(viewOf(genesis, await fetchStatuses(genesis)));
   throw failures.length === 0 ? error : new Failure(failures.join(" "));
-}
-
-function describeRest(cluster: LocalCluster, lost: number): string {
-  const { n, f, quorum } = cluster.description.faults;
-  const elsewhere = cluster.genesis.replicas.filter((each) => cluster.machines.folderOf(each) === undefined);
-  const size = cluster.processes.size + elsewhere.length;
-  const again = `start it again with: destiny start --config ${shellWord(cluster.replicaDirectory(lost))}`;
-  if (size >= quorum) return `the other ${size} go on, as ${f} of ${n} may fail; ${again}`;
-  return `${size} of ${n} are left, and nothing executes with fewer than ${quorum}; ${again}`;
-}
-
-function describe(
-  { directory, genesis, processes, description }: LocalCluster,
-  placement?: Placement,
-): object {
-  const regions = regionsOf(genesis, placement);
-  const replicas = genesis.replicas.map((replica) => {
-    const { id, client, http } = replica;
-    const address = `${client.host}:${client.port}`;
-    return {
-      id,
-      member: memberOf(replica),
-      client: address,
-      http: http && urlOf(http),
-      pid: processes.get(id)?.pid ?? null,
-      region: regions?.[id],
-    };
-  });
-  return {
-    directory,
-    protocol: genesis.protocol,
-    f: description.faults.f,
-    replicas,
-    survives: describeSurvival(genesis),
-  };
-}
-
-/** Names the protocol, and also the service unless it is the key-value store. */
-function whatRuns({ protocol, service = KEY_VALUE }: Genesis): string {
-  return service.name === KEY_VALUE.name ? protocol : `${service.name} ${service.version} over ${protocol}`;
-}
-
-function membersOf(
-  { directory, genesis, processes, description }: LocalCluster,
-  placement?: Placement,
-): string {
-  const regions = regionsOf(genesis, placement);
-  const rows = genesis.replicas.map((replica) => [
-    memberOf(replica),
-    `${replica.client.host}:${replica.client.port}`,
-    replica.http === null ? "-" : urlOf(replica.http),
-    processes.get(replica.id)?.pid ?? "-",
-    ...(regions ? [printable(regions[replica.id] ?? "")] : []),
-  ]);
-  const { n, f } = description.faults;
-  const heading = `${whatRuns(genesis)}: ${n} replicas of which ${f} may fail, in ${directory}`;
-  const table = formatTable(["id", "clients", "HTTP", "pid", ...(regions ? ["region"] : [])], rows);
-  return `${heading}\n\n${table}\n\n${describeSurvival(genesis)}\n${localAdviceOf(genesis)}`;
-}
-
-function tableOf(cluster: LocalCluster, page: string, placement?: Placement): string {
-  const { directory, genesis } = cluster;
-  const [first, last] = [genesis.replicas[0]?.http, genesis.replicas.at(-1)?.http];
-  const isKeyValue = (genesis.service ?? KEY_VALUE).name === KEY_VALUE.name;
-  const hints = [
-    ...(isKeyValue && first ? [`  curl -X PUT ${urlOf(first)}/kv/a -d 1`] : []),
-    ...(isKeyValue && last ? [`  curl ${urlOf(last)}/kv/a`] : []),
-    ...(!isKeyValue && first ? [`  curl ${urlOf(first)}/`] : []),
-    ...(isKeyValue ? [] : [`  destiny call NAME JSON --dir ${shellWord(directory)}`]),
-    ...(isKeyValue ? [] : [`  a client of yours, with ${join(directory, CLUSTER_FILES.client)}`]),
-    `  destiny data --dir ${shellWord(directory)}`,
-    `  destiny status --dir ${shellWord(directory)}`,
-  ];
-  return [
-    membersOf(cluster, placement),
-    "",
-    "Try:",
-    ...hints,
-    "",
-    "Ctrl-C stops the cluster. Watch it in a browser, and kill replicas to see it go on:",
-    "",
-    `  ${page}`,
-  ].join("\n");
 }
 
 /** A query that no service has. It is ordered and answered like any other, and changes nothing. */

@@ -8,6 +8,8 @@ export const ACTIONS = ["stop", "kill", "freeze", "resume", "start"] as const;
 export type Action = (typeof ACTIONS)[number];
 
 type State = ProcessReport["state"];
+/** Runs the start of a replica, and may delay or prepare it. */
+type AroundStart = (start: () => Promise<unknown>) => Promise<unknown>;
 /** How many events are kept: more than a user causes in the minutes that the page shows. */
 const EVENTS_MAX = 64;
 
@@ -23,12 +25,14 @@ const POSSIBLE: Readonly<Record<Action, readonly State[]>> = {
 /** Stops, freezes and starts single replicas of a cluster on this machine, and tracks their states. */
 export class ReplicaSwitches {
   readonly #cluster: LocalCluster;
+  readonly #aroundStart: AroundStart;
   #genesis: Genesis;
   #states: Map<ReplicaId, ProcessReport>;
   #events: ProcessEvent[] = [];
 
   /** All replicas of the cluster must be running. */
-  constructor(cluster: LocalCluster) {
+  constructor(cluster: LocalCluster, aroundStart: AroundStart = (start) => start()) {
+    this.#aroundStart = aroundStart;
     this.#cluster = cluster;
     this.#genesis = cluster.genesis;
     const running = cluster.genesis.replicas.map(({ id: replica }) => reportOf(replica, "running"));
@@ -82,7 +86,7 @@ export class ReplicaSwitches {
     try {
       // A replica that was just stopped holds its files until its process has exited.
       await this.#cluster.processes.get(replica)?.exited;
-      await this.#cluster.startReplica(replica);
+      await this.#aroundStart(() => this.#cluster.startReplica(replica));
       this.#enter(replica, "running");
     } catch (error) {
       this.#enter(replica, "ended");

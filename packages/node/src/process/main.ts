@@ -2,17 +2,20 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { guardProcess } from "../service/guard-service.ts";
 import { loadService } from "../service/loading/load-service.ts";
 import { isDiskFailure } from "./disk-failure.ts";
-import { replicaProgram } from "./replica-program.ts";
+import { editedReplicaProgram, replicaProgram } from "./replica-program.ts";
 import { ExitCode } from "./run-replica.ts";
 
-const OPTIONS = { config: { type: "string" }, program: { type: "string" } } as const;
+const OPTIONS = {
+  config: { type: "string" },
+  program: { type: "string" },
+  edits: { type: "string" },
+} as const;
 
 /**
  * Returns the service's program: the `--program` argument, or else the program recorded in the replica's
@@ -26,24 +29,25 @@ function programToRun(args: readonly string[]): string | undefined {
 }
 
 /**
- * Loads the service of a program. `process.argv` is rewritten as if the program had been started directly.
+ * Runs the service of a program. `process.argv` is rewritten as if the program had been started directly.
  */
-async function loadProgramService(program: string): Promise<ServiceVersion> {
+async function runProgram(program: string): Promise<never> {
   const [runtime = "", , ...args] = process.argv;
   const place = args.findIndex((arg) => arg === "--program" || arg.startsWith("--program="));
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);
   process.argv = [runtime, program, ...args];
-  const { config } = parseArgs({ args, options: OPTIONS, strict: false }).values;
+  const { config, edits } = parseArgs({ args, options: OPTIONS, strict: false }).values;
   // Install the guards against non-determinism before the module is loaded, because the module may keep a
   // reference to `Date.now` or compute a local date.
   if (typeof config === "string")
     guardProcess(parametersOf(present(readEpochs(resolve(config)).at(-1), "the genesis")));
-  return loadService(program);
+  if (typeof edits === "string") return editedReplicaProgram(edits);
+  return replicaProgram({ service: await loadService(program) });
 }
 
 try {
   const program = programToRun(process.argv.slice(2));
-  await replicaProgram(program === undefined ? {} : { service: await loadProgramService(program) });
+  await (program === undefined ? replicaProgram() : runProgram(program));
 } catch (error) {
   if (!(error instanceof ConfigurationError)) throw error;
   process.stderr.write(`destiny: ${error.message}\n`);

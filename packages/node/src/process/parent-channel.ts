@@ -1,3 +1,4 @@
+import type { EditAnswer } from "../service/edited-programs.ts";
 import type { ServiceReport } from "../service/service-report.ts";
 
 /** What a replica tells the process that has started it, over Node's IPC channel. One member is present. */
@@ -7,6 +8,7 @@ export interface ParentMessage {
   /** Why the replica has failed or did not start. */
   readonly reason?: string;
   readonly report?: ServiceReport;
+  readonly edit?: EditAnswer;
 }
 
 /** While so many messages wait for a parent that does not read, reports are dropped. */

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { parseArgs } from "node:util";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { surviveHangups } from "@destiny/system/process/hangup";
@@ -10,6 +11,7 @@ import { checkAndRecordService } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
+import { EditedPrograms, type EditQuestion } from "../service/edited-programs.ts";
 import { guardProcess, guardService, hardenProcess } from "../service/guard-service.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { inspectProgram } from "../service/program-files.ts";
@@ -72,13 +74,27 @@ export function interceptReplicaProgram(known?: Program): Promise<Program> {
   });
 }
 
-async function run({ service }: ReplicaProgramOptions): Promise<never> {
+/**
+ * As {@link replicaProgram}, for a replica of `destiny up --watch`. The service comes from the file of edits,
+ * which is read again whenever the parent process asks. Throws {@link ConfigurationError}.
+ */
+export async function editedReplicaProgram(editsFile: string): Promise<never> {
+  if (process.send === undefined) throw new ConfigurationError("only destiny up --watch can give --edits");
+  const edits = new EditedPrograms(editsFile, () => interceptReplicaProgram());
+  const service = edits.programOf({ programDigest: await edits.load() });
+  process.on("message", (message: { edit?: EditQuestion }) => {
+    if (message.edit !== undefined) void edits.answer(message.edit).then((edit) => tellParent({ edit }));
+  });
+  return run({ service }, edits);
+}
+
+async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): Promise<never> {
   if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return sendServiceId(service ?? STORE_PROGRAM);
   const { argv } = process;
   const needsRestart = fixPowers();
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
   const replicated = service ?? STORE_PROGRAM;
-  const programCode = program === null ? undefined : await inspect(program, replicated);
+  const programCode = program === null || edits ? undefined : await inspect(program, replicated);
   if (service !== undefined) hardenProcess();
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
@@ -110,6 +126,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
         stopping: stopping.signal,
         openSocket,
         code: programCode,
+        edits,
         isDevelopment: argv.includes(`--${DEVELOPMENT}`),
       });
     },

@@ -76,6 +76,7 @@ const OPTIONS = {
   config: { type: "string" },
   program: { type: "string" },
   protocol: { type: "string" },
+  edits: { type: "string" },
   [WAN_RELAY]: { type: "string" },
   [EXIT_WITH_STDIN]: { type: "boolean" },
   [ACCEPT_CHANGED_RESULTS]: { type: "boolean" },

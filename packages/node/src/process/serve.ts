@@ -18,6 +18,7 @@ import { hostLog, type Log } from "../observability/logger.ts";
 import { createMetrics } from "../observability/metrics.ts";
 import type { NodeAddresses } from "../observability/status-report.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
+import type { EditedPrograms } from "../service/edited-programs.ts";
 import { ServiceLog } from "../service/service-log.ts";
 import { ServiceVersions } from "../service/service-versions.ts";
 import { MovingListener, openStatusListener } from "./listeners.ts";
@@ -42,6 +43,8 @@ export interface ProcessTies {
   readonly code?: ProgramCode | undefined;
   /** Whether `destiny up` has started the process. */
   readonly isDevelopment?: boolean;
+  /** Present under `destiny up --watch`. */
+  readonly edits?: EditedPrograms | undefined;
   /**
    * The id of a process that this process must not outlive, even while a function of the service does not
    * return.
@@ -61,12 +64,13 @@ export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
   program: Program = STORE_PROGRAM,
-  { parent = null, code, isDevelopment, ...ties }: ProcessTies = {},
+  { parent = null, code, isDevelopment, edits, ...ties }: ProcessTies = {},
 ): Promise<Serving> {
   const options = {
     log: hostLog(log, "service"),
     isDevelopment,
     directory: configuration.directory,
+    edits,
     assumed: readServiceMemory(configuration.directory)?.service,
     code: code ?? {
       loadedDigest: () => new Error("it has no file"),

@@ -7,6 +7,8 @@ const PACKAGES_URL = new URL("../../../", import.meta.url).href;
 const PACKAGES = [PACKAGES_URL, fileURLToPath(PACKAGES_URL)];
 const OWN_FILE = /^(core|node|destiny)\/(?!.*\.test\.ts)/;
 const FRAME = /^\s+at /;
+/** What `importCopy` appends to the URL of a module. */
+const COPY_MARK = /#copy-[\da-f-]{36}/g;
 const CAUSES_MAX = 3;
 /** A message may quote a client's long argument, and must leave room for the stack. */
 const MESSAGE_LENGTH_MAX = 1_000;
@@ -33,7 +35,7 @@ export function describeError(error: unknown): string {
 /** The lines of an error's stack that are outside Destiny and Node. */
 export function framesOf(error: unknown): string[] {
   if (!(error instanceof Error)) return [];
-  const lines = String(error.stack).replace(error.message, "").split("\n");
+  const lines = String(error.stack).replace(error.message, "").replaceAll(COPY_MARK, "").split("\n");
   return lines.filter((line) => FRAME.test(line) && !isOwnFrame(line));
 }
 

@@ -25,10 +25,12 @@ import type { HostLog } from "../observability/host-log.ts";
 import { ApprovedCode, type ProgramCode } from "./approved-code.ts";
 import { CallUpgrade } from "./call-upgrade.ts";
 import { EditedIndexes } from "./edited-indexes.ts";
+import type { EditedPrograms } from "./edited-programs.ts";
 import { guardForGenesis } from "./guard-service.ts";
 import { runConversion, tryConversion } from "./guarded-conversion.ts";
 import { lastingState } from "./lasting-state.ts";
 import { ResourceUses } from "./resource-uses.ts";
+import type { ServiceEdit } from "./service-edit.ts";
 
 /**
  * A trial runs a conversion of the service's data and discards the result. Its outcome is cached for this
@@ -46,6 +48,8 @@ export interface ServiceVersionsOptions {
   readonly isDevelopment?: boolean | undefined;
   /** The folder of a replica that serves. Only such a replica checks its indexes. */
   readonly directory?: string | undefined;
+  /** Under `destiny up --watch`: each epoch has a program of its own, and `code` has no effect. */
+  readonly edits?: EditedPrograms | undefined;
   /** Wraps each service that has code of a user, as `WatchedService` does. */
   readonly watch?: ((service: Service) => Service) | undefined;
 }
@@ -67,10 +71,8 @@ interface OpenEpoch {
  * (docs/upgrades.md).
  */
 export class ServiceVersions {
-  /** The ids of the program's versions, the oldest first. Empty if the service has no id. */
-  readonly versions: readonly ServiceId[];
-  readonly #program: Program;
-  readonly #ids: readonly (ServiceId | null)[];
+  #program: Program;
+  #ids: readonly (ServiceId | null)[];
   readonly #approved: ApprovedCode | undefined;
   readonly #indexes: EditedIndexes | undefined;
   readonly #options: ServiceVersionsOptions;
@@ -90,10 +92,15 @@ export class ServiceVersions {
     this.#options = options;
     this.#indexes = options.directory === undefined ? undefined : new EditedIndexes(options);
     this.#ids = versionsOf(this.#program);
-    const { code, log, isDevelopment } = options;
+    const { log, isDevelopment } = options;
+    const code = options.edits ? undefined : options.code;
     this.#approved = code && new ApprovedCode(code, this.#ids.at(-1) ?? null, log, isDevelopment);
-    this.versions = this.#ids.filter((id) => id !== null);
     this.#sharedState = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
+  }
+
+  /** The ids of the program's versions, the oldest first. Empty if the service has no id. */
+  get versions(): readonly ServiceId[] {
+    return this.#ids.filter((id) => id !== null);
   }
 
   /** The epoch that was opened last, and its service; null before the first call of {@link open}. */
@@ -125,6 +132,8 @@ export class ServiceVersions {
    */
   open(genesis: Genesis): Service {
     const { log, watch } = this.#options;
+    this.#program = this.#options.edits?.programOf(genesis) ?? this.#program;
+    this.#ids = versionsOf(this.#program);
     const place = this.#versionIndexOf(genesis);
     if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
     const made = this.#approved?.open(genesis)?.create() ?? this.#createService(place);
@@ -134,6 +143,7 @@ export class ServiceVersions {
       this.#sharedState ? withState(made, this.#sharedState) : made,
       line,
       parametersOf(genesis).featureLevel,
+      this.#options.edits !== undefined,
     );
     const uses = this.#runningEpoch?.place === place ? this.#runningEpoch.uses : new ResourceUses(log);
     let { service } = convertible;
@@ -164,6 +174,23 @@ export class ServiceVersions {
     before: Genesis | undefined = this.#runningEpoch?.genesis,
     scheduled?: PendingCommands,
   ): string | null {
+    const edit = before && this.#editBetween(before, next);
+    if (edit === undefined) return this.#readinessOfProgram(next, before, scheduled);
+    const running = this.#runningEpoch;
+    if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
+    return edit.tryOn(running.convertible, scheduled);
+  }
+
+  /** Undefined unless the next epoch runs an edited program. */
+  #editBetween(epoch: Genesis, next: Genesis): ServiceEdit | undefined {
+    return epoch.programDigest === next.programDigest ? undefined : this.#options.edits?.between(epoch, next);
+  }
+
+  #readinessOfProgram(
+    next: Genesis,
+    before: Genesis | undefined,
+    scheduled?: PendingCommands,
+  ): string | null {
     const place = this.#versionIndexOf(next);
     if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
     const otherCode = this.#approved?.flaw(next, before);
@@ -187,19 +214,25 @@ export class ServiceVersions {
   readonly convert = ({ description }: Change, scheduled?: PendingCommands): boolean => {
     const running = present(this.#runningEpoch ?? undefined, "an open epoch");
     const next = decodeDescription(description);
+    const edit = this.#editBetween(running.genesis, next);
+    this.#conversionFailure = edit
+      ? edit.applyTo(running.convertible, scheduled)
+      : this.#upgrade(running, next, scheduled);
+    if (this.#conversionFailure !== null)
+      this.#options.log("error", "the change is cancelled", { why: this.#conversionFailure });
+    return this.#conversionFailure === null;
+  };
+
+  #upgrade(running: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): string | null {
     const place = this.#versionIndexOf(next);
     if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
     if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
     this.#approved?.check(next, running.genesis);
     const calls = this.#callUpgrade(running, next, scheduled);
-    this.#conversionFailure =
-      place === running.place
-        ? null
-        : calls.run(() => runConversion(running.convertible, this.#versionAt(place)));
-    if (this.#conversionFailure !== null)
-      this.#options.log("error", "the change is cancelled", { why: this.#conversionFailure });
-    return this.#conversionFailure === null;
-  };
+    return place === running.place
+      ? null
+      : calls.run(() => runConversion(running.convertible, this.#versionAt(place)));
+  }
 
   #callUpgrade({ place }: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): CallUpgrade {
     const line = isInstance(this.#program) ? [] : lineOf(this.#program);

@@ -30,7 +30,7 @@ type Step = Succession & { readonly version: string; readonly endsTrial: boolean
 export class Convertible {
   readonly service: Service;
   /** The running version, then the later ones. */
-  readonly #versions: readonly ServiceVersion[];
+  #versions: readonly ServiceVersion[];
   readonly #runningState: PagedState;
   readonly #featureLevel: number | undefined;
   /**
@@ -39,12 +39,18 @@ export class Convertible {
    */
   #converted: PagedState | null = null;
 
-  constructor(service: Service, line: readonly ServiceVersion[], featureLevel?: number) {
+  /** Only with `isEditable` may {@link follow} be called. */
+  constructor(service: Service, line: readonly ServiceVersion[], featureLevel?: number, isEditable = false) {
     this.#featureLevel = featureLevel;
     this.#versions = line;
     this.#runningState = service.state;
-    const holdsSnapshots = line.length > 1 && service.state.moveInto === undefined;
+    const holdsSnapshots = (isEditable || line.length > 1) && service.state.moveInto === undefined;
     this.service = holdsSnapshots ? this.#wrapForConversion(service) : service;
+  }
+
+  /** Takes the versions of an edited program. The second may have the number of the running version. */
+  follow(line: readonly ServiceVersion[]): void {
+    this.#versions = line;
   }
 
   /**
@@ -52,7 +58,10 @@ export class Convertible {
    * the result. Throws if a conversion throws or exceeds a limit. Only a trial has `supervise`.
    */
   prepare(version: string, supervise: Supervisor = UNSUPERVISED): () => void {
-    const line = this.#versions.slice(0, this.#versions.findIndex((each) => each.version === version) + 1);
+    const line = this.#versions.slice(
+      0,
+      this.#versions.findLastIndex((each) => each.version === version) + 1,
+    );
     const steps = line.map((each) => ({
       ...present(each.succession, "versions that defineService made"),
       version: each.version,

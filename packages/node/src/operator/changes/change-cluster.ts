@@ -83,7 +83,8 @@ export async function settle(survey: Survey, options: WatchOptions): Promise<rea
   return survey.epochs;
 }
 
-function approveFully(survey: Survey, proposal: Proposal, { seeds }: ChangeOptions): Proposal {
+/** Approves a proposal with the given keys, or those in the folder. Throws {@link ChangeError} if too few. */
+export function approveFully(survey: Survey, proposal: Proposal, { seeds }: ChangeOptions): Proposal {
   const approved = approve(proposal, survey.current, seeds ?? seedsAtHand(survey));
   const missing = missingApprovals(approved, survey.current);
   if (missing === 0) return approved;

@@ -12,6 +12,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { isThere } from "@destiny/system/files/read-text";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { parseGenesis, parseIdentity, readGenesis } from "../../genesis/read-genesis.ts";
@@ -83,6 +84,18 @@ export async function surveyCluster(
     asked = chain.epoch;
     answers = await askAll(asked === 0 ? machinesOf(known) : current.replicas, asked, signal);
   }
+}
+
+/**
+ * As {@link surveyCluster}, for a caller that has all epochs, at a cost that does not grow with their number.
+ * Null unless f + 1 members report the same about the last of the epochs.
+ */
+export async function surveyLastEpoch(
+  found: Pick<Survey, "clientFile" | "epochs">,
+  signal: AbortSignal,
+): Promise<Survey | null> {
+  const last = present(found.epochs.at(-1), "a cluster has an epoch");
+  return agreedSurvey(found, describeCluster(last), await askAll(last.replicas, last.epoch ?? 0, signal));
 }
 
 function askAll(

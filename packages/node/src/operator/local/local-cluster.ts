@@ -32,6 +32,8 @@ export interface LocalClusterOptions {
   readonly acceptsChangedResults?: boolean | undefined;
   /** Whether the author may edit the version in force. */
   readonly isDevelopment?: boolean | undefined;
+  /** Under `--watch`: the file from which the service and its edits are loaded. */
+  readonly editsFile?: string | undefined;
   /**
    * Called when a replica's process exits without having been stopped or killed by this object. Not called
    * for a removed member that exits with status 0.

@@ -8,6 +8,7 @@ import { renameDurably } from "@destiny/system/files/replace-file";
 import { Countdown } from "@destiny/system/time/running-time";
 import { entryPath, RUNTIME_OPTIONS } from "../../process/launch.ts";
 import type { ParentMessage } from "../../process/parent-channel.ts";
+import type { EditAnswer, EditQuestion } from "../../service/edited-programs.ts";
 import { reportText, type ServiceReport } from "../../service/service-report.ts";
 import { lastLineOf, PROGRAM_PRINTED } from "./last-line.ts";
 
@@ -67,6 +68,8 @@ export interface ReplicaProcessOptions {
   readonly acceptsChangedResults?: boolean | undefined;
   /** Whether the author may edit the version in force. */
   readonly isDevelopment?: boolean | undefined;
+  /** Under `--watch`: the file from which the service and its edits are loaded. */
+  readonly editsFile?: string | undefined;
   /** The port of the relay through which replicas dial each other under `--wan`. */
   readonly wanRelayPort?: number | undefined;
   /**
@@ -103,6 +106,7 @@ export class ReplicaProcess {
     this.#child = launch(options, this.logPath);
     this.#child.on("message", (message: ParentMessage | null) => {
       if (message?.ready === true) this.#events.emit("ready");
+      if (message?.edit !== undefined) this.#events.emit(message.edit.digest, message.edit);
       if (typeof message?.reason === "string") this.#failureReason = message.reason;
       if (typeof message?.report?.subject === "string") options.onReport?.(message.report, this.pid);
     });
@@ -133,6 +137,13 @@ export class ReplicaProcess {
 
   get pid(): number {
     return this.#child.pid ?? 0;
+  }
+
+  /** Has a replica that was started with `editsFile` load an edit. Rejects when the signal aborts. */
+  async loadEdit(edit: EditQuestion, signal: AbortSignal): Promise<EditAnswer> {
+    this.#child.send({ edit }, () => undefined);
+    const [answer] = await once(this.#events, edit.digest, { signal });
+    return answer;
   }
 
   /** Suspends the replica until {@link resume}. Its connections stay open. */
@@ -238,6 +249,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
     if (service !== undefined) args.push("--program", resolve(service));
     if (options.acceptsChangedResults === true) args.push("--accept-changed-results");
     if (options.isDevelopment === true) args.push("--development");
+    if (options.editsFile !== undefined) args.push("--edits", options.editsFile);
     if (options.wanRelayPort !== undefined) args.push("--wan-relay", String(options.wanRelayPort));
     const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", log, "ipc"], detached: true });
     child.stdin?.on("error", () => undefined); // `exited` reports the exit of the child.

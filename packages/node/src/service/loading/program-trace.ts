@@ -27,6 +27,13 @@ export interface ProgramModule extends TracedModule {
   readonly content: string;
 }
 
+/** What the child process reports of a program that cannot be loaded. */
+export interface FailedTrace {
+  readonly thrown?: string | undefined;
+  /** The files that were loaded or looked for. */
+  readonly paths: readonly string[];
+}
+
 /** Options of {@link traceProgram}. */
 export interface TraceOptions {
   /**
@@ -41,30 +48,35 @@ export interface TraceOptions {
  * Loads a program in a child process, and returns all modules that Node has loaded for it, the entry first
  * (docs/adr/approved-code.md). Throws {@link ConfigurationError}.
  */
-export function traceProgram(
-  file: string,
-  { mode = "run", execArgv = [], args = [] }: TraceOptions = {},
-): ProgramModule[] {
+export function traceProgram(file: string, options: TraceOptions = {}): ProgramModule[] {
   const path = resolve(file);
-  const main = fileURLToPath(compiledUrlOf("trace-main.js"));
-  const { output, error, status } = spawnSync(
-    process.execPath,
-    [...execArgv, ...TRACE_OPTIONS, main, mode, OWN_PACKAGES + sep, path, ...args],
-    {
-      stdio: ["ignore", "ignore", "pipe", "pipe"],
-      encoding: "utf8",
-      maxBuffer: OUTPUT_BYTES_MAX,
-      timeout: LOAD_MILLIS_MAX,
-      killSignal: "SIGKILL",
-    },
-  );
+  const { output, error, status } = spawnSync(process.execPath, traceArguments(path, options), {
+    stdio: ["ignore", "ignore", "pipe", "pipe"],
+    encoding: "utf8",
+    maxBuffer: OUTPUT_BYTES_MAX,
+    timeout: LOAD_MILLIS_MAX,
+    killSignal: "SIGKILL",
+  });
   if (status !== 0 || !output[3]) {
     const cause = error?.message ?? /^\w*Error\b.*/m.exec(output[2] ?? "")?.[0] ?? `status ${status}`;
     throw new ConfigurationError(
       `the program ${path} ${existsSync(path) ? `cannot be loaded: ${cause}` : "is missing"}`,
     );
   }
-  const modules = JSON.parse(output[3]) as TracedModule[];
+  return withContents(JSON.parse(output[3]));
+}
+
+/** The arguments of Node for the child process, which writes its result to descriptor 3. */
+export function traceArguments(
+  path: string,
+  { mode = "run", execArgv = [], args = [] }: TraceOptions = {},
+): string[] {
+  const main = fileURLToPath(compiledUrlOf("trace-main.js"));
+  return [...execArgv, ...TRACE_OPTIONS, main, mode, OWN_PACKAGES + sep, path, ...args];
+}
+
+/** Reads the files of traced modules. */
+export function withContents(modules: readonly TracedModule[]): ProgramModule[] {
   return modules.map((module) => ({ ...module, content: readFileSync(module.path, "latin1") }));
 }
 

@@ -10,7 +10,12 @@ export const initialize: InitializeHook<MessagePort> = (given) => {
 
 /** For `module.register`: reports the importer, the name and the result of each import. @public */
 export const resolve: ResolveHook = async (name, context, nextResolve) => {
-  const result = await nextResolve(name, context);
-  port.postMessage([context.parentURL ?? "", name, result.url]);
-  return result;
+  let url = "";
+  try {
+    const result = await nextResolve(name, context);
+    url = result.url;
+    return result;
+  } finally {
+    port.postMessage([context.parentURL ?? "", name, url]);
+  }
 };

@@ -2,13 +2,13 @@
 // It imports no package beforehand, because Node resolves the imports of a module only once.
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import Module, { createRequire, register } from "node:module";
-import { isAbsolute } from "node:path";
+import { dirname, isAbsolute, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { types } from "node:util";
 import vm from "node:vm";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { loadTypeScript } from "./load-typescript.ts";
-import type { TracedModule } from "./program-trace.ts";
+import type { FailedTrace, TracedModule } from "./program-trace.ts";
 import { readWithoutTypes } from "./strip-types.ts";
 
 const OWN_NAME = /^(destiny$|@?destiny\/)/;
@@ -22,6 +22,9 @@ const { port1: reports, port2 } = new MessageChannel();
 /** For each importer, the files that its imports have led to. */
 const imports = new Map<string, Map<string, string>>();
 const loaded = new Set([entry]);
+/** The paths that imports name, and that lead to no file. */
+const missing = new Set<string>();
+let thrown: string | undefined;
 /** The folders of Destiny's packages. The program may import another installation than this one. */
 const ownFolders = new Set([ownFolder]);
 const isOwn = (path: string): boolean => [...ownFolders].some((folder) => path.startsWith(folder));
@@ -29,6 +32,7 @@ const isOwn = (path: string): boolean => [...ownFolders].some((folder) => path.s
 const pathOf = (url: string): string => (url.startsWith("file:") ? fileURLToPath(url) : url);
 
 function note(importer: string, kind: "import" | "require", name: string, path: string): void {
+  if (path === "") missing.add(resolve(dirname(importer), pathOf(name)));
   if (!isAbsolute(path) || statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return;
   loaded.add(path);
   if (OWN_NAME.test(name)) ownFolders.add(/^(.*\/(?:lib|packages)\/)[a-z]+\/dist\//.exec(path)?.[1] ?? path);
@@ -41,6 +45,7 @@ function noteRequire(importer: string, name: string): void {
     note(importer, "require", name, createRequire(importer).resolve(name));
   } catch {
     // A module may try to load an optional package.
+    missing.add(resolve(dirname(importer ?? entry), String(name)));
   }
 }
 
@@ -118,7 +123,13 @@ async function load(): Promise<void> {
   if (values.some((value) => "create" in Object(value) && "decode" in Object(value))) process.exit(0);
 }
 
-process.on("exit", (code) => {
-  if (code === 0) writeFileSync(3, JSON.stringify(tracedModules()));
+function failedTrace(): FailedTrace {
+  noteReports();
+  return { thrown, paths: [...loaded, ...missing].filter((path) => !isOwn(path)) };
+}
+
+process.on("uncaughtExceptionMonitor", (error) => {
+  thrown = String(error);
 });
+process.on("exit", (code) => writeFileSync(3, JSON.stringify(code === 0 ? tracedModules() : failedTrace())));
 if (mode === "run") await load();

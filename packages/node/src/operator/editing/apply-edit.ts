@@ -1,0 +1,121 @@
+import { setMaxListeners } from "node:events";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import { memberOf } from "../../genesis/epoch.ts";
+import type { EditAnswer } from "../../service/edited-programs.ts";
+import type { SavedCode } from "../../service/edits-file.ts";
+import { EDIT_REFUSED } from "../../service/service-edit.ts";
+import { carryOut } from "../changes/carry-out.ts";
+import { approveFully } from "../changes/change-cluster.ts";
+import { ChangeError, nameReplicas } from "../changes/change-error.ts";
+import { draftNext } from "../changes/draft.ts";
+import { propose, proposeCancellation } from "../changes/plan.ts";
+import type { ChangeProgress } from "../changes/progress.ts";
+import { type Survey, surveyLastEpoch } from "../changes/survey.ts";
+import type { LocalCluster } from "../local/local-cluster.ts";
+import type { SavedCodes } from "./saved-codes.ts";
+
+const POLL_MILLIS = 100;
+
+/** An edit for a cluster whose replicas load the file of `saved`. */
+export interface Edit {
+  readonly cluster: LocalCluster;
+  readonly saved: SavedCodes;
+  readonly code: SavedCode;
+}
+
+/**
+ * Brings an edit into force by a change of epoch, without the replicas that are down or go down meanwhile.
+ * Returns notes for the author, or null if the code was in force already. Throws why the old code goes on.
+ */
+export async function applyEdit(edit: Edit, stopping: AbortSignal): Promise<readonly string[] | null> {
+  const { cluster } = edit;
+  const before = cluster.genesis.programDigest;
+  for (;;) {
+    const [lost, { processes, genesis }] = [new AbortController(), cluster];
+    const signal = AbortSignal.any([stopping, lost.signal]);
+    setMaxListeners(0, signal);
+    for (const { exited } of processes.values()) void exited.then(() => lost.abort());
+    try {
+      return (await attempt(edit, signal)) ?? (cluster.genesis.programDigest === before ? null : []);
+    } catch (error) {
+      // An edit that was left pending may have begun another epoch.
+      const isOvertaken = lost.signal.aborted || cluster.genesis !== genesis;
+      stopping.throwIfAborted();
+      if (!isOvertaken) throw error;
+    }
+  }
+}
+
+async function attempt(edit: Edit, signal: AbortSignal): Promise<readonly string[] | null> {
+  const { cluster, saved, code } = edit;
+  const without = membersDown(cluster);
+  const survey = await surveyOf(cluster, signal);
+  const { current, pending } = survey;
+  const isRunning = saved.of(current)?.digest === code.digest;
+  saved.save(current, [pending?.next && saved.of(pending.next), code]);
+  const { service, notes } = await loadEverywhere(edit, survey, signal);
+  if (isRunning && service.version === current.service?.version) {
+    await cancelEdit(survey, signal);
+    return null;
+  }
+  const next = { ...draftNext(survey, { type: "upgrade", service }), programDigest: code.digest };
+  if (pending !== null && !isEditPending(survey))
+    throw new ChangeError("another change is pending: see destiny change, and save again when it has ended");
+  const proposal = approveFully(survey, propose(survey, next, { without, replacePending: true }), {});
+  try {
+    await carryOut(survey, proposal, { signal, onProgress: throwIfRefused });
+  } catch (error) {
+    await cancelEdit(await surveyOf(cluster, signal), signal);
+    throw error;
+  }
+  saved.save(next);
+  return notes;
+}
+
+/** Throws unless enough members run for a change. */
+function membersDown({ genesis, processes, description }: LocalCluster): number[] {
+  const down = genesis.replicas.filter(({ id }) => !processes.has(id)).map(memberOf);
+  if (processes.size >= description.faults.available) return down;
+  throw new ChangeError(`too few replicas run: start ${nameReplicas(down)} on the page`);
+}
+
+async function surveyOf({ directory, machines }: LocalCluster, signal: AbortSignal): Promise<Survey> {
+  const clientFile = join(directory, CLUSTER_FILES.client);
+  for (;;) {
+    const survey = await surveyLastEpoch({ clientFile, epochs: machines.epochs() }, signal);
+    if (survey !== null) return survey;
+    await setTimeout(POLL_MILLIS, undefined, { signal });
+  }
+}
+
+async function loadEverywhere(
+  { cluster, code: { digest } }: Edit,
+  { current: epoch }: Survey,
+  signal: AbortSignal,
+): Promise<Exclude<EditAnswer, { failure: string }>> {
+  const replicas = [...cluster.processes.values()];
+  const answers = await Promise.all(replicas.map((replica) => replica.loadEdit({ digest, epoch }, signal)));
+  const answer = answers.find((each) => "failure" in each) ?? present(answers[0], "a running replica");
+  if ("failure" in answer) throw new ConfigurationError(answer.failure);
+  return answer;
+}
+
+function throwIfRefused(progress: ChangeProgress): void {
+  for (const { text } of progress.type === "waiting" ? progress.obstacles : []) {
+    const [, cause] = text.split(EDIT_REFUSED);
+    if (cause !== undefined) throw new ChangeError(cause);
+  }
+}
+
+function isEditPending({ pending, current }: Survey): boolean {
+  return pending !== null && pending.next?.programDigest !== current.programDigest;
+}
+
+async function cancelEdit(survey: Survey, signal: AbortSignal): Promise<void> {
+  if (isEditPending(survey))
+    await carryOut(survey, approveFully(survey, proposeCancellation(survey), {}), { signal });
+}

@@ -1,0 +1,172 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, realpathSync, type Stats, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { sep } from "node:path";
+import type { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
+import { setTimeout } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { SavedCode } from "../../service/edits-file.ts";
+import { digestOfModules } from "../../service/loading/program-digest.ts";
+import {
+  type FailedTrace,
+  LOAD_MILLIS_MAX,
+  type ProgramModule,
+  traceArguments,
+  withContents,
+} from "../../service/loading/program-trace.ts";
+
+const POLL_MILLIS = 50;
+/** A file's times may lag behind the clock by so much. */
+const FILE_CLOCK_MILLIS = 20;
+const PACKAGES_FOLDER = `${sep}node_modules${sep}`;
+const PLACE = /(file:\/\/\S+?|\/[^\n():]+):(\d+)/g;
+
+/**
+ * The files of a service. Their paths are polled, which also notices a file that is replaced, deleted or
+ * created, on any file system.
+ */
+export class SourceFiles {
+  readonly #entry: string;
+  /** The watched paths, each with its stamp from before the last reading. */
+  #stamps = new Map<string, string>();
+  /** The modules of installed packages, as they were first read. A replica loads each only once. */
+  readonly #packages = new Map<string, string>();
+  #realEntry: string;
+
+  constructor(entry: string) {
+    this.#entry = entry;
+    this.#realEntry = entry;
+    this.touch();
+  }
+
+  /** Makes the files count as changed. */
+  touch(): void {
+    this.#stamps.set(this.#entry, "");
+  }
+
+  /** Resolves when a file differs from its last reading, and has had a moment for further writes. */
+  async changed(signal: AbortSignal): Promise<void> {
+    while (!this.#hasChanged()) await setTimeout(POLL_MILLIS, undefined, { signal });
+    await setTimeout(POLL_MILLIS, undefined, { signal });
+  }
+
+  /**
+   * Loads the program in a child process, and again if a file changes meanwhile. Throws
+   * {@link ConfigurationError} with the cause and its place.
+   */
+  async read(signal: AbortSignal): Promise<SavedCode> {
+    for (;;) {
+      for (const path of this.#stamps.keys()) this.#stamps.set(path, stampOf(path));
+      const result = await this.#trace(signal).catch((error: Error) => error);
+      signal.throwIfAborted();
+      if (this.#hasChanged()) continue;
+      if (result instanceof Error) throw result;
+      return this.#codeOf(result);
+    }
+  }
+
+  async #trace(signal: AbortSignal): Promise<ProgramModule[]> {
+    if (!existsSync(this.#entry)) throw new ConfigurationError(`${this.#entry} is missing`);
+    this.#realEntry = realpathSync(this.#entry);
+    const began = Date.now();
+    const { status, stderr, report } = await this.#runChild(signal);
+    if (status === 0) {
+      const modules = withContents(JSON.parse(report));
+      this.#watch(modules.map(({ path }) => path).filter(this.#isOwn), began);
+      return modules;
+    }
+    const { thrown, paths }: FailedTrace = report === "" ? { paths: [] } : JSON.parse(report);
+    const own = paths.filter(this.#isOwn);
+    this.#watch([...this.#stamps.keys(), ...own], began);
+    if (thrown?.includes("Cannot find")) this.#watchCandidates(own.filter((path) => !existsSync(path)));
+    throw new ConfigurationError(
+      thrown === undefined ? `${this.#entry} has not finished loading` : withPlace(thrown, stderr, own),
+    );
+  }
+
+  /** Ends the child when a file changes, because the change may mend an endless loop. */
+  async #runChild(signal: AbortSignal): Promise<{ status: unknown; stderr: string; report: string }> {
+    const child = spawn(process.execPath, traceArguments(this.#entry), {
+      stdio: ["ignore", "ignore", "pipe", "pipe"],
+      ...{ signal, timeout: LOAD_MILLIS_MAX, killSignal: "SIGKILL" },
+    });
+    const timer = setInterval(() => this.#hasChanged() && child.kill("SIGKILL"), POLL_MILLIS);
+    const [[status], stderr, report] = await Promise.all([
+      once(child, "close"),
+      text(child.stdio[2] as Readable),
+      text(child.stdio[3] as Readable),
+    ]).finally(() => clearInterval(timer));
+    return { status, stderr, report };
+  }
+
+  #codeOf(all: readonly ProgramModule[]): SavedCode {
+    for (const { path, content } of all.filter((module) => !this.#isOwn(module.path))) {
+      if ((this.#packages.get(path) ?? content) !== content)
+        throw new ConfigurationError(`${path} has changed: restart destiny up to load a changed package`);
+      this.#packages.set(path, content);
+    }
+    const modules = all
+      .filter(({ path }) => this.#isOwn(path))
+      .map((module) => ({
+        ...module,
+        imports: Object.fromEntries(Object.entries(module.imports).filter(([, path]) => this.#isOwn(path))),
+      }));
+    const digest = digestOfModules(all);
+    return { digest, named: digest, modules };
+  }
+
+  /** Watches these paths from now on. A new one counts as changed if it was written since `began`. */
+  #watch(paths: readonly string[], began: number): void {
+    const firstStampOf = (path: string): string => {
+      const changedAt = statOf(path)?.ctimeMs ?? 0;
+      return changedAt > began - FILE_CLOCK_MILLIS && changedAt <= Date.now() + 1 ? "" : stampOf(path);
+    };
+    this.#stamps = new Map(
+      [this.#entry, ...paths].map((path) => [path, this.#stamps.get(path) ?? firstStampOf(path)]),
+    );
+  }
+
+  /** Also watches where a missing package may be installed, and the names that `require` would try. */
+  #watchCandidates(missing: readonly string[]): void {
+    const folders = createRequire(this.#entry).resolve.paths("package") ?? [];
+    const names = missing.flatMap((path) => [".js", ".json", ".ts", "/index.js"].map((end) => path + end));
+    // npm writes this file last.
+    const installed = folders.map((folder) => `${folder}${sep}.package-lock.json`);
+    for (const path of [...folders, ...installed, ...names])
+      this.#stamps.set(path, this.#stamps.get(path) ?? stampOf(path));
+  }
+
+  #hasChanged(): boolean {
+    return [...this.#stamps].some(([path, stamp]) => stampOf(path) !== stamp);
+  }
+
+  /** Whether a file is the author's, and no part of an installed package. */
+  readonly #isOwn = (path: string): boolean =>
+    path.split(PACKAGES_FOLDER).length <= this.#realEntry.split(PACKAGES_FOLDER).length;
+}
+
+function stampOf(path: string): string {
+  const stats = statOf(path);
+  return stats === undefined ? "missing" : `${stats.ino} ${stats.size} ${stats.ctimeMs}`;
+}
+
+function statOf(path: string): Stats | undefined {
+  try {
+    return statSync(path);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Adds the first line of these files that Node has printed. Only there does a syntax error have its place. */
+function withPlace(thrown: string, stderr: string, files: readonly string[]): string {
+  for (const [, name = "", line] of stderr.matchAll(PLACE)) {
+    const file = name.startsWith("file:") ? fileURLToPath(name) : name;
+    if (files.includes(file))
+      return thrown.includes(`${file}:${line}`) ? thrown : `${thrown} (${file}:${line})`;
+  }
+  return thrown;
+}
