@@ -82,7 +82,7 @@ export class ServiceWatch {
     for (let known = this.#first; !signal.aborted; known = undefined) {
       const reminder = setTimeout(() => {
         this.#say(
-          `destiny: the edit still waits. If a command does not return, restart: ${WITHOUT_SAVED_CODE}`,
+          `destiny: the edit is still loading or waiting. If a command does not return, restart: ${WITHOUT_SAVED_CODE}`,
         );
       }, PATIENCE_MILLIS);
       try {

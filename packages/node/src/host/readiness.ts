@@ -163,6 +163,8 @@ export class Readiness {
   /** Why this machine would lack links that the next epoch needs; null if it would have them. */
   async #whyNoLinks({ genesis: next, self }: ReplicaConfiguration): Promise<string | null> {
     const { epoch, mesh, shared } = this.#run;
+    // An edit keeps all addresses, and its author waits.
+    if (shared.services.isEdit(epoch, next)) return null;
     const required = this.#requiredHostKeys();
     const others = next.replicas.filter((each) => each !== self && required.includes(each.hostKey));
     const probed = membersToProbe(epoch, next, others, (id) => mesh.linked(id));

@@ -181,9 +181,13 @@ export class ServiceVersions {
     return edit.tryOn(running.convertible, scheduled);
   }
 
-  /** Undefined unless the next epoch runs an edited program. */
+  /** Whether the next epoch brings an edit of `destiny up --watch` into force. */
+  isEdit(epoch: Genesis, next: Genesis): boolean {
+    return this.#options.edits !== undefined && epoch.programDigest !== next.programDigest;
+  }
+
   #editBetween(epoch: Genesis, next: Genesis): ServiceEdit | undefined {
-    return epoch.programDigest === next.programDigest ? undefined : this.#options.edits?.between(epoch, next);
+    return this.isEdit(epoch, next) ? this.#options.edits?.between(epoch, next) : undefined;
   }
 
   #readinessOfProgram(

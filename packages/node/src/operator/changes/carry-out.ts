@@ -78,7 +78,7 @@ export async function carryOut(
     if (!isAccepted) over.abort(error);
   });
   try {
-    const next = await awaitEnd(survey.current, proposal, { onProgress, signal });
+    const next = await awaitEnd(survey.current, proposal, { ...options, onProgress, signal });
     if (next === null) return survey.epochs;
     const epochs = [...survey.epochs, next];
     const omitted = next.replicas.filter(({ hostKey }) => !proposal.required.includes(hostKey));

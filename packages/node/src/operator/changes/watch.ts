@@ -21,6 +21,8 @@ const STRAGGLER_MILLIS = 5_000;
 export interface WatchOptions {
   readonly onProgress?: ((progress: ChangeProgress) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Awaited before each round of questions about the end of the epoch. */
+  readonly beforeRound?: (() => Promise<void>) | undefined;
 }
 
 /** The reports of one round of questions, by position in the present and in the next epoch. */
@@ -37,12 +39,13 @@ export interface Round {
 export async function awaitEnd(
   current: Genesis,
   proposal: Proposal,
-  { onProgress, signal }: WatchOptions,
+  { onProgress, signal, beforeRound }: WatchOptions,
 ): Promise<Genesis | null> {
   const { epoch = 0 } = current;
   const chain = new EpochChain(describeCluster(current));
   const digest = digestOfProposal(proposal);
   for (let count = 0; ; count += 1) {
+    await beforeRound?.();
     const { answers, ...round } = await askPresentAndNextMembers(current, proposal.next, signal);
     await extendChain(chain, answers);
     const [handover] = chain.decoded;

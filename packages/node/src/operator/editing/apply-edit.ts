@@ -19,6 +19,7 @@ import type { LocalCluster } from "../local/local-cluster.ts";
 import type { SavedCodes } from "./saved-codes.ts";
 
 const POLL_MILLIS = 100;
+const HANDOVER_MILLIS = 1_500;
 
 /** An edit for a cluster whose replicas load the file of `saved`. */
 export interface Edit {
@@ -67,7 +68,8 @@ async function attempt(edit: Edit, signal: AbortSignal): Promise<readonly string
     throw new ChangeError("another change is pending: see destiny change, and save again when it has ended");
   const proposal = approveFully(survey, propose(survey, next, { without, replacePending: true }), {});
   try {
-    await carryOut(survey, proposal, { signal, onProgress: throwIfRefused });
+    const beforeRound = (): Promise<void> => awaitHandover(cluster, proposal.epoch, signal);
+    await carryOut(survey, proposal, { signal, beforeRound, onProgress: throwIfRefused });
   } catch (error) {
     await cancelEdit(await surveyOf(cluster, signal), signal);
     throw error;
@@ -102,6 +104,12 @@ async function loadEverywhere(
   const answer = answers.find((each) => "failure" in each) ?? present(answers[0], "a running replica");
   if ("failure" in answer) throw new ConfigurationError(answer.failure);
   return answer;
+}
+
+/** Waits a while for an epoch to appear in the folders. Asking the replicas would slow them down. */
+async function awaitHandover(cluster: LocalCluster, epoch: number, signal: AbortSignal): Promise<void> {
+  for (let waited = 0; waited < HANDOVER_MILLIS && cluster.genesis.epoch !== epoch; waited += POLL_MILLIS)
+    await setTimeout(POLL_MILLIS, undefined, { signal });
 }
 
 function throwIfRefused(progress: ChangeProgress): void {

@@ -1,27 +1,19 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, realpathSync, type Stats, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { sep } from "node:path";
-import type { Readable } from "node:stream";
-import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SavedCode } from "../../service/edits-file.ts";
 import { digestOfModules } from "../../service/loading/program-digest.ts";
-import {
-  type FailedTrace,
-  LOAD_MILLIS_MAX,
-  type ProgramModule,
-  traceArguments,
-  withContents,
-} from "../../service/loading/program-trace.ts";
+import { type FailedTrace, type ProgramModule, withContents } from "../../service/loading/program-trace.ts";
+import { TraceChild, type TraceEnd } from "./trace-child.ts";
 
 const POLL_MILLIS = 50;
 /** A file's times may lag behind the clock by so much. */
 const FILE_CLOCK_MILLIS = 20;
 const PACKAGES_FOLDER = `${sep}node_modules${sep}`;
+const PACKAGE_IMPORT = /^import ([\w@][^:]*)$/;
 const PLACE = /(file:\/\/\S+?|\/[^\n():]+):(\d+)/g;
 
 /**
@@ -35,6 +27,9 @@ export class SourceFiles {
   /** The modules of installed packages, as they were first read. A replica loads each only once. */
   readonly #packages = new Map<string, string>();
   #realEntry: string;
+  /** The names of the packages that the program imported when it last loaded. */
+  #imported: readonly string[] = [];
+  #prepared: TraceChild | undefined;
 
   constructor(entry: string) {
     this.#entry = entry;
@@ -49,6 +44,7 @@ export class SourceFiles {
 
   /** Resolves when a file differs from its last reading, and has had a moment for further writes. */
   async changed(signal: AbortSignal): Promise<void> {
+    if (!this.#hasChanged()) this.#prepared ??= new TraceChild(this.#entry, this.#imported, signal);
     while (!this.#hasChanged()) await setTimeout(POLL_MILLIS, undefined, { signal });
     await setTimeout(POLL_MILLIS, undefined, { signal });
   }
@@ -70,7 +66,9 @@ export class SourceFiles {
 
   async #trace(signal: AbortSignal): Promise<ProgramModule[]> {
     if (!existsSync(this.#entry)) throw new ConfigurationError(`${this.#entry} is missing`);
-    this.#realEntry = realpathSync(this.#entry);
+    const real = realpathSync(this.#entry);
+    if (real !== this.#realEntry) this.#prepared?.kill();
+    this.#realEntry = real;
     const began = Date.now();
     const { status, stderr, report } = await this.#runChild(signal);
     if (status === 0) {
@@ -83,23 +81,24 @@ export class SourceFiles {
     this.#watch([...this.#stamps.keys(), ...own], began);
     if (thrown?.includes("Cannot find")) this.#watchCandidates(own.filter((path) => !existsSync(path)));
     throw new ConfigurationError(
-      thrown === undefined ? `${this.#entry} has not finished loading` : withPlace(thrown, stderr, own),
+      thrown === undefined
+        ? `${this.#entry} has ended the process that loaded it`
+        : withPlace(thrown, stderr, own),
     );
   }
 
+  async #runChild(signal: AbortSignal): Promise<TraceEnd> {
+    const prepared = this.#prepared;
+    this.#prepared = undefined;
+    const end = prepared && (await this.#untilChange(prepared));
+    // A failure may come from a package that was loaded beforehand.
+    return end?.status === 0 ? end : this.#untilChange(new TraceChild(this.#entry, [], signal));
+  }
+
   /** Ends the child when a file changes, because the change may mend an endless loop. */
-  async #runChild(signal: AbortSignal): Promise<{ status: unknown; stderr: string; report: string }> {
-    const child = spawn(process.execPath, traceArguments(this.#entry), {
-      stdio: ["ignore", "ignore", "pipe", "pipe"],
-      ...{ signal, timeout: LOAD_MILLIS_MAX, killSignal: "SIGKILL" },
-    });
-    const timer = setInterval(() => this.#hasChanged() && child.kill("SIGKILL"), POLL_MILLIS);
-    const [[status], stderr, report] = await Promise.all([
-      once(child, "close"),
-      text(child.stdio[2] as Readable),
-      text(child.stdio[3] as Readable),
-    ]).finally(() => clearInterval(timer));
-    return { status, stderr, report };
+  #untilChange(child: TraceChild): Promise<TraceEnd> {
+    const timer = setInterval(() => this.#hasChanged() && child.kill(), POLL_MILLIS);
+    return child.trace().finally(() => clearInterval(timer));
   }
 
   #codeOf(all: readonly ProgramModule[]): SavedCode {
@@ -114,6 +113,11 @@ export class SourceFiles {
         ...module,
         imports: Object.fromEntries(Object.entries(module.imports).filter(([, path]) => this.#isOwn(path))),
       }));
+    const imports = all
+      .filter(({ path }) => this.#isOwn(path))
+      .flatMap((module) => Object.entries(module.imports))
+      .flatMap(([key, path]) => (this.#isOwn(path) ? [] : key));
+    this.#imported = ["destiny", ...new Set(imports.flatMap((key) => PACKAGE_IMPORT.exec(key)?.[1] ?? []))];
     const digest = digestOfModules(all);
     return { digest, named: digest, modules };
   }

@@ -38,8 +38,9 @@ export interface FailedTrace {
 export interface TraceOptions {
   /**
    * `read` runs none of the program's code, and follows only declared imports and literal calls of `require`.
+   * `prepare` is `run` for a child with a message channel: see `TraceChild`.
    */
-  readonly mode?: "run" | "read";
+  readonly mode?: "run" | "read" | "prepare";
   readonly execArgv?: readonly string[];
   readonly args?: readonly string[];
 }

@@ -1,5 +1,6 @@
 // The child process of `traceProgram`: loads a program, and writes what Node has resolved to descriptor 3.
 // It imports no package beforehand, because Node resolves the imports of a module only once.
+import { once } from "node:events";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import Module, { createRequire, register } from "node:module";
 import { dirname, isAbsolute, resolve } from "node:path";
@@ -9,7 +10,7 @@ import vm from "node:vm";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { loadTypeScript } from "./load-typescript.ts";
 import type { FailedTrace, TracedModule } from "./program-trace.ts";
-import { readWithoutTypes } from "./strip-types.ts";
+import { readWithoutTypes, withoutTypes } from "./strip-types.ts";
 
 const OWN_NAME = /^(destiny$|@?destiny\/)/;
 const LITERAL_REQUIRE = /\brequire\((["'])(.+?)\1\)/g;
@@ -107,6 +108,18 @@ function tracedModuleAt(path: string): TracedModule {
   return { path, exports, imports: Object.fromEntries(imports.get(path) ?? []) };
 }
 
+/** Loads the compiler and these packages, and waits until the parent process asks for the program. */
+async function prepare(packages: readonly string[]): Promise<void> {
+  const asked = once(process, "message");
+  const url = pathToFileURL(entry).href;
+  if (TYPESCRIPT.test(entry)) withoutTypes("", entry);
+  for (const name of packages) await import(import.meta.resolve(name, url));
+  // `import.meta.resolve` is reported as an import of the entry, which the edited entry may no longer have.
+  noteReports();
+  imports.delete(entry);
+  await asked;
+}
+
 async function load(): Promise<void> {
   if (TYPESCRIPT.test(entry)) loadTypeScript();
   register("./trace-hooks.js", import.meta.url, { data: port2, transferList: [port2] });
@@ -116,6 +129,7 @@ async function load(): Promise<void> {
       return original.call(importer, name);
     },
   });
+  if (mode === "prepare") await prepare(args.splice(0));
   // With these flags, a program that calls `serve` exits and starts no replica.
   process.argv = [runtime, program, ...args, "--describe-service", "--continues-state"];
   const exports = await import(pathToFileURL(entry).href);
@@ -132,4 +146,4 @@ process.on("uncaughtExceptionMonitor", (error) => {
   thrown = String(error);
 });
 process.on("exit", (code) => writeFileSync(3, JSON.stringify(code === 0 ? tracedModules() : failedTrace())));
-if (mode === "run") await load();
+if (mode !== "read") await load();
