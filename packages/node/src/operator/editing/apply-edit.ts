@@ -57,7 +57,6 @@ async function attempt(edit: Edit, signal: AbortSignal): Promise<readonly string
   const survey = await surveyOf(cluster, signal);
   const { current, pending } = survey;
   const isRunning = saved.of(current)?.digest === code.digest;
-  saved.save(current, [pending?.next && saved.of(pending.next), code]);
   const { service, notes } = await loadEverywhere(edit, survey, signal);
   if (isRunning && service.version === current.service?.version) {
     await cancelEdit(survey, signal);
@@ -95,15 +94,19 @@ async function surveyOf({ directory, machines }: LocalCluster, signal: AbortSign
 }
 
 async function loadEverywhere(
-  { cluster, code: { digest } }: Edit,
-  { current: epoch }: Survey,
+  { cluster, saved, code }: Edit,
+  { current: epoch, pending }: Survey,
   signal: AbortSignal,
 ): Promise<Exclude<EditAnswer, { failure: string }>> {
+  const { digest } = code;
+  const pendingCode = pending?.next && saved.of(pending.next);
+  saved.save(epoch, [pendingCode, code]);
   const replicas = [...cluster.processes.values()];
   const answers = await Promise.all(replicas.map((replica) => replica.loadEdit({ digest, epoch }, signal)));
   const answer = answers.find((each) => "failure" in each) ?? present(answers[0], "a running replica");
-  if ("failure" in answer) throw new ConfigurationError(answer.failure);
-  return answer;
+  if (!("failure" in answer)) return answer;
+  saved.save(epoch, [pendingCode]);
+  throw new ConfigurationError(answer.failure);
 }
 
 /** Waits a while for an epoch to appear in the folders. Asking the replicas would slow them down. */
