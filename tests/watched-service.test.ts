@@ -188,3 +188,26 @@ test.runIf(IS_FULL_RUN)(
     await expectAllToRun("e");
   },
 );
+
+test.runIf(IS_FULL_RUN)("an edit of a constant that a key function reads rebuilds the index", async () => {
+  await up.interrupt();
+  rmSync(directory, { recursive: true });
+  save("label.mjs", labelled("host"));
+  save(
+    "service.ts",
+    `import { collection, defineService } from "destiny";
+    import { label } from "./label.mjs";
+    export default defineService({
+      name: "indexed",
+      collections: { all: collection().withIndexes({ by: (value) => value[label] }) },
+      commands: { add: ({ all }) => (all.set("k" + all.size, { host: "x", home: "y" }), [all.size, label]) },
+      queries: { find: ({ all }, equals) => [...all.index("by").keys({ equals })] },
+    });`,
+  );
+  await start("--watch");
+  await call("add");
+  await edit("label.mjs", labelled("home"));
+  await until("the index is built", async () => Array.isArray(await call("find", "y")));
+  expect([await call("find", "y"), await call("find", "x")]).toEqual([["k0"], []]);
+  await expectAllToRun("home");
+});

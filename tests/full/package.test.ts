@@ -59,7 +59,7 @@ async function runProgram(path: string, node: string): Promise<void> {
   await run(path, node, destiny, "key", "new", "bob.key");
   writeFileSync(join(path, "balances.json"), JSON.stringify({ [alice]: 100 }));
   const up = new Program(path, [
-    ...[node, destiny, "up"],
+    ...[node, destiny, "up", "--watch"],
     ...["--replicas", "3", "--dir", "cluster", "--program", "ledger.ts", "--with", "balances.json"],
   ]);
   const isReady = (): boolean => {

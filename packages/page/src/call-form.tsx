@@ -14,8 +14,9 @@ interface CallProps {
 /** Names the service, and calls its commands and queries. */
 export function CallForm({ service, mayCall, follow }: CallProps): JSX.Element {
   const { name, version, functions: calls } = service;
-  const [chosen, choose] = useState(0);
-  const call = calls[chosen];
+  const [chosen, choose] = useState("");
+  // An edit of the service may move or remove the chosen call.
+  const call = calls.find((each) => each.name === chosen) ?? calls[0];
   return (
     <section class="call" aria-labelledby="call">
       <h2 id="call">
@@ -29,15 +30,15 @@ export function CallForm({ service, mayCall, follow }: CallProps): JSX.Element {
         <>
           <label>
             <span>Command or query</span>
-            <select value={chosen} onChange={(event) => choose(Number(event.currentTarget.value))}>
-              {calls.map((each, index) => (
-                <option key={each.name} value={index}>
+            <select value={call.name} onChange={(event) => choose(event.currentTarget.value)}>
+              {calls.map((each) => (
+                <option key={each.name} value={each.name}>
                   {each.name} ({each.kind})
                 </option>
               ))}
             </select>
           </label>
-          <Arguments key={call.name} call={call} caller={service.caller} follow={follow} />
+          <Arguments key={JSON.stringify(call)} call={call} caller={service.caller} follow={follow} />
         </>
       )}
     </section>
