@@ -5,7 +5,6 @@ const NAMES: ReadonlySet<string> = new Set([
   ...["constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnumerable"],
   ...["toLocaleString", "toString", "valueOf"],
 ]);
-const WORDS = new RegExp(`\\b(?:${[...NAMES].join("|")})\\b`, "g");
 
 /**
  * Decides what the objects of a plain state inherit during one call. Libraries need `constructor`, but
@@ -39,9 +38,10 @@ export class InheritedMembers {
 
   #search(value: unknown): void {
     if (typeof value === "string") {
-      for (const name of value.match(WORDS) ?? []) this.#hidden.add(name);
-      // Services often turn a name into lower case before they look it up.
-      if (/^\s*constructor\s*$/i.test(value)) this.#hidden.add("constructor");
+      // Services cut, normalise and clean a text, or turn it into lower case, before they look it up.
+      const letters = value.normalize("NFKD").replace(/[^a-zA-Z]+/g, "");
+      for (const name of NAMES) if (letters.includes(name)) this.#hidden.add(name);
+      if (/constructor/i.test(letters)) this.#hidden.add("constructor");
     } else if (typeof value === "object" && value !== null) {
       for (const each of Object.entries(value).flat()) this.#search(each);
     }

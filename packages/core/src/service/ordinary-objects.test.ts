@@ -22,19 +22,23 @@ test("an object of the state inherits constructor and valueOf at level 5, and no
     ...[item.constructor === Object, item.valueOf === Object.prototype.valueOf, "toString" in item],
     ...[Object.hasOwn(item, "toString"), "__proto__" in item],
   ];
-  expect(resultOf(inherits, "Constructor Ltd")).toEqual([true, true, true, false, false]);
+  expect(resultOf(inherits, "the value of a construction")).toEqual([true, true, true, false, false]);
   expect(resultOf(inherits, null, 4)).not.toContain(true);
 });
 
-test.each<[Json]>([["constructor"], [" Constructor"], [{ to: ["a/constructor"] }], [{ constructor: 1 }]])(
-  "an object of the state has no constructor in a call with the argument %j",
-  (args) => {
-    expect(resultOf(({ item }) => [typeof item.constructor, "constructor" in item], args)).toEqual([
-      "undefined",
-      false,
-    ]);
-  },
-);
+test.each<[Json]>([
+  ["constructor"],
+  [" Constructor"],
+  ["Constructor@example.org"],
+  ["cón-structor"],
+  [{ to: ["a/constructor"] }],
+  [{ constructor: 1 }],
+])("an object of the state has no constructor in a call with the argument %j", (args) => {
+  expect(resultOf(({ item }) => [typeof item.constructor, "constructor" in item], args)).toEqual([
+    "undefined",
+    false,
+  ]);
+});
 
 test("a name that a command has read from the state finds no inherited member", () => {
   const lookUp = ({ item, names, counts }: State) =>
