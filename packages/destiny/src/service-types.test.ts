@@ -116,6 +116,8 @@ test("a context that a test has built for version 0.3.0 is a Context, and a Comm
   const undo = command(z.int(), (_: object, at, { schedule, cancel }: CommandContext<Events>) =>
     cancel(schedule(at, "ring")),
   );
+  const withoutName: CommandContext<Events> = { ...own, schedule: () => "1", cancel: () => true };
+  undo({}, 1, withoutName);
   defineService({
     name: "bell",
     initial: () => ({}),

@@ -3,7 +3,7 @@ import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { decodeJson, encodeJson, type Json } from "./canonical-json.ts";
 import { command } from "./checked-function.ts";
 import { collection } from "./collection.ts";
-import type { CommandContext } from "./context.ts";
+import type { NamedCommandContext } from "./context.ts";
 import { defineService } from "./define-service.ts";
 import { event } from "./event-kinds.ts";
 import { withReadersAdvice } from "./event-readers.ts";
@@ -44,8 +44,8 @@ function invocationOf(asked: unknown[] = []): Invocation {
 }
 
 function start(definition: object = { initial: () => ({}) }, level = 3, founding?: Json) {
-  let next: (state: Free, context: CommandContext) => unknown;
-  const run = (state: unknown, _: unknown, context: CommandContext): unknown => next(state, context);
+  let next: (state: Free, context: NamedCommandContext) => unknown;
+  const run = (state: unknown, _: unknown, context: NamedCommandContext): unknown => next(state, context);
   const whoAsks = command(doubling, (_, _args, { caller }) => caller);
   const commands = { run, whoAsks, double: command(doubling, (_, twice) => twice) };
   const service = defineService({
@@ -100,7 +100,7 @@ const FORMS: [
 
 test.each(FORMS)("a command over %s that catches TimeNeeded changes nothing", (_, form, write, read) => {
   const { run, ask } = start(form(() => 1));
-  const catching = (end: () => unknown) => (state: Free, context: CommandContext) => {
+  const catching = (end: () => unknown) => (state: Free, context: NamedCommandContext) => {
     write(state, 2);
     try {
       return context.now;

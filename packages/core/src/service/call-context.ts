@@ -3,7 +3,7 @@ import { isWellFormed } from "../wire/utf8.ts";
 import { agreedRandom } from "./agreed-random.ts";
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { FunctionParts } from "./checked-function.ts";
-import type { CommandContext } from "./context.ts";
+import type { NamedCommandContext } from "./context.ts";
 import { NO_READERS, readersOf } from "./event-readers.ts";
 import { freezeClass } from "./freeze-class.ts";
 import type { StateRules } from "./held-state.ts";
@@ -48,11 +48,11 @@ class ContextOutsideCommandError extends StateOutsideCommandError {
 }
 
 /**
- * The {@link CommandContext} of one command or query. Every member is a getter, so that only the members that
+ * The {@link NamedCommandContext} of one command or query. Every member is a getter, so that only the members that
  * a function reads are computed, and so that the context can be destructured. The texts of errors become part
  * of replies, so changing one needs a new feature level.
  */
-export class CallContext implements CommandContext {
+export class CallContext implements NamedCommandContext {
   readonly #invocation: Invocation | undefined;
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;

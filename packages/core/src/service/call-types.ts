@@ -1,10 +1,10 @@
-import type { CommandContext, NamedCaller, QueryContext } from "./context.ts";
+import type { NamedCaller, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import type { Refusal } from "./refusal.ts";
 
 /** Commands by name. Each command receives the state, the client's arguments and a context. */
 export type CommandsOver<State, Events = AnyEvents> = Readonly<
-  Record<string, (state: State, args: never, context: CommandContext<Events>) => unknown>
+  Record<string, (state: State, args: never, context: NamedCommandContext<Events>) => unknown>
 >;
 
 /** Queries by name. */

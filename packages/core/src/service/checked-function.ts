@@ -1,6 +1,6 @@
 import { checkOptionNames } from "../kernel/options.ts";
 import { synchronous } from "./collections/layout-rules.ts";
-import type { CommandContext, Context, NamedCaller, QueryContext } from "./context.ts";
+import type { Context, NamedCaller, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { copyData } from "./plain-data.ts";
 import { Refusal } from "./refusal.ts";
@@ -42,7 +42,7 @@ const PARTS = Symbol.for("destiny.function-parts");
  * A test may call a command with a `Context`. TypeScript infers a service's events only from the other member
  * of this union.
  */
-type PassedContext<Events> = CommandContext<Events> | Context<Events>;
+type PassedContext<Events> = NamedCommandContext<Events> | Context<Events>;
 
 /**
  * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's
@@ -54,15 +54,15 @@ type PassedContext<Events> = CommandContext<Events> | Context<Events>;
  */
 export function command<Input, Output, Returned, Result, State, Events = AnyEvents>(
   schemas: Schemas<Input, Output, Returned, Result>,
-  run: (state: State, args: Output, context: CommandContext<Events>) => NoInfer<Returned> | Refusal,
+  run: (state: State, args: Output, context: NamedCommandContext<Events>) => NoInfer<Returned> | Refusal,
 ): (state: State, args: Input, context: PassedContext<Events>) => Result;
 export function command<Returned, Result, State, Args = never, Events = AnyEvents>(
   schemas: ResultSchema<Returned, Result>,
-  run: (state: State, args: Args, context: CommandContext<Events>) => NoInfer<Returned> | Refusal,
+  run: (state: State, args: Args, context: NamedCommandContext<Events>) => NoInfer<Returned> | Refusal,
 ): (state: State, args: Args, context: PassedContext<Events>) => Result;
 export function command<Input, Output, State, Result, Events = AnyEvents>(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: CommandContext<Events>) => Result,
+  run: (state: State, args: Output, context: NamedCommandContext<Events>) => Result,
 ): (state: State, args: Input, context: PassedContext<Events>) => Result;
 export function command(schemas: unknown, run: AnyFunction): AnyFunction {
   return checked("command", schemas, run);
@@ -91,11 +91,11 @@ export function query(schemas: unknown, run: AnyFunction): AnyFunction {
  * again when the command runs.
  */
 export function internal<State, Result, Args = never, Events = AnyEvents>(
-  run: (state: State, args: Args, context: CommandContext<Events>) => Result,
+  run: (state: State, args: Args, context: NamedCommandContext<Events>) => Result,
 ): { (state: State, args: Args, context: PassedContext<Events>): Result; readonly isInternal: true };
 export function internal<Input, Output, State, Result, Events = AnyEvents>(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: CommandContext<Events>) => Result,
+  run: (state: State, args: Output, context: NamedCommandContext<Events>) => Result,
 ): { (state: State, args: Input, context: PassedContext<Events>): Result; readonly isInternal: true };
 export function internal(first: unknown, second?: AnyFunction): AnyFunction {
   const isPlain = second === undefined && !isSchema(first);

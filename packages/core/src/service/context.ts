@@ -15,7 +15,10 @@ export interface QueryContext {
   readonly now: number;
 }
 
-/** A part of the third parameter of every command and query. */
+/**
+ * A part of the third parameter of every command and query. It is a type of its own, because tests build
+ * objects of the other types.
+ */
 export interface NamedCaller {
   /**
    * The name that the cluster's list of clients gives the caller's key. Several keys may have one name. For a
@@ -25,7 +28,7 @@ export interface NamedCaller {
 }
 
 /**
- * A {@link CommandContext} without `callerName`, `cancel` and the ids of scheduled commands. Tests build
+ * A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build
  * objects of this type, so it gains no members.
  */
 export interface Context<Events = AnyEvents> extends QueryContext {
@@ -61,7 +64,10 @@ export interface Context<Events = AnyEvents> extends QueryContext {
  * The third parameter of a command. Events, scheduled commands and cancellations take effect only if the
  * command returns.
  */
-export type CommandContext<Events = AnyEvents> = Cancellation & NamedCaller & Context<Events>;
+export type NamedCommandContext<Events = AnyEvents> = Cancellation & NamedCaller & Context<Events>;
+
+/** A {@link NamedCommandContext} without `callerName`. */
+export type CommandContext<Events = AnyEvents> = Cancellation & Context<Events>;
 
 interface Cancellation {
   /**

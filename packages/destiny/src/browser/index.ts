@@ -16,7 +16,13 @@ export {
   type Range,
 } from "@destiny/core/service/collection";
 export { indexBuilding } from "@destiny/core/service/collections/errors";
-export type { CommandContext, Context, NamedCaller, QueryContext } from "@destiny/core/service/context";
+export type {
+  CommandContext,
+  Context,
+  NamedCaller,
+  NamedCommandContext,
+  QueryContext,
+} from "@destiny/core/service/context";
 export { type EventKind, event } from "@destiny/core/service/event-kinds";
 export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/refusal";
 export type { ServiceDescription } from "@destiny/core/service/service-description";
