@@ -1,5 +1,6 @@
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { IndexRange } from "@destiny/core/service/collection";
+import { functionGuard } from "@destiny/core/service/function-guard";
 import type { CollectionView } from "@destiny/core/service/state-view";
 import { describeError } from "../service/error-description.ts";
 import type { EntryRow, Rows } from "./data-report.ts";
@@ -41,7 +42,11 @@ function indexRows({ collection, indexes }: CollectionView, index: string, asked
   const { entries, next } = collection.index(index).page({ prefix, reverse, after, limit });
   const keyOf = indexes.get(index);
   return {
-    rows: entries.map(([key, value]) => ({ key, indexKey: keyOf?.(value, key) as Json, value })),
+    rows: entries.map(([key, value]) => ({
+      key,
+      indexKey: functionGuard().pure(() => keyOf?.(value, key)) as Json,
+      value,
+    })),
     next,
   };
 }
