@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { mendBugWhileWatched } from "../support/daily-loop.ts";
 import { checksumOfPowers, POWERS_OF_NODE_20 } from "../support/powers.ts";
 import { Program, run } from "../support/shell.ts";
 import { LOADED, loadTypeScriptServices } from "../support/typescript-services.ts";
@@ -97,6 +98,12 @@ test(
   HANG_MILLIS,
 );
 
+test(
+  "the terminal names the line of a bug, a save mends it, and the open page shows the entry",
+  () => mendBugWhileWatched(installed, process.execPath),
+  HANG_MILLIS,
+);
+
 test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major, { skip }) => {
   const runtime = `node-${process.platform}-${process.arch}`;
   const home = join(folder, `node-${major}`);
@@ -109,6 +116,7 @@ test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major
   }
   const node = join(home, "node_modules", runtime, "bin/node");
   await runProgram(installed, node);
+  await mendBugWhileWatched(installed, node);
   expect(await checksumOfPowers(node)).toBe(POWERS_OF_NODE_20);
   expect(await loadTypeScriptServices(node)).toEqual(LOADED);
 });
