@@ -4,6 +4,7 @@ import { KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { refusal } from "@destiny/core/service/refusal";
 import { InvalidArguments } from "@destiny/core/service/service";
+import { OutcomeCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { inScope } from "./built-ins/command-scope.ts";
@@ -95,4 +96,22 @@ test.each([
   for (const subject of [BACKGROUND_STEP, "a conversion", "a conversion"])
     observed(subject, (onError) => onError("a bug"));
   expect(lines.map(({ msg }) => msg)).toEqual(expected);
+});
+
+test("a call has the same position in the reports whether or not a run of it was discarded", () => {
+  const positions: unknown[] = [];
+  const log = new ServiceLog(
+    () => undefined,
+    ({ position }) => positions.push(position),
+  );
+  onTestFinished(() => log.close());
+  const { onCall } = log.follow(() => false);
+  const occasion = { caller: "a", origin: "b", isScheduled: false, seq: 1, entry: 0, time: 0 };
+  const operation = encodeOperation(OperationKind.Command, encodeJson(["pay"]));
+  const failed = { ok: false, code: OutcomeCode.ServiceFailed } as const;
+  for (const outcomes of [[failed], [null, failed]]) {
+    log.onExecuting(occasion);
+    for (const outcome of outcomes) onCall?.({ operation, occasion, outcome, error: new Error("a bug") });
+  }
+  expect(positions.map(String)).toEqual(["1,0,1", "1,0,1"]);
 });

@@ -79,7 +79,8 @@ export class ServiceLog {
     const output = this.#output;
     this.#output = "";
     const isOrdered = occasion.origin !== null;
-    if (isOrdered) this.#runsInEntry += 1;
+    // Positions must be equal at all replicas, and only some of them may discard a run.
+    if (isOrdered && outcome !== null) this.#runsInEntry += 1;
     this.calls.add(call, output, isOrdered && this.#wasExecuted(this.#entry) ? null : Date.now());
     if (outcome === null || (outcome.ok && output === "")) return;
     const kind = kindOf(call);
