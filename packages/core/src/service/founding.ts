@@ -51,15 +51,19 @@ export function foundState<State>(
     founding === undefined && (parameter === "required" || schema !== undefined)
       ? ". No founding data was given: pass it with --with FILE, or in a test with the option with"
       : "";
-  // The copy has sorted keys, so the order of keys in the user's file cannot affect the state.
-  let data: unknown = founding === undefined ? founding : copyData(founding, ["data"]);
+  const checkedCopy = (): unknown => {
+    // The copy has sorted keys, so the order of keys in the user's file cannot affect the state.
+    const data = founding === undefined ? founding : copyData(founding, ["data"]);
+    try {
+      return schema ? applySchema(schema, data, `the founding data of the service "${name}"`) : data;
+    } catch (error) {
+      throw new ConfigurationError(`${errorText(error)}${advice}`);
+    }
+  };
+  const unused = [checkedCopy()];
   try {
-    if (schema !== undefined) data = applySchema(schema, data, `the founding data of the service "${name}"`);
-  } catch (error) {
-    throw new ConfigurationError(`${errorText(error)}${advice}`);
-  }
-  try {
-    return functionGuard().pure(() => hold(rules, data));
+    // `initial` may change its data, so a second run gets a copy of its own.
+    return functionGuard().pure(() => hold(rules, unused.length > 0 ? unused.pop() : checkedCopy()));
   } catch (error) {
     const message = `the function initial of the service "${name}" failed: ${errorText(error)}${advice}`;
     throw withOriginal(new ConfigurationError(message), error);

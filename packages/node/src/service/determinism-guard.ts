@@ -8,7 +8,7 @@ import { currentScope } from "./built-ins/command-scope.ts";
 import { type AgreedValues, agreedValues } from "./guarded-invocation.ts";
 import { guardResources } from "./resource-guard.ts";
 import { markRandomPool, unusableResult } from "./unusable-values.ts";
-import { isStrictRun, provisionalTime, VIOLATION_GUARD, violation } from "./violations.ts";
+import { isStrictRun, placeholderTime, provisionalTime, VIOLATION_GUARD, violation } from "./violations.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 /** The function that runs in place of a built-in function when a guarded service calls it. */
@@ -141,8 +141,13 @@ function guardClock(): void {
 }
 
 function readClock(name: string): number {
-  const values = requireAgreedValues(name);
+  const values = agreedValues();
+  if (values === undefined) return placeholderTime(notAgreedText(name));
   return provisionalTime() ?? values.now();
+}
+
+function notAgreedText(name: string): string {
+  return `${name}() cannot be used here: ${NOT_AGREED_REASON}`;
 }
 
 /**
@@ -151,7 +156,7 @@ function readClock(name: string): number {
  */
 function requireAgreedValues(name: string): AgreedValues {
   const values = agreedValues();
-  if (values === undefined) throw violation(`${name}() cannot be used here: ${NOT_AGREED_REASON}`);
+  if (values === undefined) throw violation(notAgreedText(name));
   return values;
 }
 

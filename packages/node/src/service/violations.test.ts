@@ -6,6 +6,7 @@ import { decodeJson } from "@destiny/core/service/canonical-json";
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { afterAll, expect, test } from "vitest";
 import { removeDeterminismGuard } from "./determinism-guard.ts";
@@ -150,4 +151,46 @@ test("a key function and an initial that catch a violation fail with its cause",
   expect(() => service.apply(indexed.command("add"))).toThrow(/index byText failed.*localeCompare/);
   const founded = defineService({ name: "any", initial: () => [orNull(compare)], commands: {} });
   expect(() => guardService(founded.create(), { featureLevel: 5 }, log)).toThrow(/initial.*localeCompare/);
+});
+
+function indexedBy(use: () => unknown) {
+  const defined = defineService({
+    name: "any",
+    collections: { items: collection<number>().withIndexes({ by: () => String(use()) }) },
+    commands: { add: ({ items }) => items.set("a", 1) },
+  });
+  const service = guardService(defined.create(), { featureLevel: 5 }, log);
+  return { state: service.state, add: () => service.apply(defined.command("add")) };
+}
+
+test("a key function whose module reads the clock once writes and passes the check after a restart", () => {
+  const library = () => cached(() => void Date.now());
+  const warm = library();
+  warm();
+  const [running, replaying, restarted] = [indexedBy(warm), indexedBy(library()), indexedBy(library())];
+  running.add();
+  restarted.state.load(pagesOf(running.state));
+  expect(restarted.state.background?.checkIndexes?.({ countOf: () => 1, rebuilds: false })).toEqual([]);
+  replaying.add();
+  expect(pagesOf(replaying.state)).toEqual(pagesOf(running.state));
+});
+
+test("a key function that reads the clock in each run fails with that cause", () => {
+  expect(indexedBy(() => Date.now()).add).toThrow("Date.now() cannot be used here");
+});
+
+test("an initial that changes its founding data gets the original data when it is repeated", () => {
+  const library = cached(() => orNull(compare));
+  const defined = defineService({
+    name: "any",
+    initial(owners: string[]) {
+      owners.push("bank");
+      library();
+      return { owners };
+    },
+    commands: {},
+    queries: { owners: (state) => state.owners },
+  });
+  const service = guardService(defined.create(), { featureLevel: 5, founding: ["ann"] }, log);
+  expect(decodeJson(service.query(defined.query("owners")))).toEqual(["ann", "bank"]);
 });

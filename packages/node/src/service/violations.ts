@@ -20,8 +20,12 @@ interface Run {
   /** The run's first violation. */
   violation: Error | undefined;
   hasProvisionalTime: boolean;
+  /** Whether this is the first run of a function that changes nothing, and a violation leads to a second. */
+  readonly hasSecondRun: boolean;
 }
 
+/** Not 0, which a library may take for an empty cache. */
+const PLACEHOLDER_TIME = 1;
 const DISCARDED = new Error("the call has read a provisional time, and runs again");
 
 let policy: ViolationPolicy = { isStrict: false };
@@ -67,6 +71,16 @@ export function provisionalTime(): number | undefined {
   return time > 0 ? time : inScope("replica", () => Date.now());
 }
 
+/**
+ * Notes that a function without an agreed time has read the clock. A run that will be repeated gets a time,
+ * so that a library can fill its cache as it would in a command. Any other run gets the error.
+ */
+export function placeholderTime(message: string): number {
+  const error = violation(message);
+  if (running?.hasSecondRun !== true) throw error;
+  return PLACEHOLDER_TIME;
+}
+
 /** The guard through which the core runs a user's functions. */
 export const VIOLATION_GUARD: FunctionGuard = {
   call(code) {
@@ -81,11 +95,11 @@ export const VIOLATION_GUARD: FunctionGuard = {
     }
   },
   pure(code) {
-    const first = newRun();
+    const first = newRun(policy.isStrict && policy.onCaught !== undefined);
     try {
       return runChecked(first, code);
     } catch (error) {
-      if (!isDiscarded(first) || !policy.onCaught || error instanceof DamagedStateError) throw error;
+      if (!isDiscarded(first) || !first.hasSecondRun || error instanceof DamagedStateError) throw error;
     }
     const result = runChecked(newRun(), code);
     reportCaught(first.violation);
@@ -93,8 +107,8 @@ export const VIOLATION_GUARD: FunctionGuard = {
   },
 };
 
-function newRun(): Run {
-  return { violation: undefined, hasProvisionalTime: false };
+function newRun(hasSecondRun = false): Run {
+  return { violation: undefined, hasProvisionalTime: false, hasSecondRun };
 }
 
 function isDiscarded(run: Run): boolean {
