@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { divergences } from "@destiny/node/gateway/live/divergences";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { editsFileOf, readEdits } from "@destiny/node/service/edits-file";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";
@@ -211,3 +212,70 @@ test.runIf(IS_FULL_RUN)("an edit of a constant that a key function reads rebuild
   expect([await call("find", "y"), await call("find", "x")]).toEqual([["k0"], []]);
   await expectAllToRun("home");
 });
+
+/** A service whose command `run` has this body. */
+function running(body: string, field = ""): string {
+  return `import { defineService } from "destiny";
+    export default defineService({
+      name: "runner",
+      initial: () => ({ count: 0, ${field} }),
+      commands: { add: (state) => [++state.count, state.label ?? null], run: () => { ${body} } },
+    });`;
+}
+
+test.runIf(IS_FULL_RUN)(
+  "after kill -9 during an edit, only a start with the saved code is allowed",
+  async () => {
+    await up.interrupt();
+    rmSync(directory, { recursive: true });
+    save("service.ts", running(""));
+    await start("--watch");
+    // The last replica never says that it is ready, so the edit stays pending.
+    const pause = join(folder, "pause");
+    save("pause", "");
+    save(
+      "service.ts",
+      `${running("for (;;);", 'label: "new"')}
+    import { existsSync } from "node:fs";
+    if (process.argv.some((each) => each.endsWith("replica-2")) && existsSync(${JSON.stringify(pause)})) {
+      const send = process.send.bind(process);
+      process.send = (message) => send(message, () => process.kill(process.pid, "SIGSTOP"));
+    }`,
+    );
+    await until("the edit is proposed", () => readEdits(editsFileOf(directory)).editEpoch === 1);
+    up.child.kill("SIGSTOP");
+    for (const { pid } of JSON.parse(up.stdout).replicas) process.kill(pid, "SIGKILL");
+    up.child.kill("SIGKILL");
+    await up.end();
+    rmSync(pause);
+
+    for (const command of [
+      ["up", "--dir", directory],
+      ["up", "--dir", directory, "--watch", "--accept-changed-results"],
+      ["start", "--config", join(directory, "replica-0")],
+    ])
+      expect(await destiny(...command)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining("was interrupted"),
+      });
+    await start("--watch");
+    await until("the state has the field", async () => ((await call("add")) as unknown[])[1] === "new");
+    await expectAllToRun("new");
+  },
+);
+
+test.runIf(IS_FULL_RUN)(
+  "a command that never returns is named, and the advised restart keeps the data",
+  async () => {
+    const [count] = (await call("add")) as [number];
+    call("run").catch(() => undefined);
+    await until("the advice", () =>
+      up.stderr.includes(`--dir ${directory} --watch --accept-changed-results`),
+    );
+    expect(up.stderr).toContain("the function run has not returned");
+    save("service.ts", running("", 'label: "new"'));
+    await up.interrupt();
+    await start("--watch", "--accept-changed-results");
+    expect(await call("add")).toEqual([count + 1, "new"]);
+  },
+);

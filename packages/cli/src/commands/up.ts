@@ -10,11 +10,12 @@ import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { failuresOf } from "@destiny/node/gateway/live/cluster-view";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
-import { editsFileOf, forgetEdits, shareEdits } from "@destiny/node/operator/editing/saved-codes";
+import { forgetEdits, shareEdits } from "@destiny/node/operator/editing/saved-codes";
 import { hasAccessRules, readAccessFile } from "@destiny/node/operator/init/access-file";
 import { initCluster } from "@destiny/node/operator/init/init-cluster";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { describeExit, type Exit, type ReplicaProcess } from "@destiny/node/operator/local/replica-process";
+import { checkNoOpenEdit, editsFileOf } from "@destiny/node/service/edits-file";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, type Option } from "commander";
@@ -34,7 +35,7 @@ import { PageServer } from "../up/page-server.ts";
 import { adoptProtocolFile } from "../up/protocol-file.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
 import { noProgramError, ServiceWatch } from "../up/service-watch.ts";
-import { showReports } from "../up/show-reports.ts";
+import { showReports, showStuck } from "../up/show-reports.ts";
 import { allLinked } from "../wan/all-linked.ts";
 import { LocalWan } from "../wan/local-wan.ts";
 import { placementOf, wanOption } from "../wan/wan-option.ts";
@@ -168,6 +169,12 @@ function isKept({ dir, keep }: UpOptions): boolean {
   return dir !== undefined || keep === true;
 }
 
+function restartAfterLoop(directory: string, options: UpOptions): string | undefined {
+  // With `--watch` alone, the saved code would run the command again.
+  const flags = options.watch ? " --watch --accept-changed-results" : "";
+  return isKept(options) ? `destiny up --dir ${shellWord(directory)}${flags}` : undefined;
+}
+
 /** Makes a new cluster, or checks the options against the existing one. */
 async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
   if (isThere(join(directory, CLUSTER_FILES.genesis))) return checkExisting(directory, options);
@@ -230,6 +237,7 @@ async function serve(
     wanRelayPort: wan?.port,
     onSlow: progress.slow,
     onReport: showReports(progress),
+    onStuck: showStuck(progress, restartAfterLoop(directory, options)),
     onLost: (lost, exit) => {
       if (!reportLoss(parts, lost, exit) || cluster.processes.size > 0) return;
       const how = isKept(options) ? "their logs say why" : "with --keep their logs stay, and say why";
@@ -277,6 +285,7 @@ async function startReplicas(
 ): Promise<void> {
   shareEdits(cluster);
   if (watch) return watch.start(() => startAll(cluster, progress), !options.acceptChangedResults, signal);
+  checkNoOpenEdit(cluster.directory, cluster.genesis);
   await startAll(cluster, progress);
   forgetEdits(cluster.directory);
 }

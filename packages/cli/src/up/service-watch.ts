@@ -7,7 +7,7 @@ import { applyEdit } from "@destiny/node/operator/editing/apply-edit";
 import { SavedCodes, shareEdits } from "@destiny/node/operator/editing/saved-codes";
 import { SourceFiles } from "@destiny/node/operator/editing/source-files";
 import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
-import type { SavedCode } from "@destiny/node/service/edits-file";
+import { checkNoOpenEdit, type SavedCode } from "@destiny/node/service/edits-file";
 import { dropUnboundCopy } from "@destiny/node/service/program-copy";
 import { reportText } from "@destiny/node/service/service-report";
 import { UsageError } from "../output/failure.ts";
@@ -53,6 +53,7 @@ export class ServiceWatch {
   async start(startAll: () => Promise<void>, resumes: boolean, signal: AbortSignal): Promise<void> {
     const [saved, { genesis }] = [this.#saved, this.#cluster];
     if (resumes) saved.restore(genesis);
+    if (!saved.hasStarted) checkNoOpenEdit(this.#cluster.directory, genesis);
     const reading = this.#files.read(signal);
     this.#first = await (saved.hasStarted ? reading.catch(() => undefined) : reading);
     const inForce = saved.of(genesis) ?? { ...(await reading), named: genesis.programDigest };

@@ -2,6 +2,9 @@ import type { LocalClusterOptions } from "@destiny/node/operator/local/local-clu
 import { formatReport, withoutRepeats } from "@destiny/node/operator/local/service-reports";
 import type { Progress } from "../output/progress.ts";
 
+/** Each replica reports a stuck function once a minute. */
+const SAME_STUCK_MILLIS = 30_000;
+
 /** Shows on standard error, once for all replicas, what the service prints and throws. */
 export function showReports(progress: Progress): LocalClusterOptions["onReport"] {
   return withoutRepeats((report) => {
@@ -9,4 +12,21 @@ export function showReports(progress: Progress): LocalClusterOptions["onReport"]
     // `progress.line` would rewrite the word "destiny" in the service's text.
     process.stderr.write(`${formatReport(report)}\n`);
   });
+}
+
+/**
+ * Names a function that does not return, once for all replicas. `restart` is the command that starts the
+ * cluster with the corrected files; undefined for a cluster that is not kept.
+ */
+export function showStuck(progress: Progress, restart: string | undefined): LocalClusterOptions["onStuck"] {
+  const then = restart
+    ? `keep the data with: ${restart}`
+    : "start again. The data is lost, because the cluster has no --dir";
+  let shownAt = Number.NEGATIVE_INFINITY;
+  return (name) => {
+    if (performance.now() - shownAt < SAME_STUCK_MILLIS) return;
+    shownAt = performance.now();
+    progress.line(`destiny: the function ${name} has not returned, and blocks calls and edits`);
+    progress.line(`  If it never returns: correct only that function, press Ctrl-C, and ${then}`);
+  };
 }

@@ -9,6 +9,8 @@ export interface ParentMessage {
   readonly reason?: string;
   readonly report?: ServiceReport;
   readonly edit?: EditAnswer;
+  /** The name of a function of the service that does not return. */
+  readonly stuck?: string;
 }
 
 /** While so many messages wait for a parent that does not read, reports are dropped. */

@@ -1,4 +1,4 @@
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -12,6 +12,7 @@ import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
 import { EditedPrograms, type EditQuestion } from "../service/edited-programs.ts";
+import { checkNoOpenEdit } from "../service/edits-file.ts";
 import { guardProcess, guardService, hardenProcess } from "../service/guard-service.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { inspectProgram } from "../service/program-files.ts";
@@ -115,6 +116,7 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
     async (configuration, log) => {
       watchDisk(configuration, log.logger, parent);
       surviveHangups((message) => log.logger.info(message));
+      if (edits === undefined) checkNoOpenEdit(dirname(configuration.directory), configuration.genesis);
       checkAndRecordService(configuration, replicated, program);
       if (service !== undefined) {
         guardProcess(parametersOf(configuration.genesis));

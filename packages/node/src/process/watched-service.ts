@@ -7,7 +7,9 @@ import { requestsOf } from "@destiny/core/wire/batch";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Logger } from "pino";
+import { inScope } from "../service/built-ins/command-scope.ts";
 import { functionNameOf } from "../service/function-name.ts";
+import { tellParent } from "./parent-channel.ts";
 import { releaseStopSignals } from "./stop-requests.ts";
 
 /** The data that the watchdog's thread is started with. */
@@ -120,7 +122,10 @@ export class WatchedService {
   #onStuck(): StuckCall | null {
     if (this.#sharedCallNumber[0] === 0) return null;
     this.#restoreSignals ??= releaseStopSignals();
-    return { function: functionNameOf(this.#body) ?? this.#method, caller: this.#caller() };
+    const stuck = functionNameOf(this.#body) ?? this.#method;
+    // The guard must not take the message for an act of the function, which may yet return.
+    inScope("replica", () => tellParent({ stuck }));
+    return { function: stuck, caller: this.#caller() };
   }
 
   /**

@@ -1,4 +1,6 @@
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { ProgramModule } from "./loading/program-trace.ts";
 
@@ -23,6 +25,32 @@ export interface EditsFile {
   readonly hasStarted: boolean;
   /** The code in force, and then the edits that may come into force. */
   readonly codes: readonly SavedCode[];
+  /** No edit that is in force or pending begins a later epoch than this. */
+  readonly editEpoch: number;
+}
+
+/** The file of edits in a cluster's folder. */
+export function editsFileOf(directory: string): string {
+  return join(directory, "watched-code.json");
+}
+
+/**
+ * Throws {@link ConfigurationError} if an edit may end this epoch. A replica without the saved code would
+ * then convert the state differently from one that has applied the edit.
+ */
+export function checkNoOpenEdit(directory: string, { epoch = 0 }: { epoch?: number | undefined }): void {
+  let edits: EditsFile;
+  try {
+    edits = readEdits(editsFileOf(directory));
+  } catch {
+    // Only a cluster that has run with `--watch` has the file.
+    return;
+  }
+  if (edits.editEpoch > epoch)
+    throw new ConfigurationError(
+      `an edit of ${edits.program} was interrupted, and only the saved code can complete it: ` +
+        "run destiny up --watch with that program and without --accept-changed-results",
+    );
 }
 
 /** Reads the file. Throws if it is missing or no JSON. */

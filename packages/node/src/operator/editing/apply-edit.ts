@@ -59,18 +59,19 @@ async function attempt(edit: Edit, signal: AbortSignal): Promise<readonly string
   const isRunning = saved.of(current)?.digest === code.digest;
   const { service, notes } = await loadEverywhere(edit, survey, signal);
   if (isRunning && service.version === current.service?.version) {
-    await cancelEdit(survey, signal);
+    await cancelEdit(survey, saved, signal);
     return null;
   }
   const next = { ...draftNext(survey, { type: "upgrade", service }), programDigest: code.digest };
   if (pending !== null && !isEditPending(survey))
     throw new ChangeError("another change is pending: see destiny change, and save again when it has ended");
   const proposal = approveFully(survey, propose(survey, next, { without, replacePending: true }), {});
+  saved.noteProposed(proposal.epoch);
   try {
     const beforeRound = (): Promise<void> => awaitHandover(cluster, proposal.epoch, signal);
     await carryOut(survey, proposal, { signal, beforeRound, onProgress: throwIfRefused });
   } catch (error) {
-    await cancelEdit(await surveyOf(cluster, signal), signal);
+    await cancelEdit(await surveyOf(cluster, signal), saved, signal);
     throw error;
   }
   saved.save(next);
@@ -126,7 +127,8 @@ function isEditPending({ pending, current }: Survey): boolean {
   return pending !== null && pending.next?.programDigest !== current.programDigest;
 }
 
-async function cancelEdit(survey: Survey, signal: AbortSignal): Promise<void> {
+async function cancelEdit(survey: Survey, saved: SavedCodes, signal: AbortSignal): Promise<void> {
   if (isEditPending(survey))
     await carryOut(survey, approveFully(survey, proposeCancellation(survey), {}), { signal });
+  saved.noteNonePending(survey.current);
 }

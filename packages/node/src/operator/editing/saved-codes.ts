@@ -1,14 +1,8 @@
 import { existsSync, rmSync } from "node:fs";
-import { join } from "node:path";
 import { hasHandover, readHandovers, saveHandover } from "../../configuration/chain-files.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
-import { readEdits, type SavedCode, writeEdits } from "../../service/edits-file.ts";
+import { editsFileOf, readEdits, type SavedCode, writeEdits } from "../../service/edits-file.ts";
 import type { LocalCluster } from "../local/local-cluster.ts";
-
-/** The file of edits in a cluster's folder. */
-export function editsFileOf(directory: string): string {
-  return join(directory, "watched-code.json");
-}
 
 /** Deletes the saved code. To be called once other code has run, as a later start must not bring it back. */
 export function forgetEdits(directory: string): void {
@@ -38,6 +32,7 @@ export class SavedCodes {
   readonly #path: string;
   readonly #program: string;
   #codes: readonly SavedCode[] = [];
+  #editEpoch = 0;
 
   constructor(directory: string, program: string) {
     this.#path = editsFileOf(directory);
@@ -47,10 +42,10 @@ export class SavedCodes {
   /** Takes over the codes of an earlier run of the same program, if they include the code of this epoch. */
   restore({ programDigest }: Genesis): void {
     try {
-      const { program, hasStarted, codes } = readEdits(this.#path);
+      const { program, hasStarted, codes, editEpoch } = readEdits(this.#path);
       this.hasStarted =
         hasStarted && program === this.#program && codes.some(({ named }) => named === programDigest);
-      if (this.hasStarted) this.#codes = codes;
+      if (this.hasStarted) [this.#codes, this.#editEpoch] = [codes, editEpoch];
     } catch {
       // Without saved code, the replicas start with the present files, and check what they replay.
     }
@@ -68,6 +63,23 @@ export class SavedCodes {
   save(present: Genesis, further: readonly (SavedCode | null | undefined)[] = []): void {
     const codes = [this.of(present), ...further].flatMap((code) => code ?? []);
     this.#codes = [...new Map(codes.map((code) => [code.named, code])).values()];
-    writeEdits(this.#path, { program: this.#program, hasStarted: this.hasStarted, codes: this.#codes });
+    this.#write();
+  }
+
+  /** To be called before an edit is proposed that would begin this epoch. */
+  noteProposed(epoch: number): void {
+    this.#editEpoch = epoch;
+    this.#write();
+  }
+
+  /** To be called when no edit is pending in this epoch. */
+  noteNonePending({ epoch = 0 }: Genesis): void {
+    this.#editEpoch = Math.min(this.#editEpoch, epoch);
+    this.#write();
+  }
+
+  #write(): void {
+    const [program, codes, editEpoch] = [this.#program, this.#codes, this.#editEpoch];
+    writeEdits(this.#path, { program, hasStarted: this.hasStarted, codes, editEpoch });
   }
 }

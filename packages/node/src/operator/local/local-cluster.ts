@@ -47,6 +47,7 @@ export interface LocalClusterOptions {
    * Called for each replica with what its service has printed or thrown. `withoutRepeats` merges the reports.
    */
   readonly onReport?: ReplicaProcessOptions["onReport"];
+  readonly onStuck?: ReplicaProcessOptions["onStuck"];
 }
 
 /**

@@ -81,6 +81,8 @@ export interface ReplicaProcessOptions {
   readonly onSpawn?: ((spawned: ReplicaProcess) => void) | undefined;
   /** Called with what the replica's service has printed or thrown. */
   readonly onReport?: ((report: ServiceReport, pid: number) => void) | undefined;
+  /** Called with the name of a function that has run for three seconds, and then once a minute. */
+  readonly onStuck?: ((name: string) => void) | undefined;
 }
 
 /**
@@ -107,6 +109,7 @@ export class ReplicaProcess {
     this.#child.on("message", (message: ParentMessage | null) => {
       if (message?.ready === true) this.#events.emit("ready");
       if (message?.edit !== undefined) this.#events.emit(message.edit.digest, message.edit);
+      if (typeof message?.stuck === "string") options.onStuck?.(reportText(message.stuck));
       if (typeof message?.reason === "string") this.#failureReason = message.reason;
       if (typeof message?.report?.subject === "string") options.onReport?.(message.report, this.pid);
     });
