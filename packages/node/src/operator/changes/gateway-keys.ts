@@ -1,3 +1,4 @@
+import { anyoneExcept } from "../../genesis/admission.ts";
 import { withNames } from "../../genesis/client-names.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
@@ -5,7 +6,8 @@ import type { Genesis } from "../../genesis/genesis.ts";
 /**
  * `next` with the present epoch's admission list and access rules, in which the gateways' keys follow the
  * members. A member's new gateway gets the rights and the name of its former one. The gateway of an added
- * member gets the rights that all present gateways have.
+ * member gets the rights that all present gateways have. A former gateway that has a name is removed even
+ * where anyone is admitted, because it could otherwise go on acting under that name.
  */
 export function withGateways(current: Genesis, next: Genesis): Genesis {
   const [before, after] = [gatewayKeysByMember(current), gatewayKeysByMember(next)];
@@ -23,10 +25,13 @@ export function withGateways(current: Genesis, next: Genesis): Genesis {
     const name = admission.names?.[key];
     if (name !== undefined && successor !== undefined) names[successor] ??= name;
   }
+  const retired = [...before.values()].filter((key) => key in names && successors.get(key) !== key);
   return {
     ...next,
     admission: withNames(
-      admission.type === "list" ? { type: "list", clients: follow(admission.clients) } : admission,
+      admission.type === "list"
+        ? { type: "list", clients: follow(admission.clients) }
+        : anyoneExcept([...(admission.removed ?? []), ...retired]),
       names,
     ),
     access: rules?.filter(({ clients }) => clients.length > 0),

@@ -6,7 +6,7 @@ import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
-import { isClientChange } from "../../genesis/admission.ts";
+import { admissionTestOf, isClientChange } from "../../genesis/admission.ts";
 import { withNames } from "../../genesis/client-names.ts";
 import { decodeDescription, encodeDescription } from "../../genesis/description.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
@@ -217,6 +217,27 @@ test("a member's new gateway key gets the name of its former one", () => {
     [old]: "acme",
     [CAROL]: "acme",
   });
+});
+
+test.each([
+  ["admits anyone", open],
+  ["admits anyone later", listed],
+])("a replaced gateway key that has a name is refused by a cluster that %s", (_, survey) => {
+  const old = present(survey.current.replicas[0], "a replica").gatewayKey;
+  const before = after(survey, addAs(old, "acme"));
+  const next = draft(before, add(BOB));
+  const replicas = next.replicas.map((each) => (each.id === 0 ? { ...each, gatewayKey: CAROL } : each));
+  const replaced = surveyAfter(before, withGateways(before.current, { ...next, replicas }));
+  const { admission } = survey === open ? replaced.current : draft(replaced, { type: "admit-anyone" });
+  expect([old, CAROL].map(admissionTestOf(admission))).toEqual([false, true]);
+});
+
+test("a restored cluster that admits anyone refuses the named keys of old gateways and removed clients", async () => {
+  const old = present(open.current.replicas[0], "a replica").gatewayKey;
+  const removedAfter = async ({ current }: Survey) =>
+    (await termsAfter(current, { admission: "anyone" }, () => undefined)).removedClients;
+  expect(await removedAfter(after(open, addAs(old, "acme")))).toEqual([old]);
+  expect(await removedAfter(after(named, remove(ALICE)))).toEqual([ALICE]);
 });
 
 test("a misleading name is refused in a draft, and shown with a warning in an edited change", () => {

@@ -56,10 +56,10 @@ export function nextClients(epochs: readonly Genesis[], current: Genesis, intent
 
 /**
  * The keys that an earlier epoch has listed, named or excluded, and that the present epoch does not admit.
- * Former gateways are left out.
+ * Former gateways without a name are left out.
  */
 export function removedClientsOf(epochs: readonly Genesis[], { admission }: Genesis): string[] {
-  const gateways = new Set(epochs.flatMap(gatewayKeysOf));
+  const gateways = new Set(epochs.flatMap(gatewayKeysOf).filter((key) => !admission.names?.[key]));
   const named = epochs.flatMap((each) => [
     ...namedKeysOf(each.admission),
     ...Object.keys(each.admission.names ?? {}),

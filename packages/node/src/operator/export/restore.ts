@@ -6,6 +6,7 @@ import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "../../configuration/program.ts";
+import { admissionTestOf } from "../../genesis/admission.ts";
 import { mergeNames } from "../../genesis/client-names.ts";
 import {
   clusterOf,
@@ -142,13 +143,26 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     name: plan.name ?? old.name,
     admission: plan.admission ?? admissionOf(old, access),
     clientNames: mergeNames(old.admission.names, plan.clientNames),
-    removedClients: old.admission.type === "anyone" ? old.admission.removed : undefined,
+    removedClients: excludedAfter(old),
     parameters: {
       ...quotaOf(old.parameters),
       ...plan.parameters,
       ...parametersFor(old, plan.program === undefined),
     },
   };
+}
+
+/**
+ * The keys that the new cluster excludes if it admits anyone. Neither a removed key nor the gateway of a lost
+ * machine may act under the name that it keeps.
+ */
+function excludedAfter({ admission, replicas }: Genesis): string[] | undefined {
+  const admits = admissionTestOf(admission);
+  const named = Object.keys(admission.names ?? {}).filter(
+    (key) => !admits(key) || replicas.some(({ gatewayKey }) => gatewayKey === key),
+  );
+  const keys = new Set([...(admission.type === "anyone" ? (admission.removed ?? []) : []), ...named]);
+  return keys.size === 0 ? undefined : [...keys];
 }
 
 /**
