@@ -174,7 +174,7 @@ test("the trial of a slow conversion is limited by its entries, not by its time"
   };
   expect(trialOf(7_000)).toBeNull();
   expect(trialOf(13_000)).toMatch(/may touch 10000 entries of collections: .*convertEach/);
-}, 30_000);
+});
 
 test("the old version holds a converted snapshot that it cannot read, also after a restart", async () => {
   const common = { name: "text", commands: {} };

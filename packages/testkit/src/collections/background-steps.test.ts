@@ -112,7 +112,7 @@ test("a conversion continues after a restart of all replicas and after a state t
   world.run(3 * SECOND);
   expect(status(3).transfers).toBeGreaterThan(0);
   expect(status(3).checkpoint).toEqual(status(0).checkpoint);
-}, 30_000);
+});
 
 test("the readings of one replica run no step, and a request that needs the time waits for clocks that agree", () => {
   const stage = new Stage({ treeFrom: 0 }, { service: upgraded(30) });

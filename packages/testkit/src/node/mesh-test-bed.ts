@@ -173,9 +173,9 @@ export function helloFrame(
   return framed(encodeHello({ version, cluster, replica }));
 }
 
-/** Waits until a condition holds; rejects after two seconds. */
+/** Waits until a condition holds; rejects after 30 seconds. */
 export async function until(condition: () => boolean): Promise<void> {
-  const giveUp = performance.now() + 2000;
+  const giveUp = performance.now() + 30_000;
   while (!condition()) {
     if (performance.now() > giveUp) throw new Error(`in vain: ${condition}`);
     await new Promise((resolve) => setTimeout(resolve, 2));

@@ -91,7 +91,7 @@ test("cancelling frees the client's share, also for the rest of the same command
   expect(run(one)).toContain("used up its share");
   run(({ cancel }) => cancel(second), "bob");
   expect(run(one)).toMatch(/^scheduled-/);
-}, 30_000);
+});
 
 test.each<[string, Options["epoch"]]>([
   ["a restart", undefined],

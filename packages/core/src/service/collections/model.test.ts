@@ -316,4 +316,4 @@ test("steps in the order of the state's pages reach every entry of a large colle
     run.machines[0].restart();
   }
   run.finish();
-}, 30_000);
+});
