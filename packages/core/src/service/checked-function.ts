@@ -1,6 +1,6 @@
 import { checkOptionNames } from "../kernel/options.ts";
 import { synchronous } from "./collections/layout-rules.ts";
-import type { Context, NamedCaller, NamedCommandContext, QueryContext } from "./context.ts";
+import type { CommandContext, Context, NamedCaller, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { copyData } from "./plain-data.ts";
 import { Refusal } from "./refusal.ts";
@@ -39,10 +39,10 @@ interface ResultSchema<Returned, Result> {
 const PARTS = Symbol.for("destiny.function-parts");
 
 /**
- * A test may call a command with a `Context`. TypeScript infers a service's events only from the other member
+ * A test may call a command with a `Context`. TypeScript infers a service's events only from the first member
  * of this union.
  */
-type PassedContext<Events> = NamedCommandContext<Events> | Context<Events>;
+type PassedContext<Events> = NamedCommandContext<Events> | CommandContext<Events> | Context<Events>;
 
 /**
  * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's
