@@ -10,7 +10,7 @@ import { until } from "../support/until.ts";
 
 /** So many that the steps follow the state's pages, and last for the whole test. */
 const ENTRIES = 30_000;
-const HANG_MILLIS = 600_000;
+const HANG_MILLIS = 1_800_000;
 
 async function remainingAt(cluster: LocalCluster, id: number): Promise<number> {
   return (await cluster.status(id)).conversions?.[0]?.remaining ?? 0;

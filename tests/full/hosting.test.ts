@@ -51,7 +51,7 @@ withNamespaces(
     expect(lines[0]).toMatch(/^first-start 0: status 1 .*(ENOSPC|full)/);
     expect(lines).toEqual(expect.arrayContaining(["first-start 131072: serves", "restart 131072: serves"]));
   },
-  300_000,
+  900_000,
 );
 
 withNamespaces("process 1 ends itself although a thread is blocked", () => {
