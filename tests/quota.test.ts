@@ -51,9 +51,10 @@ test("a quota that is set while serving refuses growth on every way in, and is r
   expect(status).toContain("87% of its quota of 10 KiB");
   const endpoint = (): string => /etcd's clients on (\S+)/.exec(gateway.command.stdout)?.[1] ?? "";
   await until("the port is named", () => endpoint() !== "");
-  const etcd = new Etcd3({ hosts: endpoint() });
-  onTestFinished(() => etcd.close());
-  await expect(etcd.put("b").value(VALUE).exec()).rejects.toThrow("mvcc: database space exceeded");
+  // After this refusal, the client's own circuit breaker rejects its calls for five seconds.
+  const refused = new Etcd3({ hosts: endpoint() });
+  onTestFinished(() => refused.close());
+  await expect(refused.put("b").value(VALUE).exec()).rejects.toThrow("mvcc: database space exceeded");
   expect(await db.get("a")).toBe(VALUE);
   await db.delete("a");
   await db.put("b", VALUE);
@@ -64,6 +65,8 @@ test("a quota that is set while serving refuses growth on every way in, and is r
   await expect(db.put("d", VALUE)).rejects.toThrow("its share of 10240 bytes");
   expect(await run("quota")).toMatch(new RegExp(`${db.id} +8.8 KiB +10 KiB`));
 
+  const etcd = new Etcd3({ hosts: endpoint() });
+  onTestFinished(() => etcd.close());
   const { revision } = (await etcd.put("e").value(VALUE)).header;
   const readOld = (): Promise<unknown> => etcd.get("e").revision(revision).string();
   await etcd.put("e").value(VALUE.toUpperCase());
