@@ -22,7 +22,7 @@ async function work(db: Db, name: string, goesOn: (round: number) => boolean): P
   return failures;
 }
 
-test("connections with one key get true answers or KEY_IN_USE at level 4, and only true answers at level 5", async () => {
+test("connections with one key get true answers or KEY_IN_USE at level 4, and only true answers after a raise", async () => {
   const cluster = await TestCluster.start({ replicas: 3, parameters: { featureLevel: 4 } });
   onTestFinished(() => cluster.close());
   const { directory } = cluster.local;

@@ -28,7 +28,7 @@ test("three organisations found the ledger for listed clients, and their adminis
   const outsider = hosts.named("admin3");
   copyFileSync(at("cluster/client.json"), join(outsider.folder, "client.json"));
   const status = (): Promise<string> => outsider.destiny("status", "--connect", "client.json").end();
-  expect(await status()).toContain("Epoch 0: feature level 5, service ledger version 1");
+  expect(await status()).toContain("Epoch 0: feature level 6, service ledger version 1");
 
   const [where, asClient] = [
     ["--dir", "cluster"],

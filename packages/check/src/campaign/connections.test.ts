@@ -13,7 +13,7 @@ const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, connections: tru
  */
 const SEEDS = [1, 3, 6, 7, 108];
 
-test("a small campaign with connections, at levels 4 and 5, shows no violation and has seen each kind of lie", () => {
+test("a small campaign with connections, with and without sessions, shows no violation and has seen each kind of lie", () => {
   const tally = new Tally();
   expect(missingInConnections(tally)).toContain("shared key");
   for (const seed of SEEDS) {
