@@ -4,6 +4,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { AddressShares } from "../http/address-shares.ts";
 import type { Answer } from "../http/answer.ts";
 import { HttpError, httpErrorOf } from "../http/http-error.ts";
+import { destroyWhenStalled } from "../http/stall.ts";
 
 /** The most streams of events and waits for locks that one gateway serves to one address at a time. */
 const STREAMS_MAX = 128;
@@ -11,7 +12,7 @@ const STREAMS_MAX = 128;
  * The interval between heartbeats on a stream. It is shorter than the read timeouts of proxies (nginx 60 s).
  */
 export const HEARTBEAT_MILLIS = 10_000;
-/** A stream ends if its client has not read the buffered events for this long. */
+/** A stream ends if its client has read nothing of the buffered events for this long. */
 const STALL_MILLIS = 60_000;
 /**
  * How long the response waits for a first event. An error in this time, such as a cursor that is too old,
@@ -154,7 +155,7 @@ export class EventStreams {
   }
 
   async #awaitDrain(response: ServerResponse, signal: AbortSignal): Promise<void> {
-    const stalled = setTimeout(() => response.destroy(), this.#options.stallMillis);
+    const stalled = destroyWhenStalled(response, this.#options.stallMillis);
     try {
       await once(response, "drain", { signal });
     } finally {

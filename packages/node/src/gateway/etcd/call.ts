@@ -12,6 +12,8 @@ export interface Call {
   readonly requiresLeader: boolean;
   /** Whether the response is complete, or the client has gone. */
   readonly isOver: boolean;
+  /** The status of gRPC with which the gateway has ended the call. */
+  readonly status: number | undefined;
   /** Calls `listener` once when the call has closed, or at once if it is closed. */
   onClose(listener: () => void): void;
   /**

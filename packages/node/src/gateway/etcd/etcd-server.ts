@@ -188,7 +188,7 @@ function serverStreaming(
     for await (const each of requests) if (given.push(each) > 1) break;
     if (given.length !== 1) throw new GrpcError(Status.InvalidArgument, "the method takes one request");
     for await (const each of handler(given[0] as never, call)) {
-      send(each);
+      await send(each);
       await call.drained();
     }
   });

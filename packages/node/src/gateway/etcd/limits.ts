@@ -27,7 +27,7 @@ export const GRPC_LIMITS = {
    * view change.
    */
   noLeaderSeconds: 15,
-  /** A call ends if its client takes this long to send a unary request, or to read a response. */
+  /** A call ends if its client takes this long to send a unary request, or reads nothing for this long. */
   stallMillis: 30_000,
 } as const;
 

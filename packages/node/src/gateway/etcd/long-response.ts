@@ -1,24 +1,21 @@
 import type { KeyValue } from "./messages.ts";
 
-/** The keys of a range that are too many to hold in memory. */
-export class LongList {
-  /** The size of all keys in an encoded `RangeResponse`. */
+/** The keys of a range, or the events of a revision, that are encoded page by page. */
+export class LongList<Item extends object = KeyValue> {
+  /** The size of all items in the encoded response. */
   readonly encodedBytes: number;
   /**
-   * Reads the keys from the store, as fast as the caller takes them. Throws errors that `grpcErrorOf` maps.
+   * Reads the items as fast as the caller takes them. Throws errors that `grpcErrorOf` maps.
    */
-  readonly pages: () => AsyncIterable<readonly KeyValue[]>;
+  readonly pages: () => AsyncIterable<readonly Item[]>;
 
-  constructor(encodedBytes: number, pages: () => AsyncIterable<readonly KeyValue[]>) {
+  constructor(encodedBytes: number, pages: () => AsyncIterable<readonly Item[]>) {
     this.encodedBytes = encodedBytes;
     this.pages = pages;
   }
 }
 
-/**
- * The response of a unary call in which a {@link LongList} stands for the keys of one or more ranges or
- * deletions.
- */
+/** A response that has one or more {@link LongList}s in place of lists. */
 export class LongResponse {
   readonly message: object;
 

@@ -28,11 +28,13 @@ export interface MessageTypes {
 export class GrpcCall {
   readonly headers: IncomingHttpHeaders;
   readonly address: string;
+  status: number | undefined;
   /**
-   * The time by which the client must have sent its request or read the response; infinite while the call
-   * waits for neither.
+   * The time by which the client must have sent its request or read more of the response; infinite while the
+   * call waits for neither.
    */
-  dueAt: number = Number.POSITIVE_INFINITY;
+  #dueAt: number = Number.POSITIVE_INFINITY;
+  #progress = 0;
   readonly #stream: Http2Stream;
   readonly #heldBytes: AddressShares;
   /** The prefix or the message that has partly arrived. */
@@ -117,7 +119,7 @@ export class GrpcCall {
     if (this.isOver || message === undefined || this.#partial !== null)
       throw malformed("the request is incomplete");
     if (message.length > SMALL_BYTES) this.hold(message.length);
-    this.dueAt = Number.POSITIVE_INFINITY;
+    this.#dueAt = Number.POSITIVE_INFINITY;
     return decode(type, message);
   }
 
@@ -138,9 +140,20 @@ export class GrpcCall {
     if (this.#partial !== null) throw malformed("the request is incomplete");
   }
 
-  /** Sends one response of a streaming call. */
-  send(type: protobuf.Type, message: object): void {
+  /** Sends one response of a streaming call. Nothing else may be sent until a returned promise resolves. */
+  send(type: protobuf.Type, message: object): Promise<void> | undefined {
+    if (message instanceof LongResponse) return this.#sendInChunks(type, message);
     if (!this.isOver) this.#stream.write(encode(type, message));
+    return undefined;
+  }
+
+  /** Whether the client's time has run out. Any progress since the last check renews that time. */
+  hasStalled(now: number): boolean {
+    if (this.#dueAt === Number.POSITIVE_INFINITY) return false;
+    const { progress } = this.#stream;
+    if (progress !== this.#progress) this.#expectClient();
+    this.#progress = progress;
+    return this.#dueAt < now;
   }
 
   /** Resolves when the client has read enough of the responses, or has gone. */
@@ -149,7 +162,7 @@ export class GrpcCall {
     if (drained === undefined) return undefined;
     if (this.#drained === undefined) this.#expectClient();
     this.#drained ??= drained.then(() => {
-      if (!this.isOver) this.dueAt = Number.POSITIVE_INFINITY;
+      if (!this.isOver) this.#dueAt = Number.POSITIVE_INFINITY;
       this.#drained = undefined;
     });
     return this.#drained;
@@ -161,7 +174,7 @@ export class GrpcCall {
    */
   respond(type: protobuf.Type, message: object): Promise<void> | undefined {
     if (this.isOver) return undefined;
-    if (message instanceof LongResponse) return this.#respondInChunks(type, message);
+    if (message instanceof LongResponse) return this.#sendInChunks(type, message).then(() => this.end());
     const bytes = encode(type, message);
     // The command has executed, so a response is counted and never refused.
     if (bytes.length > SMALL_BYTES) this.onClose(this.#heldBytes.take(this.address, bytes.length));
@@ -174,6 +187,7 @@ export class GrpcCall {
   /** Ends the call with an error, or a streaming call without one. */
   end(error?: GrpcError): void {
     if (this.isOver) return;
+    this.status = error?.status ?? 0;
     const trailers = error === undefined ? OK : trailersOf(error);
     this.#expectClient();
     this.#stream.end(this.#stream.hasResponded ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]));
@@ -183,22 +197,21 @@ export class GrpcCall {
     this.#stream.reset(ErrorCode.Internal);
   }
 
-  async #respondInChunks(type: protobuf.Type, { message }: LongResponse): Promise<void> {
+  async #sendInChunks(type: protobuf.Type, { message }: LongResponse): Promise<void> {
     const { length, chunks } = encodeLong(type, message);
     const prefix = Buffer.alloc(PREFIX_BYTES);
     prefix.writeUInt32BE(length, 1);
-    this.#stream.respond(RESPONSE_HEADERS);
+    if (!this.#stream.hasResponded) this.#stream.respond(RESPONSE_HEADERS);
     this.#stream.write(prefix);
     for await (const chunk of chunks) {
       if (this.isOver) return;
       this.#stream.write(chunk);
       await this.drained();
     }
-    this.end();
   }
 
   #expectClient(): void {
-    this.dueAt = performance.now() + GRPC_LIMITS.stallMillis;
+    this.#dueAt = performance.now() + GRPC_LIMITS.stallMillis;
   }
 
   #take(bytes: number): () => void {

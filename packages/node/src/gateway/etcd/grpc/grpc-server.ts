@@ -28,7 +28,8 @@ const HANDSHAKES_PER_CALL = 4;
 export interface CallStream<Request> {
   readonly call: Call;
   readonly requests: AsyncIterable<Request>;
-  send(response: object): void;
+  /** Returns a promise for a `LongResponse`. Nothing else may be sent until that promise resolves. */
+  send(response: object): Promise<void> | undefined;
 }
 
 /**
@@ -223,6 +224,6 @@ export class GrpcServer {
 
   #endStalledCalls(): void {
     const now = performance.now();
-    for (const call of this.#calls) if (call.dueAt < now) call.destroy();
+    for (const call of this.#calls) if (call.hasStalled(now)) call.destroy();
   }
 }

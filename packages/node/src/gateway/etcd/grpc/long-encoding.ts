@@ -1,6 +1,6 @@
 import protobuf from "protobufjs";
 import { LongList } from "../long-response.ts";
-import type { KeyValue } from "../messages.ts";
+import type { KeyValue, WatchEvent } from "../messages.ts";
 import { messageType } from "../schema.ts";
 
 /** The fields that lead from a transaction's response to its lists of keys. */
@@ -20,6 +20,15 @@ export function encodedBytesOf(kvs: readonly KeyValue[]): number {
     const rest = type.encode(length === 0 ? kv : { ...kv, value: undefined }).finish();
     bytes += fieldBytesOf(rest.length + (length === 0 ? 0 : fieldBytesOf(length)));
   }
+  return bytes;
+}
+
+/** The size of events in a `WatchResponse`. */
+export function encodedBytesOfEvents(events: readonly WatchEvent[]): number {
+  const typeBytes = [0, 1].map((type) => messageType("Event").encode({ type }).finish().length);
+  let bytes = 0;
+  for (const { type, kv, prevKv } of events)
+    bytes += fieldBytesOf((typeBytes[type] ?? 0) + encodedBytesOf(prevKv === null ? [kv] : [kv, prevKv]));
   return bytes;
 }
 

@@ -36,6 +36,10 @@ class StreamResponse extends Writable {
     return this.#stream.hasResponded;
   }
 
+  get progress(): number {
+    return this.#stream.progress;
+  }
+
   setHeader(name: string, value: string): void {
     this.#headers[name.toLowerCase()] = value;
   }

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
 import { Writer } from "@destiny/core/wire/writer";
+import { sentBytesOf } from "../../http/stall.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { ErrorCode, Flag, FrameType, INITIAL_WINDOW_BYTES, UINT31_MAX, uint32 } from "./frames.ts";
 
@@ -47,6 +48,7 @@ export class Http2Stream {
 
   readonly #queue: Uint8Array[] = [];
   #queuedBytes = 0;
+  #sentBytes = 0;
   /** The client's updates of its window, less the data that was sent. */
   #credit = 0;
   #trailers: Uint8Array | undefined;
@@ -62,6 +64,11 @@ export class Http2Stream {
 
   get socket(): Socket {
     return this.#host.socket;
+  }
+
+  /** A number that changes while the client takes this response, or those whose turn is before it. */
+  get progress(): number {
+    return this.#host.writer.senders.has(this) ? sentBytesOf(this.socket) : this.#sentBytes;
   }
 
   /** Calls `listener` once when the stream has closed, or at once if it is closed. */
@@ -197,6 +204,7 @@ export class Http2Stream {
     writer.frame(FrameType.Data, 0, this.#id, length === first.length ? first : first.subarray(0, length));
     writer.window -= length;
     this.#credit -= length;
+    this.#sentBytes += length;
     this.#queuedBytes -= length;
     if (this.#queuedBytes > 0) return true;
     this.#onDrained();

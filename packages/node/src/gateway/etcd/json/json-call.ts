@@ -4,6 +4,7 @@ import type protobuf from "protobufjs";
 import type { AddressShares } from "../../http/address-shares.ts";
 import { HttpError } from "../../http/http-error.ts";
 import { readBody } from "../../http/read-body.ts";
+import { destroyWhenStalled } from "../../http/stall.ts";
 import type { Call } from "../call.ts";
 import { etcdError, GrpcError, Status } from "../errors.ts";
 import { GRPC_LIMITS } from "../limits.ts";
@@ -37,12 +38,15 @@ export class JsonCall implements Call {
   readonly requiresLeader: boolean;
   /** Whether the method streams its responses. Such a method has another form of errors. */
   isStreaming = false;
+  status: number | undefined;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #heldBytes: AddressShares;
   readonly #closeListeners: (() => void)[] = [];
   #isClosed = false;
   #needsDrain = false;
+  /** Whether a long response of a streaming call is partly sent. */
+  #isMidway = false;
   #stallTimer: NodeJS.Timeout | undefined;
   #drained: Promise<void> | undefined;
 
@@ -132,8 +136,38 @@ export class JsonCall implements Call {
   }
 
   /** Sends one response of a streaming call. It is one chunk, because etcd3gw parses each chunk alone. */
-  send(type: protobuf.Type, message: object): void {
-    if (!this.isOver) this.#needsDrain = !this.#response.write(`{"result":${jsonOf(type, message)}}\n`);
+  send(type: protobuf.Type, message: object): Promise<void> | undefined {
+    if (message instanceof LongResponse) return this.#sendLong(type, message);
+    this.#write(`{"result":${jsonOf(type, message)}}\n`);
+    return undefined;
+  }
+
+  /** Node would make a chunk of each piece, so this method measures the pieces and frames the chunk itself. */
+  async #sendLong(type: protobuf.Type, { message }: LongResponse): Promise<void> {
+    const { chunkedEncoding: isChunked } = this.#response;
+    let [start, end] = ['{"result":', "}\n"];
+    if (isChunked) {
+      let bytes = start.length + end.length;
+      for await (const piece of jsonPiecesOf(type, message)) bytes += Buffer.byteLength(piece);
+      [start, end] = [`${bytes.toString(16)}\r\n${start}`, `${end}\r\n`];
+    }
+    [this.#isMidway, this.#response.chunkedEncoding] = [true, false];
+    this.#write(start);
+    await this.#writePieces(type, message);
+    this.#write(end);
+    [this.#isMidway, this.#response.chunkedEncoding] = [false, isChunked];
+  }
+
+  async #writePieces(type: protobuf.Type, message: object): Promise<void> {
+    for await (const piece of jsonPiecesOf(type, message)) {
+      if (this.isOver) return;
+      this.#write(piece);
+      await this.drained();
+    }
+  }
+
+  #write(text: string): void {
+    if (!this.isOver) this.#needsDrain = !this.#response.write(text);
   }
 
   drained(): Promise<void> | undefined {
@@ -154,11 +188,7 @@ export class JsonCall implements Call {
   /** Ends a unary call with its response. */
   async respond(type: protobuf.Type, response: object): Promise<void> {
     if (!(response instanceof LongResponse)) return this.finish(200, jsonOf(type, response));
-    for await (const piece of jsonPiecesOf(type, response.message)) {
-      if (this.isOver) return;
-      this.#needsDrain = !this.#response.write(piece);
-      await this.drained();
-    }
+    await this.#writePieces(type, response.message);
     this.end();
   }
 
@@ -166,7 +196,8 @@ export class JsonCall implements Call {
     if (error === undefined) return this.finish(200, "");
     const { status: code, message } = error;
     const status = HTTP_STATUS[code] ?? 500;
-    if (this.isStreaming) {
+    if (!this.isOver) this.status = code;
+    if (this.isStreaming && !this.#isMidway) {
       const statuses = `"grpc_code":${code},"http_code":${status},"http_status":"${STATUS_CODES[status]}"`;
       this.finish(status, `{"error":{${statuses},"message":${JSON.stringify(message)}}}\n`);
     } else if (!this.#response.headersSent) this.finish(status, errorBodyOf(code, message));
@@ -177,6 +208,7 @@ export class JsonCall implements Call {
   /** Ends the response with a text. The status counts only if nothing has been sent. */
   finish(status: number, text: string): void {
     if (this.isOver) return;
+    this.status ??= 0;
     // The command has executed, so a response is counted and never refused.
     this.onClose(this.#heldBytes.take(this.address, text.length));
     this.#expectClient();
@@ -186,10 +218,7 @@ export class JsonCall implements Call {
 
   #expectClient(): void {
     clearTimeout(this.#stallTimer);
-    this.#stallTimer = setTimeout(
-      () => this.#response.destroy(new Error("the client has stalled")),
-      GRPC_LIMITS.stallMillis,
-    ).unref();
+    this.#stallTimer = destroyWhenStalled(this.#response, GRPC_LIMITS.stallMillis);
   }
 
   #take(bytes: number): () => void {
