@@ -384,6 +384,8 @@ test("every call for data needs the token, which Authenticate gives for the pass
   expect(await ask("Auth/Authenticate", { name: "any", password: "wrong" })).toMatch(/authentication failed/);
   expect(store.dump()).toEqual([]);
   expect(await ask("Auth/Authenticate", { name: "any", password: token })).toMatchObject({ token });
+  expect(await ask("Auth/Authenticate", { name: "any", password: `${token}\r\n` })).toMatchObject({ token });
+  expect(await ask("KV/Put", PUT, { token: [token, token] })).toHaveProperty("header");
   expect(await ask("KV/Put", PUT, { token })).toHaveProperty("header");
   expect(await ask("KV/Put", PUT, { authorization: `Bearer ${token}` })).toHaveProperty("header");
 });

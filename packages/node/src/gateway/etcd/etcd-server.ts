@@ -1,3 +1,4 @@
+import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { AddressShares } from "../http/address-shares.ts";
 import type { BearerToken } from "../http/bearer-token.ts";
@@ -130,7 +131,11 @@ function clusterMethods(store: EtcdStore, { token, tls }: EtcdServerOptions): Re
       async ({ password }: { password: string }) => {
         if (token === undefined) throw etcdError("no authentication");
         if (!token.matches(password)) throw etcdError("wrong password");
-        return { header: store.header(0), token: password };
+        // The password may be a line of the token file, and a header cannot have a line's end.
+        return {
+          header: store.header(0),
+          token: hasTokenCharacters(password) ? password : bareToken(password),
+        };
       },
     ),
   };

@@ -15,7 +15,14 @@ export const FrameType = {
 
 export const Flag = { EndStream: 1, Ack: 1, EndHeaders: 4, Padded: 8, Priority: 32 } as const;
 
-export const Setting = { TableSize: 1, StreamsMax: 3, InitialWindow: 4, HeaderListMax: 6 } as const;
+export const Setting = {
+  TableSize: 1,
+  Push: 2,
+  StreamsMax: 3,
+  InitialWindow: 4,
+  PayloadMax: 5,
+  HeaderListMax: 6,
+} as const;
 
 export const ErrorCode = {
   None: 0,
@@ -37,6 +44,7 @@ export const PAYLOAD_BYTES_MAX = 16_384;
 export const INITIAL_WINDOW_BYTES = 65_535;
 /** The largest window and the highest stream id. */
 export const UINT31_MAX = 0x7fff_ffff;
+const SETTING_BYTES = 6;
 
 /** A frame. Its `id` is that of its stream, or 0 for the connection. */
 export interface Frame<Payload extends Uint8Array = Buffer> {
@@ -74,12 +82,32 @@ export function frameAt(bytes: Buffer, at: number): Frame | null {
 }
 
 /** The payload of DATA or HEADERS without padding and priority. Throws an {@link Http2Error}. */
-export function contentOf({ type, flags, payload }: Frame): Buffer {
+export function contentOf({ type, flags, id, payload }: Frame): Buffer {
   const isPadded = (flags & Flag.Padded) !== 0;
   const start = Number(isPadded) + (type === FrameType.Headers && (flags & Flag.Priority) !== 0 ? 5 : 0);
   const end = payload.length - (isPadded ? (payload[0] ?? 0) : 0);
   if (start > end) throw new Http2Error(ErrorCode.Protocol, "a frame is shorter than its padding");
+  if (start > 1) checkPriority(id, payload.subarray(start - 5));
   return start === 0 ? payload : payload.subarray(start, end);
+}
+
+/** Throws an {@link Http2Error} if a priority makes its stream depend on itself (RFC 7540, 5.3.1). */
+export function checkPriority(id: number, priority: Buffer): void {
+  if ((priority.readUInt32BE(0) & UINT31_MAX) === id)
+    throw new Http2Error(ErrorCode.Protocol, `the stream ${id} depends on itself`);
+}
+
+/** The settings of a frame, each with its value (6.5). Throws an {@link Http2Error}. */
+export function* settingsOf({ flags, payload }: Frame): Generator<[number, number]> {
+  if (payload.length % SETTING_BYTES !== 0 || ((flags & Flag.Ack) !== 0 && payload.length > 0))
+    throw new Http2Error(ErrorCode.FrameSize, `these settings cannot have ${payload.length} bytes`);
+  for (let at = 0; at < payload.length; at += SETTING_BYTES) {
+    const [setting, value] = [payload.readUInt16BE(at), payload.readUInt32BE(at + 2)];
+    const isPayloadSize = value >= PAYLOAD_BYTES_MAX && value < 2 ** 24;
+    if ((setting === Setting.Push && value > 1) || (setting === Setting.PayloadMax && !isPayloadSize))
+      throw new Http2Error(ErrorCode.Protocol, `the setting ${setting} cannot be ${value}`);
+    yield [setting, value];
+  }
 }
 
 /** Encodes frames one after another. */

@@ -1,7 +1,8 @@
 // HPACK, the compression of headers in HTTP/2 (RFC 7541).
 import { GRPC_LIMITS } from "../limits.ts";
 import { ErrorCode, Http2Error } from "./frames.ts";
-import { CODE_BITS, type Field, STATIC_FIELDS } from "./header-tables.ts";
+import { type HeaderKind, kindOf } from "./header-rules.ts";
+import { CODE_BITS, STATIC_FIELDS } from "./header-tables.ts";
 
 const TABLE_BYTES_MAX = 4_096;
 /** A field counts these bytes beside its name and value. */
@@ -11,6 +12,19 @@ const CODE_BITS_MAX = 30;
 const BYTES_BY_CODE_BITS = Array.from({ length: CODE_BITS_MAX + 1 }, (_, bits) =>
   [...CODE_BITS.keys()].filter((byte) => CODE_BITS[byte] === bits),
 );
+
+/** A header is judged once, so that a request whose headers are in the tables pays for no checks. */
+interface Field {
+  readonly name: string;
+  readonly value: string;
+  readonly kind: HeaderKind;
+  readonly bytes: number;
+}
+
+const STATIC_TABLE = STATIC_FIELDS.map(([name, value]) => fieldOf(name, value));
+
+/** The headers of a block, or why its request is refused. */
+export type DecodedHeaders = Record<string, string> | "too large" | "malformed";
 
 /**
  * Encodes headers as literals, so the same bytes are valid on every connection. Names must be in lower case.
@@ -35,41 +49,44 @@ export class HeaderDecoder {
   #tableBytesMax = TABLE_BYTES_MAX;
   #at = 0;
 
-  /**
-   * Joins repeated headers by commas. Returns null for headers above the limit. Throws an {@link Http2Error}.
-   */
-  decode(block: Buffer): Record<string, string> | null {
+  /** Of a repeated header, the first value counts, as in etcd. Throws an {@link Http2Error}. */
+  decode(block: Buffer): DecodedHeaders {
     const headers: Record<string, string> = Object.create(null);
     let room: number = GRPC_LIMITS.headerBytesMax;
+    let isMalformed = false;
+    let previous: HeaderKind = "pseudo";
     this.#at = 0;
-    while ((block[this.#at] ?? 0) >> 5 === 1) this.#resize(this.#integer(block, 31));
+    while ((block[this.#at] as number) >> 5 === 1) this.#resize(this.#integer(block, 31));
     while (this.#at < block.length) {
-      const isIndexed = (block[this.#at] as number) >= 128;
-      const field = isIndexed ? this.#fieldAt(this.#integer(block, 127)) : this.#literal(block);
-      room -= bytesOf(field);
+      const { name, value, kind, bytes } = this.#field(block);
+      room -= bytes;
       if (room < 0) continue;
-      const earlier = headers[field[0]];
-      headers[field[0]] = earlier === undefined ? field[1] : `${earlier}, ${field[1]}`;
+      if (headers[name] === undefined) headers[name] = value;
+      else isMalformed ||= kind !== "repeatable";
+      isMalformed ||= kind === "forbidden" || (kind === "pseudo" && previous !== "pseudo");
+      previous = kind;
     }
-    return room < 0 ? null : headers;
+    if (room < 0) return "too large";
+    return isMalformed ? "malformed" : headers;
   }
 
-  #literal(block: Buffer): Field {
+  #field(block: Buffer): Field {
     const first = block[this.#at] as number;
+    if (first >= 128) return this.#fieldAt(this.#integer(block, 127));
     if (first >> 5 === 1) throw malformed("the table's size follows a header");
     const entersTable = first >= 64;
     const index = this.#integer(block, entersTable ? 63 : 15);
-    const field: Field = [index === 0 ? this.#text(block) : this.#fieldAt(index)[0], this.#text(block)];
+    const field = fieldOf(index === 0 ? this.#text(block) : this.#fieldAt(index).name, this.#text(block));
     if (!entersTable) return field;
     this.#table.unshift(field);
-    this.#tableBytes += bytesOf(field);
+    this.#tableBytes += field.bytes;
     this.#resize(this.#tableBytesMax);
     return field;
   }
 
   #fieldAt(index: number): Field {
-    const { length } = STATIC_FIELDS;
-    const field = index <= length ? STATIC_FIELDS[index - 1] : this.#table[index - length - 1];
+    const { length } = STATIC_TABLE;
+    const field = index <= length ? STATIC_TABLE[index - 1] : this.#table[index - length - 1];
     if (field === undefined) throw malformed(`the table has no index ${index}`);
     return field;
   }
@@ -77,7 +94,7 @@ export class HeaderDecoder {
   #resize(bytesMax: number): void {
     if (bytesMax > TABLE_BYTES_MAX) throw malformed(`the table may have ${TABLE_BYTES_MAX} bytes`);
     this.#tableBytesMax = bytesMax;
-    while (this.#tableBytes > bytesMax) this.#tableBytes -= bytesOf(this.#table.pop() as Field);
+    while (this.#tableBytes > bytesMax) this.#tableBytes -= (this.#table.pop() as Field).bytes;
   }
 
   /** Reads an integer that begins in the bits of `mask`. */
@@ -125,8 +142,8 @@ function decodeHuffman(block: Buffer, start: number, end: number): string {
   return text;
 }
 
-function bytesOf(field: Field): number {
-  return field[0].length + field[1].length + FIELD_OVERHEAD_BYTES;
+function fieldOf(name: string, value: string): Field {
+  return { name, value, kind: kindOf(name, value), bytes: name.length + value.length + FIELD_OVERHEAD_BYTES };
 }
 
 function malformed(reason: string): Http2Error {

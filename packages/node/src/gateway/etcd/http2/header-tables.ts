@@ -1,7 +1,7 @@
 // The constants of HPACK (RFC 7541, appendices A and B).
 
 /** The name and the value of a header. */
-export type Field = readonly [string, string];
+type Field = readonly [string, string];
 
 /** The headers with the indexes 1 to 61. */
 export const STATIC_FIELDS: readonly Field[] = [

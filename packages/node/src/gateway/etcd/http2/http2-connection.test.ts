@@ -22,7 +22,7 @@ import { encodeHeaders } from "./header-codec.ts";
 import { Http2Connection } from "./http2-connection.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 
-const POST = { ":method": "POST", ":path": "/" };
+const POST = { ":method": "POST", ":scheme": "http", ":path": "/" };
 const OK = encodeHeaders({ ":status": "200" });
 
 const frame = (type: number, flags: number, id: number, payload: ArrayLike<number> = []): Buffer =>
@@ -32,15 +32,22 @@ const open = (id: number, more = {}): Buffer =>
   frame(FrameType.Headers, Flag.EndHeaders, id, encodeHeaders({ ...POST, ...more }));
 const data = (bytes: number, flags = 0): Buffer => frame(FrameType.Data, flags, 1, Buffer.alloc(bytes));
 const update = (id: number, bytes: number): Buffer => frame(FrameType.WindowUpdate, 0, id, uint32(bytes));
-const setWindows = (bytes: number): Buffer => frame(FrameType.Settings, 0, 0, [0, 4, ...uint32(bytes)]);
+const set = (setting: number, value: number, flags = 0): Buffer =>
+  frame(FrameType.Settings, flags, 0, [0, setting, ...uint32(value)]);
+const setWindows = (bytes: number): Buffer => set(4, bytes);
+const openWith = (...parts: Record<string, string>[]): Buffer =>
+  block(...Buffer.concat(parts.map(encodeHeaders)));
+const trailers = (...bytes: number[]): Buffer =>
+  frame(FrameType.Headers, Flag.EndHeaders | Flag.EndStream, 1, bytes);
+const CANCEL = frame(FrameType.Reset, 0, 1, uint32(8));
 const PING = frame(FrameType.Ping, 0, 0, Buffer.alloc(8));
 /** A request with padding, a priority, a continuation, an unknown frame and trailers. Its body is 7, 8. */
 const UNUSUAL = Buffer.concat([
   frame(FrameType.Headers, Flag.Padded | Flag.Priority, 1, [2, 0, 0, 0, 0, 9, 0x83, 0, 0]),
-  frame(FrameType.Continuation, Flag.EndHeaders, 1, [0x84, 0x41, 0x81, 0x1f]),
+  frame(FrameType.Continuation, Flag.EndHeaders, 1, [0x84, 0x86, 0x41, 0x81, 0x1f]),
   frame(99, 0, 5, [1]),
   frame(FrameType.Data, Flag.Padded, 1, [1, 7, 8, 0]),
-  frame(FrameType.Headers, Flag.EndHeaders | Flag.EndStream, 1, [0xbe]),
+  frame(FrameType.Headers, Flag.EndHeaders | Flag.EndStream, 1, [0x90]),
 ]);
 
 /** A connection in memory, whose client sends any bytes. */
@@ -63,8 +70,8 @@ class Peer {
   });
   readonly #frames: Frame[] = [];
 
-  constructor() {
-    for (const part of ["PRI * HTTP/2.0", "\r\n\r\nSM\r\n\r\n"]) this.socket.push(part);
+  constructor(first = frame(FrameType.Settings, 0, 0)) {
+    for (const part of ["PRI * HTTP/2.0", "\r\n\r\nSM\r\n\r\n", first]) this.socket.push(part);
   }
 
   async send(...parts: Buffer[]): Promise<this> {
@@ -132,6 +139,15 @@ test.each<[string, keyof typeof ErrorCode, Buffer[]]>([
   ["a frame above 16 KiB", "FrameSize", [data(16_385)]],
   ["a short ping", "FrameSize", [frame(FrameType.Ping, 0, 0)]],
   ["half a setting", "FrameSize", [frame(FrameType.Settings, 0, 0, [0, 4, 0])]],
+  ["a setting in an acknowledgement", "FrameSize", [set(4, 1, Flag.Ack)]],
+  ["a short GOAWAY", "FrameSize", [frame(FrameType.GoAway, 0, 0, uint32(0))]],
+  ["a setting for pushes of 2", "Protocol", [set(2, 2)]],
+  ["a setting for frames below 16 KiB", "Protocol", [set(5, 16_383)]],
+  ["a setting for frames of 16 MiB", "Protocol", [set(5, 2 ** 24)]],
+  ["a priority that names its own stream", "Protocol", [frame(FrameType.Priority, 0, 1, [128, 0, 0, 1, 9])]],
+  ["such a priority in headers", "Protocol", [frame(FrameType.Headers, Flag.Priority, 1, [0, 0, 0, 1, 9])]],
+  ["a stream below an earlier one", "Protocol", [open(5), open(3)]],
+  ["a second use of a stream", "Protocol", [open(1), CANCEL, open(1)]],
   ["data before headers", "Protocol", [data(1)]],
   ["an even stream", "Protocol", [open(2)]],
   ["too much padding", "Protocol", [open(1), frame(FrameType.Data, Flag.Padded, 1, [1])]],
@@ -162,10 +178,50 @@ test.each<[string, keyof typeof ErrorCode, Buffer[]]>([
   ["data after the end", "StreamClosed", [open(1), data(0, Flag.EndStream), data(1)]],
   ["a body above its length", "Protocol", [open(1, { "content-length": "1" }), data(2)]],
   ["a body below its length", "Protocol", [open(1, { "content-length": "3" }), data(2, Flag.EndStream)]],
-  ["a request without a path", "Protocol", [block(0x83)]],
+  ["data after the client's reset", "StreamClosed", [open(1), CANCEL, data(1), data(1)]],
+  ["a pseudo-header in trailers", "Protocol", [open(1), trailers(0x83)]],
+  ["a second block that does not end the request", "Protocol", [open(1), block(0x90)]],
 ])("%s resets only its stream, with the error %s", async (_, code, frames) => {
   const peer = await new Peer().send(...frames);
   expect([peer.codes(FrameType.Reset), peer.codes(FrameType.GoAway)]).toEqual([[ErrorCode[code]], []]);
+});
+
+test.each<Record<string, string>[]>([
+  ...Object.entries(POST).flatMap(([name, value]) => [
+    [POST, { [name]: value }],
+    [{ ...POST, [name]: "" }],
+    [Object.fromEntries(Object.entries(POST).filter(([other]) => other !== name))],
+  ]),
+  ...["X", "", "a b", "a:b", "\xe4", ":status", ":x", "connection", "upgrade", "transfer-encoding", "te"].map(
+    (name) => [POST, { [name]: "1" }],
+  ),
+  ...["a\0", "a\rb", "a\nb"].map((x) => [POST, { x }]),
+  [{ x: "1" }, POST],
+  [{ ...POST, ":path": "version" }],
+  [POST, { "content-length": "-1" }],
+  [POST, { "content-length": "1" }, { "content-length": "2" }],
+])(
+  "the malformed request %j %j is reset, its further frames are ignored, and the next is served",
+  async (...parts) => {
+    const peer = await new Peer().send(openWith(...parts), data(1), trailers(), open(3));
+    expect([peer.codes(FrameType.Reset), peer.codes(FrameType.GoAway)]).toEqual([[ErrorCode.Protocol], []]);
+    expect(peer.streams.map(({ isOver }) => isOver)).toEqual([false]);
+  },
+);
+
+test("a forbidden header is also refused when it comes from the table", async () => {
+  const again = frame(FrameType.Headers, Flag.EndHeaders, 3, [0x83, 0x84, 0x86, 0xbe]);
+  const peer = await new Peer().send(block(0x83, 0x84, 0x86, 0x40, 1, 88, 0), again);
+  expect(peer.codes(FrameType.Reset)).toEqual([ErrorCode.Protocol, ErrorCode.Protocol]);
+});
+
+test("of a repeated header, the first value counts", async () => {
+  const { streams } = await new Peer().send(openWith(POST, { token: "a", te: "trailers" }, { token: "b" }));
+  expect(streams[0]?.headers["token"]).toBe("a");
+});
+
+test("a connection must begin with settings", async () => {
+  expect((await new Peer(PING).send()).codes(FrameType.GoAway)).toEqual([ErrorCode.Protocol]);
 });
 
 test("a short block that decodes to headers above the limit gets the status 431", async () => {

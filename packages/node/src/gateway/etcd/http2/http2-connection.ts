@@ -3,6 +3,7 @@ import { Writer } from "@destiny/core/wire/writer";
 import { GRPC_LIMITS } from "../limits.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import {
+  checkPriority,
   contentOf,
   ErrorCode,
   Flag,
@@ -13,10 +14,12 @@ import {
   Http2Error,
   INITIAL_WINDOW_BYTES,
   Setting,
+  settingsOf,
   UINT31_MAX,
   uint32,
 } from "./frames.ts";
-import { encodeHeaders, HeaderDecoder } from "./header-codec.ts";
+import { type DecodedHeaders, encodeHeaders, HeaderDecoder } from "./header-codec.ts";
+import { areTrailers, isRequest } from "./header-rules.ts";
 import { Http2Stream, type StreamHost } from "./http2-stream.ts";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
@@ -31,7 +34,7 @@ const FRAMES_PER_TURN = 1_024;
 const BLOCK_BYTES_MAX = 4 * GRPC_LIMITS.headerBytesMax;
 /** The time that a client gets to read why its connection has failed. */
 const FAILING_MILLIS = 1_000;
-const SETTING_BYTES = 6;
+const GO_AWAY_BYTES_MIN = 8;
 
 /** For each type of frame: whether it has a stream, and the size of its payload, where these are fixed. */
 const SHAPES: Readonly<Record<number, { readonly hasStream?: boolean; readonly bytes?: number }>> = {
@@ -68,12 +71,15 @@ export class Http2Connection {
   readonly #streams = new Map<number, Http2Stream>();
   #state: "open" | "closing" | "ended" = "open";
   #hasPreface = false;
+  #hasSettings = false;
   /** The bytes that have arrived and are not handled yet. */
   #input = NO_BYTES;
   #framesLeft = FRAMES_PER_TURN;
   /** The header block that lacks its last frame. */
   #partial: { readonly first: Frame; readonly block: Writer } | undefined;
   #lastId = 0;
+  /** The highest stream that we have reset. Up to it, frames of closed streams may still be on their way. */
+  #lastResetId = 0;
   /** The part of the connection's window that the client has used. */
   #receivedBytes = 0;
 
@@ -81,7 +87,12 @@ export class Http2Connection {
     this.#socket = socket;
     this.#options = options;
     this.#writer = new FrameWriter(socket, () => socket.isPaused() && this.#read());
-    this.#host = { socket, writer: this.#writer, onClosed: (id) => this.#onClosed(id) };
+    this.#host = {
+      socket,
+      writer: this.#writer,
+      sendReset: (id, code) => this.#sendReset(id, code),
+      onClosed: (id) => this.#onClosed(id),
+    };
     const settings = Uint8Array.of(
       ...[0, Setting.StreamsMax, ...uint32(options.streamsMax)],
       ...[0, Setting.HeaderListMax, ...uint32(GRPC_LIMITS.headerBytesMax)],
@@ -121,6 +132,11 @@ export class Http2Connection {
     for (const stream of this.#streams.values()) stream.close();
     this.#writer.end();
     this.#socket.resume();
+  }
+
+  #sendReset(id: number, code: number): void {
+    this.#lastResetId = Math.max(this.#lastResetId, id);
+    this.#writer.frame(FrameType.Reset, 0, id, uint32(code));
   }
 
   #onClosed(id: number): void {
@@ -171,9 +187,12 @@ export class Http2Connection {
   }
 
   #check({ type, id, payload }: Frame): void {
+    if (!this.#hasSettings && type !== FrameType.Settings)
+      throw violation("settings must follow the preface");
     const shape = SHAPES[type];
     if (shape?.hasStream === (id === 0)) throw violation(`a frame of type ${type} has the stream ${id}`);
-    if ((shape?.bytes ?? payload.length) !== payload.length)
+    const isShort = type === FrameType.GoAway && payload.length < GO_AWAY_BYTES_MIN;
+    if (isShort || (shape?.bytes ?? payload.length) !== payload.length)
       throw new Http2Error(ErrorCode.FrameSize, `a frame of type ${type} has ${payload.length} bytes`);
     if (this.#partial?.first.id !== (type === FrameType.Continuation ? id : undefined))
       throw violation("the frames of a header block must follow each other");
@@ -189,6 +208,8 @@ export class Http2Connection {
         return this.#onPartOfHeaders(frame, contentOf(frame));
       case FrameType.Continuation:
         return this.#onPartOfHeaders(frame, frame.payload);
+      case FrameType.Priority:
+        return checkPriority(frame.id, frame.payload);
       case FrameType.Reset:
         return this.#streamOf(frame.id)?.close();
       case FrameType.Settings:
@@ -203,7 +224,7 @@ export class Http2Connection {
     }
   }
 
-  /** Undefined for a closed stream, whose frames may still be on their way. */
+  /** Undefined for a closed stream. */
   #streamOf(id: number): Http2Stream | undefined {
     if (id > this.#lastId || id % 2 === 0) throw violation(`the stream ${id} has not begun`);
     return this.#streams.get(id);
@@ -217,7 +238,10 @@ export class Http2Connection {
       this.#writer.frame(FrameType.WindowUpdate, 0, 0, uint32(this.#receivedBytes));
       this.#receivedBytes = 0;
     }
-    stream?.onData(contentOf(frame), frame.payload.length);
+    const data = contentOf(frame);
+    if (stream === undefined && frame.id > this.#lastResetId)
+      this.#sendReset(frame.id, ErrorCode.StreamClosed);
+    stream?.onData(data, frame.payload.length);
     if ((frame.flags & Flag.EndStream) !== 0) stream?.onEnd();
   }
 
@@ -231,38 +255,43 @@ export class Http2Connection {
     this.#onHeaders(first, Buffer.from(block.finish()));
   }
 
-  /** A request's second block has its trailers, which no method reads. */
   #onHeaders({ id, flags }: Frame, block: Buffer): void {
     const headers = this.#decoder.decode(block);
-    const isNew = id > this.#lastId && id % 2 === 1;
-    const stream = isNew ? this.#open(id, headers) : this.#streamOf(id);
-    if ((flags & Flag.EndStream) !== 0) stream?.onEnd();
-    else if (!isNew) stream?.reset(ErrorCode.Protocol);
+    const isLast = (flags & Flag.EndStream) !== 0;
+    if (id <= this.#lastId || id % 2 === 0) return this.#onTrailers(id, headers, isLast);
+    const stream = this.#open(id, headers);
+    if (isLast) stream.onEnd();
   }
 
-  #open(id: number, headers: Record<string, string> | null): Http2Stream {
+  /** A request's second block has its trailers, which no method reads. */
+  #onTrailers(id: number, headers: DecodedHeaders, isLast: boolean): void {
+    const stream = this.#streamOf(id);
+    if (stream === undefined && id > this.#lastResetId)
+      throw violation(`the stream ${id} is closed, and a new stream needs a number above ${this.#lastId}`);
+    if (isLast && typeof headers === "object" && areTrailers(headers)) stream?.onEnd();
+    else stream?.reset(ErrorCode.Protocol);
+  }
+
+  #open(id: number, headers: DecodedHeaders): Http2Stream {
     this.#lastId = id;
-    const stream = new Http2Stream(id, headers ?? {}, this.#host);
+    const stream = new Http2Stream(id, typeof headers === "object" ? headers : {}, this.#host);
     this.#streams.set(id, stream);
     if (this.#state !== "open" || this.#streams.size > this.#options.streamsMax)
       stream.reset(ErrorCode.RefusedStream);
-    else if (headers === null) stream.end(HEADERS_TOO_LARGE);
-    else if (isRequest(headers)) this.#options.onStream(stream);
+    else if (headers === "too large") stream.end(HEADERS_TOO_LARGE);
+    else if (headers !== "malformed" && isRequest(headers)) this.#options.onStream(stream);
     else stream.reset(ErrorCode.Protocol);
     return stream;
   }
 
-  #onSettings({ flags, payload }: Frame): void {
-    if (payload.length % SETTING_BYTES !== 0)
-      throw new Http2Error(ErrorCode.FrameSize, "a setting is incomplete");
-    if ((flags & Flag.Ack) !== 0) return;
-
-    for (let at = 0; at < payload.length; at += SETTING_BYTES) {
-      const setting = payload.readUInt16BE(at);
+  #onSettings(frame: Frame): void {
+    for (const [setting, value] of settingsOf(frame)) {
       if (setting === Setting.TableSize) this.#writer.mustConfirmTable = true;
-      if (setting === Setting.InitialWindow)
-        this.#writer.streamWindow = checkedWindow(payload.readUInt32BE(at + 2));
+      if (setting === Setting.InitialWindow) this.#writer.streamWindow = checkedWindow(value);
     }
+    if ((frame.flags & Flag.Ack) !== 0) return;
+
+    this.#hasSettings = true;
     this.#writer.frame(FrameType.Settings, Flag.Ack, 0, NO_BYTES);
     this.#framesLeft -= this.#streams.size;
     for (const stream of this.#streams.values()) stream.onWindow(0);
@@ -275,11 +304,6 @@ export class Http2Connection {
     this.#writer.window = checkedWindow(this.#writer.window + bytes);
     this.#writer.schedule();
   }
-}
-
-function isRequest(headers: Readonly<Record<string, string>>): boolean {
-  const length = headers["content-length"];
-  return Boolean(headers[":method"] && headers[":path"]) && (length === undefined || /^\d+$/.test(length));
 }
 
 function checkedWindow(bytes: number): number {

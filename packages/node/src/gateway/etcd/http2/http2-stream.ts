@@ -13,6 +13,7 @@ const NO_DATA = new Uint8Array(0);
 export interface StreamHost {
   readonly socket: Socket;
   readonly writer: FrameWriter;
+  readonly sendReset: (id: number, code: number) => void;
   readonly onClosed: (id: number) => void;
 }
 
@@ -135,7 +136,7 @@ export class Http2Stream {
 
   /** Closes the stream at once, and tells the client. */
   reset(code: number): void {
-    if (this.#closeListeners !== null) this.#host.writer.frame(FrameType.Reset, 0, this.#id, uint32(code));
+    if (this.#closeListeners !== null) this.#host.sendReset(this.#id, code);
     this.close();
   }
 

@@ -52,11 +52,11 @@ export class JsonCall implements Call {
 
   constructor(request: IncomingMessage, response: ServerResponse, heldBytes: AddressShares) {
     const { headers, socket } = request;
-    const token = headers["grpc-metadata-token"];
+    const token = firstOf(headers["grpc-metadata-token"]);
     this.headers = { ":authority": headers.host, authorization: headers.authorization, token };
     this.address = socket.remoteAddress ?? "";
     this.localAddress = { host: socket.localAddress ?? "", port: socket.localPort ?? 0 };
-    this.requiresLeader = headers["grpc-metadata-hasleader"] === "true";
+    this.requiresLeader = firstOf(headers["grpc-metadata-hasleader"]) === "true";
     this.#request = request;
     this.#response = response;
     this.#heldBytes = heldBytes;
@@ -228,4 +228,9 @@ export class JsonCall implements Call {
       `this address has reached its share of ${GRPC_LIMITS.heldBytesMax} bytes under way`,
     );
   }
+}
+
+/** Node joins the values of a repeated header, and etcd reads the first. */
+function firstOf(values: string | string[] | undefined): string | undefined {
+  return values?.toString().split(", ", 1)[0];
 }
