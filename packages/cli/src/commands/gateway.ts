@@ -3,7 +3,6 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { newestOf } from "@destiny/node/configuration/program";
 import { BearerToken } from "@destiny/node/gateway/http/bearer-token";
-import { GatewayTls } from "@destiny/node/gateway/http/gateway-tls";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { openLog } from "@destiny/node/observability/logger";
 import type { KnownService } from "@destiny/node/process/ask-facts";
@@ -118,8 +117,9 @@ async function gateway(options: GatewayOptions): Promise<void> {
   restartWithRuntimeOptions();
   const log = openLog({ level: "info" });
   surviveHangups((message) => log.logger.info(message));
+  const tls =
+    tlsFiles && new (await import("@destiny/node/gateway/http/gateway-tls")).GatewayTls(tlsFiles, log.logger);
   const settings = await settingsOf(options);
-  const tls = tlsFiles && new GatewayTls(tlsFiles, log.logger);
   const stopping = interruption();
   if (!rulesOf(findCluster(options)).idempotencyKeys)
     lockIdempotencyFile(settings.idempotency.owner.journal, (message) => log.logger.warn(message));

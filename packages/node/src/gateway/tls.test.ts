@@ -7,7 +7,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
-import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
+import { type CertificateOptions, issueCertificate } from "@destiny/testkit/gateway/test-certificates";
+import {
+  BasicConstraintsExtension,
+  ExtendedKeyUsage,
+  ExtendedKeyUsageExtension,
+  Extension,
+  KeyUsageFlags,
+  KeyUsagesExtension,
+} from "@peculiar/x509";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { GrpcError, Status } from "./etcd/errors.ts";
 import { GrpcServer } from "./etcd/grpc/grpc-server.ts";
@@ -19,7 +27,7 @@ const root = await issueCertificate("root");
 const middle = await issueCertificate("middle", root);
 const own = await issueCertificate("own", middle);
 const client = await issueCertificate("client", root);
-const expired = await issueCertificate("expired", root, "2021");
+const expired = await issueCertificate("expired", root, { until: "2021" });
 const otherRoot = await issueCertificate("other-root");
 const other = await issueCertificate("other", otherRoot);
 
@@ -202,6 +210,93 @@ test("an intermediate authority admits its own clients, and not those of its roo
   await open("etcd", read({ trustedCaFile: middle.cert }));
   expect(await post(secure(own))).toContain("got 1");
   expect(await post(secure({ ...client, cert: client.cert + root.cert }))).toBe("");
+});
+
+const having = (...extensions: Extension[]): CertificateOptions => ({ extensions });
+const ISSUES = new BasicConstraintsExtension(true, undefined, true);
+const FOR_SERVERS = new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth]);
+/** OpenSSL refuses a client with this key usage, and etcd does not. */
+const ENCIPHERS = having(new KeyUsagesExtension(KeyUsageFlags.keyEncipherment));
+/** Permits only the host name `a`. */
+const NAME_CONSTRAINT = new Extension("2.5.29.30", false, Buffer.from("3007a0053003820161", "hex"));
+
+test.each<[string, string, CertificateOptions[]]>([
+  ["no key usage for signatures", "got 1", [{}, ENCIPHERS]],
+  ["the same below an intermediate", "got 1", [{}, {}, ENCIPHERS]],
+  ["a listed certificate", "got 1", [having()]],
+  ["a listed certificate for servers", "not for client authentication", [having(FOR_SERVERS)]],
+  ["a certificate for servers", "not for client authentication", [{}, having(FOR_SERVERS)]],
+  ["an authority for servers", "an issuer .* not for client", [having(ISSUES, FOR_SERVERS), {}]],
+  ["an expired authority", "an issuer .* not valid at this time", [{ until: "2021" }, {}]],
+  ["a future intermediate", "an issuer .* not valid at this time", [{}, { from: "2119" }, {}]],
+  ["another client as issuer", "may not issue", [{}, having(new BasicConstraintsExtension(false)), {}]],
+  ["an issuer without extensions", "may not issue", [{}, having(), {}]],
+  ["too long a chain", "fewer intermediates", [having(new BasicConstraintsExtension(true, 0)), {}, {}]],
+  ["a forbidden name", "has constraints", [having(ISSUES, NAME_CONSTRAINT), {}]],
+  ["an unknown extension", "critical extension", [{}, having(new Extension("1.2.3", true, Buffer.of(5, 0)))]],
+  ["SHA-1", "weak key or signature", [{}, { ...ENCIPHERS, hash: "SHA-1" }]],
+])("a client with %s: %s", async (_, expected, [first, ...others]) => {
+  let last = await issueCertificate("listed", undefined, first);
+  await open("etcd", read({ trustedCaFile: last.cert }));
+  for (const [depth, options] of others.entries()) {
+    const next = await issueCertificate(`below${depth}`, last, options);
+    last = { ...next, cert: next.cert + last.cert };
+  }
+  expect((await post(secure({ ...last, ciphers: "DEFAULT@SECLEVEL=0" }))) || log).toMatch(
+    new RegExp(expected),
+  );
+});
+
+test.each(["TLSv1.2", "TLSv1.3"] as const)(
+  "with %s, the signature decides among authorities with one name",
+  async (maxVersion) => {
+    const [second, forged] = [await issueCertificate("root"), await issueCertificate("root")];
+    await open("etcd", read({ trustedCaFile: root.cert + second.cert }));
+    for (const name of ["client", "root"]) {
+      for (const issuer of [root, second, forged]) {
+        const answer = await post(
+          secure({ ...(await issueCertificate(name, issuer, having())), maxVersion }),
+        );
+        expect(answer.slice(-5)).toBe(issuer === forged ? "" : "got 1");
+      }
+    }
+    const { cert, key } = await issueCertificate("client", await issueCertificate("middle"));
+    expect(await post(secure({ cert: cert + middle.cert, key, maxVersion }))).toBe("");
+  },
+);
+
+test("a stranger is refused where two authorities name each other as issuers", async () => {
+  await open("etcd", read({ trustedCaFile: middle.cert + (await issueCertificate("root", middle)).cert }));
+  expect(await post(secure(client))).toBe("");
+  expect(await post(secure(own))).toContain("got 1");
+});
+
+test("a client without a certificate gets the alert that says so", async () => {
+  await open("etcd", read());
+  expect(String(await once(secure({}).resume(), "error"))).toContain("certificate required");
+});
+
+test("a certificate applies from its first day, and its expiry is announced daily and when it comes", async () => {
+  vi.useFakeTimers({ toFake: ["Date", "setInterval", "clearInterval"] });
+  const tls = read();
+  await open("etcd", tls);
+  const logAt = (date: string): string => {
+    log = "";
+    vi.setSystemTime(date).advanceTimersByTime(1_000);
+    return log;
+  };
+  const next = await issueCertificate("next", root, { from: "2100", until: "2101" });
+  await reload({ certFile: next.cert, keyFile: next.key }, "is valid only from Jan");
+  expect(await post(secure())).toContain("got 1");
+  logAt("2100");
+  await logged("the certificate is reloaded");
+  expect(tls.expiries[0]).toEqual(["cert-file", Date.parse("2101") / 1_000]);
+  expect(logAt("2100-12-01")).toBe("");
+  expect(logAt("2100-12-03")).toMatch(/CN=next in --cert-file .* expires at 2101/);
+  expect(logAt("2100-12-03T12:00Z")).toBe("");
+  expect(logAt("2100-12-31T23:00Z")).toContain("expires at 2101");
+  expect(logAt("2101")).toContain("expired at 2101");
+  expect(logAt("2119-12-30")).toMatch(/CN=root in --trusted-ca-file .* expires/);
 });
 
 test("a new certificate applies once it is valid and has its key, and open connections stay", async () => {

@@ -2,6 +2,7 @@ import "reflect-metadata"; // The certificate library looks for it while it load
 import { KeyObject, webcrypto } from "node:crypto";
 import {
   BasicConstraintsExtension,
+  type Extension,
   SubjectAlternativeNameExtension,
   X509CertificateGenerator,
 } from "@peculiar/x509";
@@ -16,6 +17,14 @@ export interface TestCertificate {
   readonly signingKey: webcrypto.CryptoKey;
 }
 
+/** How a certificate differs from the usual one. */
+export interface CertificateOptions {
+  readonly from?: string;
+  readonly until?: string;
+  readonly hash?: string;
+  readonly extensions?: Extension[];
+}
+
 /**
  * Issues a certificate for 127.0.0.1 and `NAME.test`, which can issue others. Without an issuer, it is
  * self-signed.
@@ -23,7 +32,7 @@ export interface TestCertificate {
 export async function issueCertificate(
   name: string,
   issuer?: TestCertificate,
-  until = "2120",
+  { from = "2020", until = "2120", hash = "SHA-256", extensions }: CertificateOptions = {},
 ): Promise<TestCertificate> {
   const { publicKey, privateKey } = await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const hosts = new SubjectAlternativeNameExtension([
@@ -34,12 +43,12 @@ export async function issueCertificate(
     {
       subject: `CN=${name}`,
       issuer: `CN=${issuer?.name ?? name}`,
-      notBefore: new Date("2020"),
+      notBefore: new Date(from),
       notAfter: new Date(until),
       publicKey,
       signingKey: issuer?.signingKey ?? privateKey,
-      signingAlgorithm: ALGORITHM,
-      extensions: [new BasicConstraintsExtension(true, undefined, true), hosts],
+      signingAlgorithm: { ...ALGORITHM, hash },
+      extensions: extensions ?? [new BasicConstraintsExtension(true, undefined, true), hosts],
     },
     webcrypto,
   );

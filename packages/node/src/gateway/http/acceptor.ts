@@ -22,9 +22,6 @@ const REASONS_BY_CODE: readonly (readonly [RegExp, string])[] = [
   [/DID_NOT_RETURN_A_CERTIFICATE/, "the client has sent no certificate"],
   [/ALERT_.*(UNKNOWN_CA|CERTIFICATE)/, "the client does not accept the gateway's certificate"],
   [/UNSUPPORTED_PROTOCOL/, "the client offers neither TLS 1.2 nor 1.3"],
-  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "the client's certificate is not valid at this time"],
-  [/^INVALID_PURPOSE/, "the client's certificate is not for client authentication"],
-  [/^UNABLE_TO_|SELF_SIGNED|^CERT_SIGNATURE/, "the client's certificate is not from --trusted-ca-file"],
   [/^ECONNRESET/, "the client has left the handshake, and may not accept the gateway's certificate"],
 ];
 
@@ -117,6 +114,10 @@ export class Acceptor {
       if (tls.admit(socket, options)) this.#serve(socket, tcpOf(socket), socket.alpnProtocol === "h2");
       else socket.destroy();
     });
+    // `rejectUnauthorized` sends a client without a certificate the alert that says so. Node would also close
+    // what OpenSSL has not verified, before `admit` decides. No other event has the socket early enough.
+    if (tls.demandsCertificate)
+      server.on("keylog", (_, socket) => Reflect.set(socket, "_rejectUnauthorized", false));
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket: TLSSocket) => {
       const code = String(socket.authorizationError ?? error.code);
       const reason =

@@ -31,7 +31,14 @@ export class BearerToken {
   follow(log: TokenLog): () => void {
     const path = this.#path;
     if (path === undefined) return () => undefined;
-    return followFiles([path], () => this.#reload(path, log));
+    return followFiles(
+      [path],
+      () => this.#replace(new Set(readTokenFile(path).map(digestOf)), log),
+      (cause) => {
+        this.#isFileRefused = true;
+        log.warn(`the earlier tokens stay in force, because ${cause}`);
+      },
+    );
   }
 
   /**
@@ -64,15 +71,6 @@ export class BearerToken {
     if (this.matches(stream.given)) this.#streams.add(stream);
     else end();
     return () => void this.#streams.delete(stream);
-  }
-
-  #reload(path: string, log: TokenLog): void {
-    try {
-      this.#replace(new Set(readTokenFile(path).map(digestOf)), log);
-    } catch (error) {
-      this.#isFileRefused = true;
-      log.warn(`the earlier tokens stay in force, because ${(error as Error).message}`);
-    }
   }
 
   #replace(digests: ReadonlySet<string>, log: TokenLog): void {

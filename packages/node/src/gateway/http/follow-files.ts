@@ -7,11 +7,17 @@ import { stat } from "node:fs/promises";
 const POLL_MILLIS = 1_000;
 
 /**
- * Calls `reload` at the first look, whenever one of the files has changed, and at SIGHUP. Returns the
- * function that stops this.
+ * Calls `reload` at the first look, whenever one of the files has changed, and at SIGHUP. While `reload`
+ * throws, it is called at every look, because the cause may pass without a change of the files; `onRefused`
+ * gets each cause once. Returns the function that stops this.
  */
-export function followFiles(paths: readonly string[], reload: () => void): () => void {
+export function followFiles(
+  paths: readonly string[],
+  reload: () => void,
+  onRefused: (cause: string) => void,
+): () => void {
   let lastStamp: string | undefined;
+  let lastCause: string | undefined;
   // One look at a time, so that a disk that hangs occupies only one thread.
   let isLooking = false;
   const look = async (): Promise<void> => {
@@ -19,9 +25,16 @@ export function followFiles(paths: readonly string[], reload: () => void): () =>
     isLooking = true;
     const stamp = await stampOf(paths);
     isLooking = false;
-    if (stamp === undefined || stamp === lastStamp) return;
+    if (stamp === undefined || (stamp === lastStamp && lastCause === undefined)) return;
+    try {
+      reload();
+      lastCause = undefined;
+    } catch (error) {
+      const { message } = error as Error;
+      if (stamp !== lastStamp || message !== lastCause) onRefused(message);
+      lastCause = message;
+    }
     lastStamp = stamp;
-    reload();
   };
   const onHangup = (): void => {
     lastStamp = undefined;

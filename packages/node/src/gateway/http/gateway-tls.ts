@@ -2,16 +2,20 @@ import { constants, X509Certificate } from "node:crypto";
 import { createSecureContext, type TLSSocket, type TlsOptions } from "node:tls";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Logger } from "pino";
+import { CertificateDates, isValidNow } from "./certificate-dates.ts";
+import { isForClients, isSignedBy, refusalOfClient } from "./client-chain.ts";
 import { followFiles } from "./follow-files.ts";
 import { readCertificates, readPrivateKey, toPem } from "./pem-files.ts";
+import { type RefusalLog, refusalLog } from "./refusal-log.ts";
 
-/** Each reason for refusing a connection is logged once in this time. */
-const REFUSAL_LOG_MILLIS = 10_000;
+const DATE_CHECK_MILLIS = 1_000;
 /**
  * OpenSSL's suffix that trusts a certificate for client authentication. With it, an intermediate authority
  * needs no root, as in etcd.
  */
 const TRUSTED_FOR_CLIENTS = Buffer.from("300c300a06082b06010505070302", "hex");
+/** The opposite suffix. OpenSSL ignores the extended key usage of a trusted certificate, and etcd does not. */
+const REJECTED_FOR_CLIENTS = Buffer.from("300ca00a06082b06010505070302", "hex");
 
 /** The files that `--cert-file`, `--key-file` and `--trusted-ca-file` name. */
 export interface TlsFiles {
@@ -22,6 +26,7 @@ export interface TlsFiles {
 
 interface Identity {
   readonly own: X509Certificate;
+  readonly chain: readonly X509Certificate[];
   readonly cert: string;
   readonly key: string;
 }
@@ -37,7 +42,9 @@ export class GatewayTls {
   readonly #files: TlsFiles;
   readonly #log: TlsLog;
   readonly #clients = new Set<TLSSocket>();
-  readonly #refusalTimes = new Map<string, number>();
+  readonly #refusals: RefusalLog;
+  /** By the name of the flag. */
+  readonly #dates = new Map<string, CertificateDates>();
   #identity: Identity;
   #authorities: readonly X509Certificate[];
   #options: TlsOptions | undefined;
@@ -46,10 +53,22 @@ export class GatewayTls {
   constructor(files: TlsFiles, log: TlsLog) {
     this.#files = files;
     this.#log = log;
+    this.#refusals = refusalLog(log);
     this.demandsCertificate = files.trustedCaFile !== undefined;
     this.#identity = readIdentity(files);
     this.#authorities = readAuthorities(files);
-    this.#warnOfDates();
+    this.#noteDates("cert-file", files.certFile, this.#identity.chain);
+    this.#noteDates("trusted-ca-file", files.trustedCaFile, this.#authorities);
+    const { own } = this.#identity;
+    if (!isValidNow(own))
+      log.warn(
+        `clients will refuse --cert-file ${files.certFile}, which is valid only from ${own.validFrom} to ${own.validTo}`,
+      );
+  }
+
+  /** For each flag with certificates, when the first of those in force expires, in seconds since 1970. */
+  get expiries(): [flag: string, seconds: number][] {
+    return [...this.#dates].map(([flag, { expirySeconds }]) => [flag, expirySeconds]);
   }
 
   /** The options for a new connection. The object stays the same until the content of a file changes. */
@@ -57,8 +76,11 @@ export class GatewayTls {
     this.#options ??= {
       cert: this.#identity.cert,
       key: this.#identity.key,
-      ca: this.#authorities.map(({ raw }) =>
-        toPem("TRUSTED CERTIFICATE", Buffer.concat([raw, TRUSTED_FOR_CLIENTS])),
+      ca: this.#authorities.map((each) =>
+        toPem(
+          "TRUSTED CERTIFICATE",
+          Buffer.concat([each.raw, isForClients(each) ? TRUSTED_FOR_CLIENTS : REJECTED_FOR_CLIENTS]),
+        ),
       ),
       requestCert: this.demandsCertificate,
       rejectUnauthorized: true,
@@ -69,13 +91,15 @@ export class GatewayTls {
     return this.#options;
   }
 
-  /** Reads the files again when they change, and at SIGHUP. Returns the function that stops this. */
+  /** Reloads changed files, also at SIGHUP, and announces expiries. Returns the function that stops this. */
   follow(): () => void {
     const { certFile, keyFile, trustedCaFile } = this.#files;
     const stops = [this.#follow([certFile, keyFile], "certificate", () => this.#reloadIdentity())];
     if (trustedCaFile !== undefined)
       stops.push(this.#follow([trustedCaFile], "list of authorities", () => this.#reloadAuthorities()));
+    const timer = setInterval(() => this.#warnOfDates(), DATE_CHECK_MILLIS).unref();
     return () => {
+      clearInterval(timer);
       for (const stop of stops) stop();
     };
   }
@@ -86,7 +110,12 @@ export class GatewayTls {
    */
   admit(socket: TLSSocket, options: TlsOptions): boolean {
     if (!this.demandsCertificate) return true;
-    if (options !== this.#options && !this.#isIssuedByAuthority(socket)) return false;
+    const isVerified = socket.authorized && options === this.#options;
+    const refusal = isVerified ? undefined : refusalOfClient(socket, this.#authorities);
+    if (refusal !== undefined) {
+      this.logRefusal(socket.remoteAddress, refusal);
+      return false;
+    }
     this.#clients.add(socket);
     socket.once("close", () => this.#clients.delete(socket));
     return true;
@@ -94,25 +123,23 @@ export class GatewayTls {
 
   /** Logs a refused connection. `reason` is one of a fixed set of texts. */
   logRefusal(address: string | undefined, reason: string): void {
-    const now = performance.now();
-    const last = this.#refusalTimes.get(reason);
-    if (last !== undefined && now - last < REFUSAL_LOG_MILLIS) return;
-    this.#refusalTimes.set(reason, now);
-    this.#log.warn({ address }, `a connection is refused, because ${reason}`);
+    this.#refusals(address, `a connection is refused, because ${reason}`);
   }
 
   /** `reload` returns whether anything has changed. */
   #follow(paths: readonly string[], what: string, reload: () => boolean): () => void {
     let isRefused = false;
-    return followFiles(paths, () => {
-      try {
+    return followFiles(
+      paths,
+      () => {
         if (reload() || isRefused) this.#log.info({ file: paths[0] }, `the ${what} is reloaded`);
         isRefused = false;
-      } catch (error) {
+      },
+      (cause) => {
         isRefused = true;
-        this.#log.warn(`the earlier ${what} stays in force, because ${(error as Error).message}`);
-      }
-    });
+        this.#log.warn(`the earlier ${what} stays in force, because ${cause}`);
+      },
+    );
   }
 
   #reloadIdentity(): boolean {
@@ -120,9 +147,13 @@ export class GatewayTls {
     if (identity.cert === this.#identity.cert) return false;
     if (Date.parse(identity.own.validTo) < Date.now())
       throw new ConfigurationError(`--cert-file ${this.#files.certFile} expired on ${identity.own.validTo}`);
+    if (!isValidNow(identity.own))
+      throw new ConfigurationError(
+        `--cert-file ${this.#files.certFile} is valid only from ${identity.own.validFrom}, and will apply then`,
+      );
     this.#identity = identity;
     this.#options = undefined;
-    this.#warnOfDates();
+    this.#noteDates("cert-file", this.#files.certFile, identity.chain);
     return true;
   }
 
@@ -131,6 +162,7 @@ export class GatewayTls {
     if (authorities.join() === earlier.join()) return false;
     this.#authorities = authorities;
     this.#options = undefined;
+    this.#noteDates("trusted-ca-file", this.#files.trustedCaFile, authorities);
     const kept = new Set(authorities.map(String));
     if (earlier.some((authority) => !kept.has(String(authority))))
       for (const socket of this.#clients) if (!this.#isIssuedByAuthority(socket)) socket.destroy();
@@ -142,15 +174,16 @@ export class GatewayTls {
     const raw = socket.destroyed ? undefined : socket.getPeerCertificate().raw;
     if (raw === undefined) return false;
     const client = new X509Certificate(raw);
-    return this.#authorities.some((each) => client.checkIssued(each) && client.verify(each.publicKey));
+    return this.#authorities.some((each) => isSignedBy(client, each));
+  }
+
+  #noteDates(flag: string, path: string | undefined, certificates: readonly X509Certificate[]): void {
+    if (path !== undefined) this.#dates.set(flag, new CertificateDates(`--${flag} ${path}`, certificates));
   }
 
   #warnOfDates(): void {
-    const { validFrom, validTo } = this.#identity.own;
-    if (Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo)) return;
-    this.#log.warn(
-      `clients will refuse --cert-file ${this.#files.certFile}, which is valid only from ${validFrom} to ${validTo}`,
-    );
+    for (const dates of this.#dates.values())
+      for (const warning of dates.takeWarnings(Date.now())) this.#log.warn(warning);
   }
 }
 
@@ -173,7 +206,7 @@ function readIdentity({ certFile, keyFile }: TlsFiles): Identity {
       `TLS cannot use --cert-file ${certFile} (${(error as Error).message}): issue another`,
     );
   }
-  return { own, cert, key };
+  return { own, chain, cert, key };
 }
 
 function readAuthorities({ trustedCaFile }: TlsFiles): X509Certificate[] {
