@@ -95,7 +95,10 @@ function workOptions(): Option[] {
     new Option("--deadline <seconds>", "how long a request waits for the cluster")
       .argParser(decimal(0.1, 300))
       .default(10),
-    new Option("--requests-max <n>", "requests under way for one address, and as many streams")
+    new Option(
+      "--requests-max <n>",
+      "requests under way for one address, and as many streams; gRPC gets four times as many streams",
+    )
       .argParser(whole(1, 16_384))
       .default(1_024),
     new Option(

@@ -7,19 +7,22 @@ import { Acceptor } from "./http/acceptor.ts";
 import { type Answer, errorAnswer } from "./http/answer.ts";
 import type { BearerToken } from "./http/bearer-token.ts";
 import { refuseConditions } from "./http/conditions.ts";
-import { ConnectionLimit } from "./http/connection-limit.ts";
+import { ConnectionLimit, type LimitedSocket } from "./http/connection-limit.ts";
 import { CrossOrigin } from "./http/cross-origin.ts";
 import type { GatewayTls } from "./http/gateway-tls.ts";
 import { HostCheck, type HostOptions } from "./http/host-check.ts";
 import { HttpError, httpErrorOf } from "./http/http-error.ts";
 import { createHttpServer } from "./http/http-server.ts";
 import { DropPacer, LoadLimit } from "./http/load-limit.ts";
+import type { RefusalLog } from "./http/refusal-log.ts";
 import { refuseBytes, refuseTunnel } from "./http/refuse-connection.ts";
 import { touchesData } from "./routes.ts";
 
 /** Resource limits and timeouts of the gateway. */
 export interface GatewayLimits {
   readonly connectionsMax: number;
+  /** The TLS handshakes beside the connections; by default as many. */
+  readonly handshakesMax?: number;
   /** The most requests of one address that are handled at once. Further requests get status 503. */
   readonly commandsMax: number;
   /** Maximum time to receive a request, from its first byte to its last. */
@@ -45,6 +48,7 @@ export interface GatewayOptions extends HostOptions {
   readonly limits: GatewayLimits;
   /** Called once for each response, with the time taken to produce it. */
   readonly answered: (method: string, status: number, seconds: number) => void;
+  readonly refused?: RefusalLog;
   /** Receives errors that have no HTTP mapping. The client gets a 500 without details. */
   readonly unexpected: (error: unknown) => void;
 }
@@ -88,15 +92,18 @@ export class HttpGateway {
     this.#otherLoad = new LoadLimit(options.limits.commandsMax);
     const { tls, limits } = options;
     const http1 = (socket: Duplex): boolean => this.#server.emit("connection", socket);
-    this.#acceptor = tls && new Acceptor({ tls, handshakesMax: limits.connectionsMax, http1 });
+    this.#acceptor =
+      tls && new Acceptor({ tls, handshakesMax: limits.handshakesMax ?? limits.connectionsMax, http1 });
     this.#hostCheck = tls === undefined ? new HostCheck(options) : undefined;
     this.#crossOrigin = new CrossOrigin(options.origins);
     this.#server = createHttpServer(
       limits.requestTimeoutMillis,
       (request, response) => void this.#onRequest(request, response),
     );
-    this.#connections = new ConnectionLimit<Duplex>(options.limits.connectionsMax, (socket) =>
-      this.#responses.has(socket),
+    this.#connections = new ConnectionLimit<Duplex>(
+      options.limits.connectionsMax,
+      (socket) => this.#responses.has(socket),
+      (socket) => this.#closeSurplus(socket),
     );
     this.#server.on("connection", (socket) => this.#connections.add(socket));
     this.#server.on("clientError", (error, socket) => this.#onClientError(error, socket));
@@ -158,6 +165,16 @@ export class HttpGateway {
     const { method = "" } = request;
     const seconds = (performance.now() - started) / 1_000;
     this.#options.answered(SUPPORTED_METHODS.has(method) ? method : "other", answer.status, seconds);
+  }
+
+  #closeSurplus(socket: LimitedSocket): void {
+    const { setting, limits, refused } = this.#options;
+    const source = setting.startsWith("--") ? "--requests-max" : "limits.httpConnectionsMax";
+    refused?.(
+      socket.remoteAddress,
+      `a connection is closed, because the port of ${setting} has reached its limit of ${limits.connectionsMax} connections (${source}, or the open-file limit)`,
+    );
+    socket.destroy();
   }
 
   #trackResponse(socket: Duplex, response: ServerResponse): void {

@@ -75,6 +75,7 @@ async function open(kind: string, tls?: GatewayTls, requestTimeoutMillis = 30_00
     ? GrpcServer.open({
         ...common,
         callsMax: 4,
+        room: { etcd: 4, etcdHandshakes: 16 },
         http1: (request, response) => void text(request).then(({ length }) => response.end(`got ${length}`)),
         route: () => {
           throw new GrpcError(Status.NotFound, "routed");
@@ -181,10 +182,23 @@ test.each(["with", "without"])("etcd's port %s TLS serves gRPC, HTTP/2 and HTTP/
   expect(await post(dial("http/1.1"), 300_000)).toContain("got 300000");
 });
 
-test("etcd's port answers 503 to HTTP/1.1 above its limit of connections", async () => {
+test("at its limit, etcd's port closes idle connections, keeps busy ones, and then names the limit", async () => {
   await open("etcd");
-  for (let i = 0; i < 4; i += 1) await served(plain());
+  const session = connectHttp2(`http://${host}:${port}`).on("error", () => undefined);
+  await once(session.request(GRPC).end().resume(), "close");
+  const idle = [once(session, "goaway"), received(await served(plain()))];
+  const busy: Socket[] = [];
+  for (let i = 0; i < 4; i += 1) {
+    const socket = plain();
+    socket.write("POST / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 7\r\n\r\n");
+    await once(socket, "data");
+    busy.push(socket);
+  }
+  expect(String(await Promise.all(idle))).toContain("4 connections");
   expect(await post(plain())).toMatch(/ 503 .*4 connections/s);
+  const refused = connectHttp2(`http://${host}:${port}`).on("error", () => undefined);
+  expect(String(await once(refused, "goaway"))).toContain("4 connections");
+  for (const socket of busy) expect(await received(socket.end("1234567"))).toContain("got 7");
 });
 
 test("a plain call of gRPC at a port with TLS is told to use https", async () => {

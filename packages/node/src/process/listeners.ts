@@ -1,5 +1,7 @@
+import { replicaRoom } from "../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { StatusBackend } from "../gateway/backend/backend.ts";
+import { refusalLog } from "../gateway/http/refusal-log.ts";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
 import { statusRoute } from "../gateway/status-routes.ts";
 import type { GenesisReplica } from "../genesis/genesis.ts";
@@ -11,14 +13,13 @@ export interface ListenerSettings extends Pick<ReplicaConfiguration, "listen" | 
 }
 
 /** The options that the gateway and the status listener share. */
-export function httpOptionsOf({
-  limits,
-  hostNames,
-  self,
-}: ListenerSettings): Pick<GatewayOptions, "limits" | "hostNames" | "genesisNames"> {
+export function httpOptionsOf(
+  { limits, hostNames, self }: ListenerSettings,
+  port: "http" | "status",
+): Pick<GatewayOptions, "limits" | "hostNames" | "genesisNames"> {
   return {
     limits: {
-      connectionsMax: limits.httpConnectionsMax,
+      connectionsMax: Math.min(limits.httpConnectionsMax, replicaRoom(limits.clientConnectionsMax)[port]),
       commandsMax: limits.httpCommandsMax,
       requestTimeoutMillis: REQUEST_TIMEOUT_MILLIS,
     },
@@ -36,7 +37,8 @@ export async function openStatusListener(
   if (settings.listen.status === null) return undefined;
   const logger = partLog(log.logger, "status");
   return HttpGateway.open({
-    ...httpOptionsOf(settings),
+    ...httpOptionsOf(settings, "status"),
+    refused: refusalLog(logger),
     listen: settings.listen.status,
     setting: "listen.status",
     answer: (request) => statusRoute(request, backend),
@@ -64,7 +66,10 @@ export class MovingListener {
     settings: ListenerSettings,
     open: () => Promise<HttpGateway | undefined>,
   ): Promise<number | undefined> {
-    const place = JSON.stringify([settings.listen[this.#settingName], httpOptionsOf(settings).genesisNames]);
+    const place = JSON.stringify([
+      settings.listen[this.#settingName],
+      httpOptionsOf(settings, this.#settingName).genesisNames,
+    ]);
     if (place !== this.#addressKey) {
       await this.close();
       this.#listener = await open();

@@ -12,6 +12,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { replicaRoom } from "../configuration/open-files.ts";
 import { FILES } from "../configuration/replica-files.ts";
 import type { ReplicaBackend, ReplicaContext } from "../gateway/backend/backend.ts";
 import { ClientRelays } from "../gateway/backend/client-relays.ts";
@@ -22,6 +23,7 @@ import { provableKey } from "../gateway/backend/proof-access.ts";
 import { receiptIssuer } from "../gateway/backend/receipts.ts";
 import { replyOf } from "../gateway/backend/verified-reads.ts";
 import { BearerToken } from "../gateway/http/bearer-token.ts";
+import { refusalLog } from "../gateway/http/refusal-log.ts";
 import { HttpGateway } from "../gateway/http-gateway.ts";
 import { IdempotencyKeys } from "../gateway/idempotency/idempotency-keys.ts";
 import { ownerOf } from "../gateway/idempotency/identities.ts";
@@ -138,7 +140,7 @@ export class OwnGateway {
     };
     this.#idempotency = new IdempotencyKeys(idempotency, this.#idempotency);
     const given = {
-      relays: new ClientRelays(cluster, pool),
+      relays: new ClientRelays(cluster, pool, replicaRoom(limits.clientConnectionsMax).relays),
       idempotency: this.#idempotency,
       token: this.#token,
     };
@@ -152,7 +154,8 @@ export class OwnGateway {
     const { configuration } = replica;
     const context = (): ReplicaContext => present(this.#submitter, "a gateway has a client").context;
     return HttpGateway.open({
-      ...httpOptionsOf(configuration),
+      ...httpOptionsOf(configuration, "http"),
+      refused: refusalLog(partLog(log.logger, "gateway")),
       listen: present(configuration.listen.http ?? undefined, "the gateway's address"),
       setting: "listen.http",
       answer: (request) => route(request, context()),

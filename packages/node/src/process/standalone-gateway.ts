@@ -6,6 +6,7 @@ import { SessionGroup } from "@destiny/client/calls/session-group";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Logger } from "pino";
+import { gatewayRoom } from "../configuration/open-files.ts";
 import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts";
 import { EventStreams } from "../gateway/backend/event-streams.ts";
 import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
@@ -13,6 +14,7 @@ import { receiptIssuer } from "../gateway/backend/receipts.ts";
 import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { dataRoute } from "../gateway/data-routes.ts";
 import type { GrpcServer } from "../gateway/etcd/grpc/grpc-server.ts";
+import { refusalLog } from "../gateway/http/refusal-log.ts";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
 import { IdempotencyKeys, type IdempotencyOptions } from "../gateway/idempotency/idempotency-keys.ts";
 import { takesEntityTags } from "../gateway/store/store-routes.ts";
@@ -51,6 +53,7 @@ export class StandaloneGateway {
   readonly #client: Client;
   readonly #watch: ClusterWatch;
   readonly #metrics: GatewayMetrics = createGatewayMetrics();
+  readonly #room: ReturnType<typeof gatewayRoom>;
   readonly #unfollowToken: (() => void) | undefined;
   readonly #unfollowTls: (() => void) | undefined;
   /** Whether all ports listen. */
@@ -60,6 +63,7 @@ export class StandaloneGateway {
 
   private constructor(client: Client, options: StandaloneOptions) {
     this.#client = client;
+    this.#room = gatewayRoom(options.etcd !== undefined);
     this.#unfollowToken = options.token?.follow(options.logger);
     this.#unfollowTls = options.tls?.follow();
     this.#watch = new ClusterWatch(client, options.program, options.logger);
@@ -129,10 +133,12 @@ export class StandaloneGateway {
         watch.learning?.then(() => dataRoute(request, context)) ?? dataRoute(request, context),
       takesEntityTags: (request) => takesEntityTags(request, context),
       limits: {
-        connectionsMax: CONNECTIONS_PER_REQUEST * requestsMax,
+        connectionsMax: Math.min(CONNECTIONS_PER_REQUEST * requestsMax, this.#room.http),
+        handshakesMax: Math.min(CONNECTIONS_PER_REQUEST * requestsMax, this.#room.httpHandshakes),
         commandsMax: requestsMax,
         requestTimeoutMillis: REQUEST_TIMEOUT_MILLIS,
       },
+      refused: refusalLog(logger),
       answered: this.#metrics.httpAnswered,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });
@@ -143,6 +149,8 @@ export class StandaloneGateway {
     const { openEtcdServer } = await import("../gateway/etcd/etcd-server.ts");
     this.#etcd = await openEtcdServer({
       ...{ ...this.context, listen, token, tls, callsMax: requestsMax },
+      room: this.#room,
+      refused: refusalLog(logger),
       learning: () => this.#watch.learning,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });

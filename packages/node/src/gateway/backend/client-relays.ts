@@ -61,13 +61,18 @@ export interface OpenRelay {
 export class ClientRelays {
   readonly #cluster: ClusterDescription;
   readonly #relays = new Map<string, Relay>();
-  readonly #places = new AddressShares(RELAYS_MAX);
+  readonly #relaysMax: number;
+  readonly #places: AddressShares;
   readonly #poolOptions: LinkPoolOptions;
 
   constructor(
     cluster: ClusterDescription,
     { epochs = new EpochFollower(cluster), locate }: LinkPoolOptions = {},
+    linksMax: number = Number.POSITIVE_INFINITY,
   ) {
+    // All addresses together get twice the share of one.
+    this.#relaysMax = Math.min(RELAYS_MAX, Math.ceil(linksMax / (2 * cluster.replicas.length)));
+    this.#places = new AddressShares(this.#relaysMax);
     this.#poolOptions = { epochs, locate };
     this.#cluster = cluster;
   }
@@ -79,7 +84,7 @@ export class ClientRelays {
   open(hello: Uint8Array, address?: string): OpenRelay {
     const client = this.#clientOf(hello);
     if (!this.#places.hasRoom(address)) {
-      const message = `This address has used up its share of the gateway's relays, which is at most ${RELAYS_MAX}.`;
+      const message = `This address has used up its share of the gateway's relays, which is at most ${this.#relaysMax}.`;
       throw new HttpError(503, "busy", message, { "Retry-After": "1" });
     }
     const name = toHex(randomBytes(16));

@@ -424,12 +424,13 @@ test("the list of members names the address by which the client has come", async
   });
 });
 
-test("calls, streams, watches and connections above their limits are refused, and get their room back", async () => {
+test("calls, streams and watches above their limits are refused, and get their room back", async () => {
   await open({ callsMax: 2 });
   const unfinished = [new Call("KV/Put"), new Call("KV/Put")];
   expect(await ask("KV/Put", PUT)).toMatch(/^8 etcdserver: too many requests: .* 2 calls/);
-  const [watches] = [new Call("Watch/Watch"), new Call("Watch/Watch")] as const;
-  expect(await ask("Watch/Watch", {})).toMatch(/^8 .* 2 streams/);
+  const watches = new Call("Watch/Watch");
+  for (let i = 1; i < 8; i += 1) new Call("Watch/Watch");
+  expect(await ask("Watch/Watch", {})).toMatch(/^8 .* 8 streams/);
   watches.stream.write(
     Buffer.concat(Array(GRPC_LIMITS.watchesMax).fill(encode("Watch/Watch", { create: ALL }))),
   );
@@ -439,10 +440,6 @@ test("calls, streams, watches and connections above their limits are refused, an
   });
   await watches.ask({ cancel: { watchId: 1 } });
   expect(await watches.ask({ create: ALL })).toMatchObject({ watchId: 10_000 });
-  const second = dial();
-  await once(second, "remoteSettings");
-  expect(String((await once(dial(), "goaway"))[2])).toContain("2 connections");
-  second.destroy();
 
   const now = performance.now();
   vi.spyOn(performance, "now").mockReturnValue(now + GRPC_LIMITS.stallMillis + 1);

@@ -3,6 +3,13 @@
  * `--requests-max`.
  */
 export const GRPC_LIMITS = {
+  /**
+   * The streams of one address, as a multiple of `--requests-max`. A kube-apiserver keeps a connection and a
+   * stream for each version of each kind.
+   */
+  streamsPerCall: 4,
+  /** The connections of all addresses, as a multiple of `--requests-max`. */
+  connectionsPerCall: 8,
   /** The maximum size of a request: 1.5 MiB, as in etcd. */
   messageBytesMax: 1_572_864,
   /** The maximum size of a request's headers in HTTP/2, with 32 bytes for each header. */

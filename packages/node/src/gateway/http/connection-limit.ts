@@ -15,13 +15,19 @@ export interface LimitedSocket {
 export class ConnectionLimit<Socket extends LimitedSocket> {
   readonly #connectionsMax: number;
   readonly #hasHadRequest: (socket: Socket) => boolean;
+  readonly #close: (socket: Socket) => void;
   readonly #sources = new Map<Socket, string>();
   /** The connections of each IPv4 address or IPv6 network, oldest first. */
   readonly #socketsBySource = new Map<string, Set<Socket>>();
   /** The connections whose requests are all answered, in the order in which they became idle. */
   readonly #idle = new Set<Socket>();
 
-  constructor(connectionsMax: number, hasHadRequest: (socket: Socket) => boolean) {
+  constructor(
+    connectionsMax: number,
+    hasHadRequest: (socket: Socket) => boolean,
+    close = (socket: Socket): void => socket.destroy(),
+  ) {
+    this.#close = close;
     this.#connectionsMax = connectionsMax;
     this.#hasHadRequest = hasHadRequest;
   }
@@ -36,7 +42,7 @@ export class ConnectionLimit<Socket extends LimitedSocket> {
     if (this.#sources.size <= this.#connectionsMax) return;
     const surplus = this.#surplus(own) ?? socket;
     this.forget(surplus);
-    surplus.destroy();
+    this.#close(surplus);
   }
 
   /** Called when a request has arrived on the connection, which must then not be closed as idle. */
@@ -46,7 +52,7 @@ export class ConnectionLimit<Socket extends LimitedSocket> {
 
   /** Called when all requests of the connection are answered, so that it may be closed to make room. */
   markIdle(socket: Socket): void {
-    if (!socket.destroyed) this.#idle.add(socket);
+    if (!socket.destroyed && this.#sources.has(socket)) this.#idle.add(socket);
   }
 
   /**

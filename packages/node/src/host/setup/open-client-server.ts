@@ -2,11 +2,12 @@ import type { Driven } from "@destiny/core/replica/driven";
 import { isAdmitted } from "@destiny/core/replica/executor";
 import type { Replica } from "@destiny/core/replica/replica";
 import { andThen } from "@destiny/system/time/maybe-promise";
+import { handshakesWithin, replicaRoom } from "../../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { ClientPort } from "../../transport/clients/client-port.ts";
 import { ClientServer } from "../../transport/clients/client-server.ts";
-import { affordableConnections, openFilesMax } from "../../transport/clients/open-files.ts";
 import type { ClientPortOptions, ExportHandler } from "../../transport/clients/options.ts";
+import { DEFAULT_CLIENT_LIMITS } from "../../transport/clients/options.ts";
 import { OverloadDetector } from "../driver/overload-detector.ts";
 import type { Refusals } from "../driver/refusals.ts";
 import type { ReplicaDriver } from "../driver/replica-driver.ts";
@@ -69,12 +70,14 @@ function portOptionsOf(
   { self, listen, limits, tlsKeyPem }: ReplicaConfiguration,
   refusals: Reporter,
 ): ClientPortOptions {
+  const room = replicaRoom(limits.clientConnectionsMax);
   return {
     listen: listen.client,
     certPem: self.certificate.pem,
     keyPem: tlsKeyPem,
     limits: {
-      connectionsMax: affordableConnections(limits.clientConnectionsMax, openFilesMax()),
+      connectionsMax: room.clients,
+      ...handshakesWithin(room.clientHandshakes, DEFAULT_CLIENT_LIMITS),
       backlogBytesMax: limits.clientBacklogBytesMax,
     },
     report: (fault) => refusals.report(undefined, `client-${fault}`),

@@ -1,11 +1,13 @@
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
+import { handshakesWithin, replicaRoom } from "../../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import { Mesh } from "../../transport/mesh/mesh.ts";
 import type { MeshFault, MeshPeer } from "../../transport/mesh/options.ts";
+import { DEFAULT_LIMITS } from "../../transport/mesh/options.ts";
 import type { MeshLinks } from "../../transport/mesh/process-links.ts";
 import type { ReplicaDriver } from "../driver/replica-driver.ts";
 import { linkNameOf } from "../epochs/guests.ts";
@@ -56,7 +58,13 @@ export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
     keyPem: configuration.tlsKeyPem,
     cluster: linkNameOf(epoch),
     gatherMillis: gathers ? GATHER_MILLIS : undefined,
-    limits: { backlogBytesMax: configuration.limits.meshBacklogBytesMax },
+    limits: {
+      backlogBytesMax: configuration.limits.meshBacklogBytesMax,
+      ...handshakesWithin(
+        replicaRoom(configuration.limits.clientConnectionsMax).meshHandshakes,
+        DEFAULT_LIMITS,
+      ),
+    },
     links: options.links,
     openSocket: options.openSocket,
     onFrame: driver.onFrame.bind(driver),

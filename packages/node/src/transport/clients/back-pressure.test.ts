@@ -11,7 +11,6 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { afterEach, beforeAll, expect, test, vi } from "vitest";
 import { createReplicaCertificate, type ReplicaCertificate } from "../../identity/certificates.ts";
 import { ClientServer } from "./client-server.ts";
-import { affordableConnections } from "./open-files.ts";
 import type { ClientFault, ClientLimits } from "./options.ts";
 
 const CLUSTER = "c".repeat(32);
@@ -229,9 +228,4 @@ test("a large request is not repeated while the replica has it, and is repeated 
   await until(() => seen.replies === 1);
   link.send(message);
   await until(() => submitted.length === 2);
-});
-
-test("clients cannot take the file descriptors that the replica needs", () => {
-  const limits = [1_024, 8_192, 1_048_576, Number.POSITIVE_INFINITY];
-  expect(limits.map((files) => affordableConnections(16_384, files))).toEqual([512, 5_120, 16_384, 16_384]);
 });

@@ -8,7 +8,7 @@ import { Acceptor } from "../../http/acceptor.ts";
 import { AddressShares } from "../../http/address-shares.ts";
 import type { GatewayTls } from "../../http/gateway-tls.ts";
 import { createHttpServer } from "../../http/http-server.ts";
-import { refuseSurplus } from "../../http/refuse-connection.ts";
+import type { RefusalLog } from "../../http/refusal-log.ts";
 import type { Call } from "../call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
 import { http1ObjectsOf } from "../http2/http1-objects.ts";
@@ -16,7 +16,8 @@ import { Http2Connection } from "../http2/http2-connection.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { GrpcCall, type MessageTypes } from "./grpc-call.ts";
-import { isGrpc, refusePlainSession, refuseSession } from "./refuse-http2.ts";
+import { PortConnections } from "./port-connections.ts";
+import { isGrpc, refusePlainSession } from "./refuse-http2.ts";
 
 const SWEEP_MILLIS = 1_000;
 /** How long unary calls may take to finish once the server closes. */
@@ -53,8 +54,11 @@ export interface GrpcServerOptions {
   readonly http1?: (request: IncomingMessage, response: ServerResponse) => void;
   /** With this, the port serves only TLS. */
   readonly tls?: GatewayTls | undefined;
-  /** The most unary calls of one address at a time, and also its most streaming calls and connections. */
+  /** The most unary calls of one address at a time. The limits of streams and connections are multiples. */
   readonly callsMax: number;
+  /** What the open-file limit allows. */
+  readonly room?: { readonly etcd: number; readonly etcdHandshakes: number };
+  readonly refused?: RefusalLog;
   /** Receives errors that have no status. The client gets no details. */
   readonly unexpected: (error: unknown) => void;
 }
@@ -64,26 +68,30 @@ export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #acceptor: Acceptor;
   readonly #http1: Server;
-  readonly #sessions = new Set<Http2Connection>();
-  readonly #sockets = new Set<Socket>();
+  readonly #connections: PortConnections;
   readonly #calls = new Set<GrpcCall>();
   readonly #streamingCalls = new Set<GrpcCall>();
-  readonly #shares: Readonly<Record<"connections" | "calls" | "streams", AddressShares>>;
+  readonly #sharesMax: Readonly<Record<"calls" | "streams", number>>;
+  readonly #shares: Readonly<Record<"calls" | "streams", AddressShares>>;
   readonly #heldBytes = new AddressShares(GRPC_LIMITS.heldBytesMax);
   #sweeper: NodeJS.Timeout | undefined;
   #port = 0;
 
   private constructor(options: GrpcServerOptions) {
     this.#options = options;
-    const share = (): AddressShares => new AddressShares(options.callsMax);
-    this.#shares = { connections: share(), calls: share(), streams: share() };
+    const { callsMax: calls, room, refused } = options;
+    const streams = GRPC_LIMITS.streamsPerCall * calls;
+    this.#sharesMax = { calls, streams };
+    this.#shares = { calls: new AddressShares(calls), streams: new AddressShares(streams) };
+    const connectionsMax = Math.min(GRPC_LIMITS.connectionsPerCall * calls, room?.etcd ?? Infinity);
+    this.#connections = new PortConnections(connectionsMax, refused);
     this.#http1 = createHttpServer(GRPC_LIMITS.stallMillis, (request, response) =>
       this.#onRequest(request, response),
     );
     this.#acceptor = new Acceptor({
       tls: options.tls,
-      handshakesMax: HANDSHAKES_PER_CALL * options.callsMax,
-      http1: (socket) => this.#admit(socket, refuseSurplus) && this.#http1.emit("connection", socket),
+      handshakesMax: Math.min(HANDSHAKES_PER_CALL * calls, room?.etcdHandshakes ?? Infinity),
+      http1: (socket) => this.#connections.add(socket) && this.#http1.emit("connection", socket),
       http2: {
         serve: (socket) => this.#serveHttp2(socket),
         refusePlain: refusePlainSession,
@@ -111,9 +119,9 @@ export class GrpcServer {
     const closed = this.#acceptor.close();
     this.#http1.close();
     for (const call of this.#streamingCalls) call.end(etcdError("stopped"));
-    for (const session of this.#sessions) session.close();
+    this.#connections.close();
     await Promise.race([closed, pause(CLOSING_MILLIS, undefined, { ref: false })]);
-    for (const socket of this.#sockets) socket.destroy();
+    this.#connections.destroy();
   }
 
   async #listen(address: HostPort): Promise<void> {
@@ -131,38 +139,22 @@ export class GrpcServer {
     this.#sweeper = setInterval(() => this.#endStalledCalls(), SWEEP_MILLIS).unref();
   }
 
-  /** Counts a connection against its address's share, or refuses it. */
-  #admit(socket: Socket, refuse: (socket: Socket, limit: string) => void): boolean {
-    const { connections } = this.#shares;
-    if (!connections.hasRoom(socket.remoteAddress)) {
-      refuse(socket, this.#limitOf("connections"));
-      return false;
-    }
-    const free = connections.take(socket.remoteAddress);
-    this.#sockets.add(socket);
-    socket.once("close", () => {
-      this.#sockets.delete(socket);
-      free();
-    });
-    return true;
-  }
-
   #serveHttp2(socket: Socket): boolean {
-    if (!this.#admit(socket, refuseSession)) return false;
     const address = socket.remoteAddress ?? "";
     const session = new Http2Connection(socket, {
       // A client queues calls above this setting without a word, so it is above the limits that refuse.
-      streamsMax: 2 * this.#options.callsMax + 100,
+      streamsMax: this.#sharesMax.calls + this.#sharesMax.streams + 100,
       onStream: (stream) =>
         isGrpc(stream.headers) ? this.#onCall(stream, address) : this.#onRequest(...http1ObjectsOf(stream)),
       unexpected: this.#options.unexpected,
     });
-    this.#sessions.add(session);
-    socket.once("close", () => this.#sessions.delete(session));
-    return true;
+    return this.#connections.add(socket, session);
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    this.#connections.count(socket, 1);
+    response.once("close", () => this.#connections.count(socket, -1));
     // An error of a response means that the client has gone.
     response.on("error", () => undefined);
     try {
@@ -177,7 +169,12 @@ export class GrpcServer {
   #onCall(stream: Http2Stream, address: string): void {
     const call = new GrpcCall(stream, address, this.#heldBytes);
     this.#calls.add(call);
-    stream.onClose(() => this.#calls.delete(call));
+    const { socket } = stream;
+    this.#connections.count(socket, 1);
+    stream.onClose(() => {
+      this.#calls.delete(call);
+      this.#connections.count(socket, -1);
+    });
     void this.#serve(call);
   }
 
@@ -214,12 +211,10 @@ export class GrpcServer {
   }
 
   #take(kind: "calls" | "streams", { address }: GrpcCall): () => void {
-    if (!this.#shares[kind].hasRoom(address)) throw etcdError("busy", this.#limitOf(kind));
-    return this.#shares[kind].take(address);
-  }
-
-  #limitOf(kind: string): string {
-    return `this address has reached its share of ${this.#options.callsMax} ${kind} (--requests-max)`;
+    if (this.#shares[kind].hasRoom(address)) return this.#shares[kind].take(address);
+    const reason = `this address has reached its share of ${this.#sharesMax[kind]} ${kind} (--requests-max)`;
+    this.#options.refused?.(address, `a call is refused, because ${reason}`);
+    throw etcdError("busy", reason);
   }
 
   #endStalledCalls(): void {

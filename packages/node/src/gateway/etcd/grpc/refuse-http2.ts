@@ -2,7 +2,6 @@ import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
 import { TLS_ADVICE } from "../../http/refuse-connection.ts";
 import { Status } from "../errors.ts";
-import { ErrorCode } from "../http2/frames.ts";
 import { encodeHeaders } from "../http2/header-codec.ts";
 import { Http2Connection } from "../http2/http2-connection.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
@@ -13,14 +12,6 @@ const REFUSED_STREAMS_MAX = 16;
 export function isGrpc(headers: IncomingHttpHeaders): boolean {
   return (
     headers[":method"] === "POST" && /^application\/grpc(\+proto|;|$)/i.test(headers["content-type"] ?? "")
-  );
-}
-
-/** Ends a connection that is above a limit, and names the limit. */
-export function refuseSession(socket: Socket, limit: string): void {
-  new Http2Connection(socket, { streamsMax: 0, onStream: () => undefined }).fail(
-    ErrorCode.ExcessiveLoad,
-    limit,
   );
 }
 
