@@ -1,4 +1,5 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { connect as connectTcp } from "node:net";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { createClientKey } from "@destiny/node/configuration/key-files";
@@ -7,7 +8,7 @@ import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
 import { verifyReceipt } from "destiny";
 import { connect } from "destiny/browser";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { destiny } from "./support/command.ts";
+import { Command, destiny } from "./support/command.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
 import { NOTES_FILE } from "./support/notes-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
@@ -158,6 +159,34 @@ test("two gateways with one key file execute simultaneous repeats once", async (
   expect([one.status, other]).toEqual([200, one]);
   expect(await (await fetch(`${replicaUrl()}/metrics`)).text()).toMatch(/^destiny_idempotency_keys [1-9]/m);
 });
+
+test.runIf(process.platform === "linux")(
+  "idle connections at both ports leave a gateway descriptors for new callers and for its token file",
+  async () => {
+    writeFileSync(pathOf("own-token"), `earlier-${TOKEN}`);
+    const own = ["--listen", "127.0.0.1:0", "--etcd", "127.0.0.1:0", "--token-file", pathOf("own-token")];
+    const command = new Command(["gateway", ...flags(), ...own], "pipe", [], 400);
+    onTestFinished(() => void command.child.kill("SIGKILL"));
+    await until("both ports listen", () => command.stdout.includes("etcd"));
+    const [http, etcd] = [...command.stdout.matchAll(/:(\d+)$/gm)].map(([, port]) => Number(port));
+    const dial = (port = 0): Promise<unknown> =>
+      new Promise((resolve, reject) => {
+        const socket = connectTcp(port, "127.0.0.1")
+          .on("data", resolve)
+          .on("error", reject)
+          .on("close", reject);
+        socket.write("GET /livez HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
+      });
+    for (let i = 0; i < 400; i += 1)
+      expect(String(await Promise.all([http, etcd].map(dial)))).toMatch(/200 OK.*200 OK/s);
+    writeFileSync(pathOf("own-token"), TOKEN);
+    await until(
+      "the new token applies",
+      async () => (await post(`http://127.0.0.1:${http}/call/all`)).status === 200,
+    );
+    expect(command.stderr).toMatch(/limit of 84 connections.*limit of 168 connections/s);
+  },
+);
 
 test("an answer to an idempotency key survives a kill of the gateway and a new signing key, and calls go on when the coordinator dies", async () => {
   const first = await add("once", { "Idempotency-Key": "three" });

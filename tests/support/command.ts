@@ -19,9 +19,16 @@ export class Command {
   readonly #closed: Promise<unknown>;
 
   /** Settings of the environment are the tester's own business: the commands get none of them. `log` takes standard error. */
-  constructor(args: readonly string[], log: number | "pipe" = "pipe", nodeOptions: readonly string[] = []) {
+  constructor(
+    args: readonly string[],
+    log: number | "pipe" = "pipe",
+    nodeOptions: readonly string[] = [],
+    filesMax?: number,
+  ) {
     const { DESTINY_DIR: _, DESTINY_CONNECT: __, ...env } = process.env;
-    this.child = spawn(process.execPath, [...nodeOptions, ENTRY, ...args], {
+    const shell = filesMax === undefined ? [] : ["sh", "-c", `ulimit -n ${filesMax} && exec "$@"`, "sh"];
+    const [program = "", ...rest] = [...shell, process.execPath, ...nodeOptions, ENTRY, ...args];
+    this.child = spawn(program, rest, {
       stdio: ["ignore", "pipe", log],
       env,
     });

@@ -215,6 +215,8 @@ const FIRST_LEVEL = {
   skippedRevisions: 5,
   /** A key of etcd's API may have any bytes. */
   binaryKeys: 5,
+  /** A command with an idempotency key can ask that its first outcome names its slot, as a repeat's does. */
+  keyedPositions: 6,
 } as const;
 
 /**

@@ -126,7 +126,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     ...options,
     quota,
     ...{ n: faults.n, clients, members, epoch, time, events, schedule: time.commands },
-    keyed: rulesOf(parameters).idempotencyKeys ? new KeyedRunner(keys, time, hash) : undefined,
+    keyed: rulesOf(parameters).idempotencyKeys
+      ? new KeyedRunner(keys, time, hash, rulesOf(parameters).keyedPositions)
+      : undefined,
     get partitioned() {
       return isPartitioned();
     },

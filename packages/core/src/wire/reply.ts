@@ -22,12 +22,14 @@ export interface Stamp {
 }
 
 /**
- * Where a command with an idempotency key has executed. Only the outcome of a repeat, which has executed
- * nothing, names it.
+ * Where a command with an idempotency key has executed. The outcome of a repeat names it, and the first
+ * outcome does if the command has asked for that.
  */
 interface FirstExecution {
   readonly seq: SequenceNumber;
   readonly entry: number;
+  /** Whether this request has executed the command, and so is no repeat. */
+  readonly isNew?: true;
 }
 
 /** The outcome of one command: the service's result, or the reason why there is none. */
@@ -175,6 +177,8 @@ const STAMPED = 2;
 const STAMP_BYTES = 1 + 32 + 6;
 /** The tag of a {@link FirstExecution}, which comes after any stamp and before the outcome. */
 const REPEATED = 3;
+/** The tag of a {@link FirstExecution} with `isNew`. */
+const EXECUTED = 4;
 const REPEATED_BYTES = 1 + 6 + 2;
 
 /** The size of the largest encoded outcome. */
@@ -191,7 +195,7 @@ export function encodeOutcome(outcome: Outcome): Uint8Array {
   let bytes = encodeUnstamped(outcome);
   if (first !== undefined)
     bytes = new Writer(REPEATED_BYTES + bytes.length)
-      .u8(REPEATED)
+      .u8(first.isNew ? EXECUTED : REPEATED)
       .u48(first.seq)
       .u16(first.entry)
       .raw(bytes)
@@ -232,14 +236,22 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
 
 function decodeUnstamped(bytes: Uint8Array): Outcome {
   if (bytes[0] === OK) return { ok: true, result: bytes.subarray(1) };
-  if (bytes[0] === REPEATED && bytes.length > REPEATED_BYTES && bytes[REPEATED_BYTES] !== REPEATED) {
+  if (namesExecution(bytes[0]) && bytes.length > REPEATED_BYTES && !namesExecution(bytes[REPEATED_BYTES])) {
     const input = new Reader(bytes.subarray(1));
-    const first = { seq: input.u48(), entry: input.u16() };
+    const first = {
+      seq: input.u48(),
+      entry: input.u16(),
+      ...(bytes[0] === EXECUTED && { isNew: true as const }),
+    };
     return { ...decodeUnstamped(bytes.subarray(REPEATED_BYTES)), first };
   }
   const code = (bytes[1] ?? OutcomeCode.Malformed) as OutcomeCode;
   const text = textIn(bytes.subarray(2));
   return text === "" ? { ok: false, code } : { ok: false, code, text };
+}
+
+function namesExecution(tag: number | undefined): boolean {
+  return tag === REPEATED || tag === EXECUTED;
 }
 
 /** Decodes the text of an error. Invalid UTF-8, which no correct replica sends, gives an empty text. */

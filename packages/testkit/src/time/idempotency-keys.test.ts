@@ -39,6 +39,25 @@ test("a keyed command executes without the agreed time, and its repeat names the
   expect(call(stage, keyed(1), "bob").first).toBeUndefined();
 });
 
+test("from level 6, a command that asks learns its slot, although its request ends in a later one", () => {
+  const [stage, asking] = [open({}, 6), keyed(1, { asksPosition: true })];
+  const waiting = encodeOperation(OperationKind.Receipt, keyed(3));
+  timestamp += 1;
+  expect(stage.execute(request("ada", timestamp, [asking, keyed(2), waiting]))).toEqual([]);
+  const outcomes = stage
+    .execute(...stage.readings(START))
+    .flat()
+    .map(decodeOutcome);
+  expect(outcomes.map(({ first }) => first)).toEqual([
+    { seq: 1, entry: 0, isNew: true },
+    undefined,
+    undefined,
+  ]);
+  for (const repeat of [asking, keyed(1)]) expect(call(stage, repeat).first).toEqual({ seq: 1, entry: 0 });
+  for (const refused of [call(open(), asking), call(stage, encodeOperation(OperationKind.Receipt, asking))])
+    expect(refused).toEqual({ ok: false, code: OutcomeCode.Malformed });
+});
+
 test("a keyed command is malformed at level 4, when it is cut short, and beyond its limits", () => {
   const malformed = { ok: false, code: OutcomeCode.Malformed };
   expect(call(open({}, 4), keyed(1))).toEqual(malformed);

@@ -6,6 +6,8 @@ import { KEY_LIMITS } from "./limits.ts";
 
 /** The size of the digest of an idempotency key, and of a fingerprint. */
 export const KEY_DIGEST_BYTES = 16;
+/** This bit is in the byte that counts the former identities. */
+const ASKS_POSITION = 128;
 
 /** An idempotency key of one identity. */
 export interface OwnedKey {
@@ -29,6 +31,11 @@ export interface KeyedCommand {
   readonly notAfter: number;
   /** A digest of the caller's request. A repeat must have the same fingerprint and the same body. */
   readonly fingerprint: Uint8Array;
+  /**
+   * Whether the first outcome names where the command has executed. A reply names only where its request has
+   * ended, which is later if another of its commands had to wait. Only from feature level 6 on.
+   */
+  readonly asksPosition?: boolean;
   /** What the service gets. */
   readonly body: Uint8Array;
 }
@@ -36,7 +43,7 @@ export interface KeyedCommand {
 /** Encodes an operation of the kind `Keyed`. */
 export function encodeKeyedCommand(command: KeyedCommand): Uint8Array {
   const out = new Writer(64 + command.body.length).u8(OperationKind.Keyed);
-  out.raw(command.key).u8(command.former.length);
+  out.raw(command.key).u8(command.former.length | (command.asksPosition ? ASKS_POSITION : 0));
   for (const { identity, key } of command.former) out.digest(identity).raw(key);
   return out
     .u32(command.keepSeconds)
@@ -49,7 +56,8 @@ export function encodeKeyedCommand(command: KeyedCommand): Uint8Array {
 /** Decodes an operation of the kind `Keyed`. Throws {@link DecodeError}. */
 export function decodeKeyedCommand(operation: Uint8Array): KeyedCommand {
   const input = new Reader(operation.subarray(1));
-  const [key, length] = [input.raw(KEY_DIGEST_BYTES), input.u8()];
+  const [key, head] = [input.raw(KEY_DIGEST_BYTES), input.u8()];
+  const [length, asksPosition] = [head & ~ASKS_POSITION, head >= ASKS_POSITION];
   if (length > KEY_LIMITS.formerMax) throw new DecodeError("too many former identities");
   const former = Array.from({ length }, () => ({
     identity: input.digest(),
@@ -58,5 +66,5 @@ export function decodeKeyedCommand(operation: Uint8Array): KeyedCommand {
   const [keepSeconds, notAfter] = [input.u32(), input.u48()];
   if (keepSeconds > KEY_LIMITS.keepSecondsMax) throw new DecodeError("a key that is kept for too long");
   const fingerprint = input.raw(KEY_DIGEST_BYTES);
-  return { key, former, keepSeconds, notAfter, fingerprint, body: input.raw(input.remaining) };
+  return { key, former, keepSeconds, notAfter, fingerprint, asksPosition, body: input.raw(input.remaining) };
 }

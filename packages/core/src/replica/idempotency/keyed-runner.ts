@@ -47,8 +47,10 @@ export class KeyedRunner {
   readonly #table: KeyTable;
   readonly #time: Time;
   readonly #hash: Hash;
+  readonly #namesPositions: boolean;
 
-  constructor(table: KeyTable, time: Time, hash: Hash) {
+  constructor(table: KeyTable, time: Time, hash: Hash, namesPositions: boolean) {
+    this.#namesPositions = namesPositions;
     this.#table = table;
     this.#time = time;
     this.#hash = hash;
@@ -65,8 +67,8 @@ export class KeyedRunner {
     execute: (plain: Uint8Array) => Outcome | null,
   ): Outcome | null {
     const isForReceipt = operation[0] === OperationKind.Receipt;
-    const command = unlessMalformed(() => decodeKeyedCommand(operation.subarray(isForReceipt ? 1 : 0)));
-    if (command === null || !this.#time.isAvailable) return { ok: false, code: OutcomeCode.Malformed };
+    const command = this.#commandOf(operation, isForReceipt);
+    if (command === null) return { ok: false, code: OutcomeCode.Malformed };
     const { key, fingerprint, body } = command;
     const own = { identity: occasion.caller, key };
     const request = Writer.pooled(1 + fingerprint.length + body.length).u8(Number(isForReceipt));
@@ -87,7 +89,16 @@ export class KeyedRunner {
       .digest(digest)
       .raw(repeated);
     this.#table.add(own, record.finish(), command.keepSeconds);
-    return outcome;
+    const { seq, entry } = occasion;
+    return command.asksPosition ? { ...outcome, first: { seq, entry, isNew: true } } : outcome;
+  }
+
+  /** Null if the command is malformed, or needs what this cluster lacks. */
+  #commandOf(operation: Uint8Array, isForReceipt: boolean): KeyedCommand | null {
+    const command = unlessMalformed(() => decodeKeyedCommand(operation.subarray(isForReceipt ? 1 : 0)));
+    // Earlier libraries would take the receipt of a success with a position for that of a failure.
+    if (command?.asksPosition && (isForReceipt || !this.#namesPositions)) return null;
+    return this.#time.isAvailable ? command : null;
   }
 
   /** Undefined if the command may execute. */

@@ -46,8 +46,11 @@ function submit(
   const { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter, address, keyed, onReceipt } =
     context;
   if (keyed !== undefined && kind === OperationKind.Command && keyedOperation === undefined) {
-    return keyed.submit(body, deadlineMillis, (operation, millis) =>
-      submit(kind, body, { ...context, deadlineMillis: millis }, operation),
+    return keyed.submit(
+      body,
+      deadlineMillis,
+      (operation, millis) => submit(kind, body, { ...context, deadlineMillis: millis }, operation),
+      onReceipt !== undefined,
     );
   }
   const operation = keyedOperation ?? encodeOperation(kind, body);

@@ -62,6 +62,16 @@ async function put(bed: GatewayBed, key: string, value = "one", headers = {}): P
   return `${answer.status}${answer.headers.has("Idempotent-Replayed") ? " again" : ""}`;
 }
 
+test("from level 6, a first answer names the slot of its execution and not that of its reply, as its repeat does", async () => {
+  featureLevel = 6;
+  for (let slot = 1; slot < 8; slot += 1) stage.execute();
+  const bed = await start();
+  for (const replayed of [null, "true"]) {
+    const { headers } = await bed.send("PUT /kv/a", "one", { "Idempotency-Key": "k" });
+    expect([headers.get("Destiny-Seq"), headers.get("Idempotent-Replayed")]).toEqual(["8", replayed]);
+  }
+});
+
 test("a repeat at another gateway of the identity gets the outcome that the first gateway has missed, without a file", async () => {
   const [first, second, stranger] = [await start(), await start(), await start(2)];
   losesReplies = true;

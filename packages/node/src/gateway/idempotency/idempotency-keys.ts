@@ -73,7 +73,7 @@ export class IdempotencyKeys {
     // A repeat that is sent at the end of the age may be ordered until its deadline.
     const keepMillis = ageMillis + deadlineMillis;
     const options = { owner, former: this.#former, keepMillis, now, onFull: this.#onFull };
-    const commands = new ReplicatedCommands(keyed, options);
+    const commands = new ReplicatedCommands(keyed, { ...options, hasPositions: rules().keyedPositions });
     try {
       const answer = await run(commands);
       return commands.isRepeat ? asRepeated(answer) : answer;

@@ -10,6 +10,7 @@ export interface KeyedCommands {
     body: Uint8Array,
     deadlineMillis: number,
     send: Send<Reply>,
+    isForReceipt?: boolean,
   ): Promise<Reply>;
 }
 

@@ -21,6 +21,8 @@ export interface ReplicatedOptions {
   readonly former: readonly KeyOwner[];
   /** How long the cluster keeps a key. */
   readonly keepMillis: number;
+  /** Whether the cluster can name the slot of a first execution. */
+  readonly hasPositions: boolean;
   readonly now: () => number;
   readonly onFull: (message: string) => void;
 }
@@ -47,6 +49,7 @@ export class ReplicatedCommands implements KeyedCommands {
     body: Uint8Array,
     deadlineMillis: number,
     send: Send<Reply>,
+    isForReceipt = false,
   ): Promise<Reply> {
     // A route sends the same command again while the store builds its index. That is one step.
     if (this.#lastBody !== undefined && !sameBytes(body, this.#lastBody)) this.#step += 1;
@@ -55,11 +58,11 @@ export class ReplicatedCommands implements KeyedCommands {
     const end = performance.now() + deadlineMillis;
     let [now, left] = [this.#options.now(), Math.ceil(deadlineMillis)];
     for (let attempt = 0; attempt < ATTEMPTS_MAX && left > 0; attempt += 1) {
-      const reply = await send(this.#encode(body, now + left), left);
+      const reply = await send(this.#encode(body, now + left, isForReceipt), left);
       const { outcome } = reply;
       if (outcome.ok || outcome.code !== OutcomeCode.AttemptTooOld) {
         this.#throwIfRefused(outcome);
-        this.isRepeat = outcome.first !== undefined;
+        this.isRepeat = outcome.first !== undefined && !outcome.first.isNew;
         return { ...reply, ...outcome.first };
       }
       [now, left] = [Number(outcome.text), Math.floor(end - performance.now())];
@@ -69,8 +72,8 @@ export class ReplicatedCommands implements KeyedCommands {
     throw new HttpError(503, "busy", message, { "Retry-After": "1" });
   }
 
-  #encode(body: Uint8Array, notAfter: number): Uint8Array {
-    const { owner, former, keepMillis } = this.#options;
+  #encode(body: Uint8Array, notAfter: number, isForReceipt: boolean): Uint8Array {
+    const { owner, former, keepMillis, hasPositions } = this.#options;
     const keyOf = ({ salt }: KeyOwner): Uint8Array =>
       hash("sha256", `${salt} ${this.#step} ${this.#request.key}`, "buffer").subarray(0, KEY_DIGEST_BYTES);
     return encodeKeyedCommand({
@@ -79,6 +82,8 @@ export class ReplicatedCommands implements KeyedCommands {
       keepSeconds: Math.min(Math.ceil(keepMillis / 1_000), KEY_LIMITS.keepSecondsMax),
       notAfter,
       fingerprint: Buffer.from(this.#request.digest, "base64").subarray(0, KEY_DIGEST_BYTES),
+      // A call for a receipt has a request of its own, so its reply names its slot.
+      asksPosition: hasPositions && !isForReceipt,
       body,
     });
   }

@@ -120,6 +120,9 @@ test("calls for data need the token, health does not, and a watch ends when its 
   const token = new BearerToken("secret");
   const onRevoked = vi.spyOn(token, "onRevoked");
   await open({ token });
+  expect(await ask("/v3/maintenance/status", {}, { "Grpc-Metadata-Token": "secret, secret" })).toHaveProperty(
+    "header",
+  );
   expect(await ask("/v3beta/kv/put", KEY)).toMatchObject({
     status: 400,
     error: "etcdserver: user name is empty",
