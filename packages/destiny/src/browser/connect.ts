@@ -25,8 +25,8 @@ export interface ConnectOptions extends CommonOptions {
    */
   readonly gateways: string | readonly string[];
   /**
-   * The client's key: the 32 bytes of an Ed25519 seed. One page at a time may use a key. It never leaves the
-   * browser. Without it, the client makes one of its own, for clusters that admit anyone.
+   * The client's key: the 32 bytes of an Ed25519 seed. It never leaves the browser. Pages may share a key
+   * from feature level 5. Without it, the client makes one of its own, for clusters that admit anyone.
    */
   readonly key?: Uint8Array;
   /** The bearer token, for gateways that demand one. */
