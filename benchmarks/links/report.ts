@@ -33,14 +33,14 @@ export function lineOf(run: Run): string {
 export function conditionsOf(points: readonly Run[]): string {
   if (points.length === 0) return "No run is recorded for this version.";
   const all = (read: (run: Run) => string | number): string => [...new Set(points.map(read))].join(" and ");
-  const busy = points
-    .filter(({ busyShare }) => busyShare > BUSY_SHARE_MAX)
-    .map(({ system, replicas }) => `${styleOf(system).label} at ${replicas}`);
+  const busy = points.filter(({ busyShare }) => busyShare > BUSY_SHARE_MAX).map(({ replicas }) => replicas);
   const failed = sumOf(points.flatMap(({ failures }) => Object.values(failures)));
   return [
     `Accepted puts of ${VALUE_BYTES / 1_024} KiB per second on links of ${all(({ mbit }) => mbit)} Mbit/s, one run each.`,
-    `All processes shared ${all(({ machine }) => machine)}, which were at most ${percent(Math.max(...points.map(({ busyShare }) => busyShare)))} busy.`,
-    ...(busy.length > 0 ? [`Processors may have limited ${busy.join(", ")}.`] : []),
+    `All processes shared ${all(({ machine }) => machine)}.`,
+    ...(busy.length > 0
+      ? [`From ${Math.min(...busy)} replicas on, the processors may be the limit instead of the links.`]
+      : []),
     ...(failed > 0 ? [`Failed puts, warm-ups included: ${failed}.`] : []),
   ].join(" ");
 }

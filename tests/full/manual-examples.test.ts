@@ -1,103 +1,46 @@
-import {
-  copyFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+// Follows the manual's pages on real clusters. ../manual.test.ts has the README and the examples that need no cluster.
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { Program, run } from "../support/shell.ts";
-import { until } from "../support/until.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { openBrowser } from "../support/browser.ts";
+import { BLOCKS, commandsOf, isScript, isUnitScript } from "../support/manual-blocks.ts";
+import { ManualProject, withTestPorts } from "../support/manual-project.ts";
 
-// Checks the types of every block of TypeScript or JavaScript in the pages for users, and runs the blocks that need no more than
-// the key-value store. package.test.ts runs the ledger with its client.
+vi.setConfig({ testTimeout: 600_000 });
 
-const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const PAGES = [
-  "README.md",
-  ...readdirSync(join(ROOT, "docs"))
-    .filter((name) => name.endsWith(".md"))
-    .map((name) => `docs/${name}`),
-];
-const HANG_MILLIS = 120_000;
-const folder = mkdtempSync(join(tmpdir(), "destiny-manual-"));
+/** Pages that continue each other. */
+const OF_THE_LEDGER = ["docs/quick-start.md", "docs/clients.md", "docs/browsers.md"];
+/** Pages that start their own clusters. */
+const INDEPENDENT = ["docs/services.md", "docs/development.md", "docs/versions.md"];
 
-interface Block {
-  /** The file's path in the test's folder. Each page has a subfolder, so that its blocks can import each other. */
-  readonly file: string;
-  readonly source: string;
-}
+test.each(INDEPENDENT)("%s prints what it shows", (page) => new ManualProject().follow(page));
 
-/** A block that begins with a comment such as `// ledger.ts` gets that name. */
-function blocksOf(page: string): Block[] {
-  const text = readFileSync(join(ROOT, page), "utf8");
-  return [...text.matchAll(/^```(ts|js|typescript|javascript)\n(.*?)^```/gms)].map(
-    ([, language, source = ""], index) => {
-      const extension = language?.startsWith("t") ? "ts" : "js";
-      const name = /^\/\/ ([\w-]+\.[jt]s)\b/.exec(source)?.[1] ?? `block-${index + 1}.${extension}`;
-      return { file: join(page.replace(/\.md$/, ""), name), source };
-    },
-  );
-}
+test("the ledger's pages print what they show, and a payment changes two tabs with one key", async () => {
+  const project = new ManualProject();
+  for (const page of OF_THE_LEDGER) await project.follow(page);
 
-const BLOCKS = PAGES.flatMap(blocksOf);
-/** Blocks for browsers, and clients of a service in another block, need more than this test's cluster. */
-const RUNNABLE = BLOCKS.filter(({ source }) => !/from "(destiny\/browser|\.\/)/.test(source));
-
-/** What a block prints is the comment behind each of its `console.log` lines, up to a colon. */
-function printedBy(source: string): string {
-  return [...source.matchAll(/^ *console\.log\(.*; \/\/ ([^:\n]*)/gm)]
-    .map(([, text]) => `${text}\n`)
-    .join("");
-}
-
-let up: Program | undefined;
-
-beforeAll(async () => {
-  writeFileSync(join(folder, "package.json"), '{ "type": "module" }\n');
-  mkdirSync(join(folder, "node_modules"));
-  symlinkSync(join(ROOT, "packages/destiny"), join(folder, "node_modules/destiny"));
-  symlinkSync(join(ROOT, "node_modules/zod"), join(folder, "node_modules/zod"));
-  for (const { file, source } of BLOCKS) {
-    mkdirSync(join(folder, file, ".."), { recursive: true });
-    writeFileSync(join(folder, file), source);
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const context = await browser.newContext();
+  const tabs = [await context.newPage(), await context.newPage()];
+  for (const tab of tabs) {
+    await tab.goto(withTestPorts("http://localhost:4173"));
+    await tab.setInputFiles("input", join(project.folder, "alice.key"));
   }
-  // The page on clients calls the service of the quick start.
-  copyFileSync(join(folder, "docs/quick-start/ledger.ts"), join(folder, "docs/clients/ledger.ts"));
-  const destiny = [process.execPath, join(ROOT, "packages/cli/bin/destiny.mjs")];
-  const started = new Program(folder, [...destiny, "up", "--replicas", "3", "--dir", "cluster"]);
-  up = started;
-  const isReady = (): boolean => {
-    if (started.child.exitCode !== null) throw new Error(started.output);
-    return started.output.includes("Ctrl-C stops");
-  };
-  await until("the cluster answers", isReady, HANG_MILLIS);
+  const balances = () => Promise.all(tabs.map((tab) => tab.textContent("output")));
+  await expect.poll(balances, { timeout: 60_000 }).toEqual(["100", "100"]);
+  const payment = BLOCKS.find(({ page, language }) => page === "docs/browsers.md" && language === "sh");
+  await project.run(payment?.source ?? "");
+  await expect.poll(balances, { timeout: 60_000 }).toEqual(["95", "95"]);
 });
 
-afterAll(async () => {
-  if (up?.child.kill("SIGINT")) await up.end();
-  rmSync(folder, { recursive: true, force: true });
-});
-
-test("strict TypeScript accepts every block", async () => {
-  const files = BLOCKS.map(({ file }) => file);
-  expect(files).toContain("docs/quick-start/client.ts");
-  const compilerOptions = {
-    ...{ module: "nodenext", target: "esnext", strict: true, noEmit: true, skipLibCheck: true },
-    ...{ allowImportingTsExtensions: true, allowJs: true, checkJs: true },
-    ...{ types: ["node"], typeRoots: [join(ROOT, "node_modules/@types")] },
-  };
-  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files }));
-  expect(await run(folder, process.execPath, join(ROOT, "node_modules/typescript/bin/tsc"))).toBe("");
-});
-
-// The blocks run in the order of their pages, so a block may read what an earlier block has written.
-test.each(RUNNABLE)("$file runs and prints what its comments say", async ({ file, source }) => {
-  expect(await run(folder, process.execPath, "--import", "destiny/typescript", file)).toBe(printedBy(source));
+test("all other pages print what they show with the key-value store", async () => {
+  const runnable = BLOCKS.filter((block) =>
+    isScript(block) ? !isUnitScript(block) : commandsOf(block).length > 0,
+  );
+  const pages = new Set(runnable.map(({ page }) => page));
+  for (const page of ["README.md", ...OF_THE_LEDGER, ...INDEPENDENT]) pages.delete(page);
+  expect(pages).toContain("docs/key-value.md");
+  const project = new ManualProject();
+  await project.type("destiny up --protocol dqpbft --dir cluster --http 8000");
+  for (const page of pages) await project.follow(page);
 });

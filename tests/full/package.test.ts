@@ -122,16 +122,17 @@ test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major
 });
 
 test("the manual's unit test of a service runs with the installed package", async () => {
-  writeFileSync(join(installed, "reminders.ts"), shown("docs/services.md", "reminders.ts"));
-  expect(await run(installed, process.execPath, ...TYPESCRIPT, "reminders.ts")).toBe("");
+  writeFileSync(join(installed, "offer.ts"), shown("docs/services.md", "offer.ts"));
+  writeFileSync(join(installed, "offer.test.ts"), shown("docs/development.md", "offer.test.ts"));
+  expect(await run(installed, process.execPath, ...TYPESCRIPT, "offer.test.ts")).toContain("pass 1");
 });
 
 test(
   "the manual's test on a real cluster runs with the installed package",
   async () => {
-    for (const name of ["offer.ts", "cluster-test.ts"])
-      writeFileSync(join(installed, name), shown("docs/services.md", name));
-    expect(await run(installed, process.execPath, ...TYPESCRIPT, "cluster-test.ts")).toBe("");
+    writeFileSync(join(installed, "offer.ts"), shown("docs/services.md", "offer.ts"));
+    writeFileSync(join(installed, "cluster-test.ts"), shown("docs/development.md", "cluster-test.ts"));
+    expect(await run(installed, process.execPath, ...TYPESCRIPT, "cluster-test.ts")).toBe("open at 5\n");
   },
   HANG_MILLIS,
 );

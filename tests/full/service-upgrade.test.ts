@@ -11,7 +11,7 @@ import { CURRENT } from "../support/released-builds.ts";
 import { TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
 
-// A service changes its version on real processes, as docs/upgrades.md says.
+// A service changes its version on real processes, as docs/versions.md says.
 
 const HANG_MILLIS = 600_000;
 const folder = mkdtempSync(join(tmpdir(), "destiny-versions-"));

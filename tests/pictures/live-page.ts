@@ -7,12 +7,12 @@ import { Command } from "../support/command.ts";
 import { pause, until } from "../support/until.ts";
 
 const OUT = fileURLToPath(new URL("../../docs/images/live-page.png", import.meta.url));
-const VIEW = { width: 1200, height: 764 };
+const VIEW = { width: 1200, height: 784 };
 /** How long it is watched before and after. */
 const BEFORE_MILLIS = 16_000;
 const AFTER_MILLIS = 10_000;
 
-const command = new Command(["up", "--json"]);
+const command = new Command(["up", "--protocol", "dqpbft", "--replicas", "4", "--json"]);
 try {
   await until("the cluster is up", () => {
     if (command.child.exitCode !== null) throw new Error(command.stderr);

@@ -139,8 +139,7 @@ test("the README and the manual say what the repository's records show; npm run 
   const root = fileURLToPath(new URL("../../../../", import.meta.url));
   const read = (path: string): string => readFileSync(join(root, path), "utf8");
   // Whether records are older than the code changes with the code, and takes probe runs to find out.
-  const withoutWarnings = (text: string): string =>
-    text.replaceAll(/^> \*\*.*\n\n|^\*\*The records .*\n\n/gm, "");
+  const withoutWarnings = (text: string): string => text.replaceAll(/^> \*\*.*\n\n/gm, "");
   const pages = manualPages(findingsFrom(join(root, "experiments"), []), read("README.md"));
   for (const [path, text] of Object.entries(pages)) expect(withoutWarnings(read(path)), path).toBe(text);
 });

@@ -35,8 +35,8 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
   };
 }
 
-/** One row for each main result, for the README. */
-export function shortTable(results: readonly HeadlineResult[]): Omit<Table, "title"> {
+/** One row for each main result. */
+function shortTable(results: readonly HeadlineResult[]): Omit<Table, "title"> {
   return {
     headings: ["claim", "paper", "shipped timers (replicas)", "longer timers", "verdict"],
     rows: results.map((result) => [

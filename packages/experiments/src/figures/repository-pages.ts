@@ -4,34 +4,35 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { ABLATIONS } from "../claims/ablation.ts";
 import { type Findings, findingsFrom } from "../claims/from-folder.ts";
 import { ablationsReport, claimsPage } from "../claims/page.ts";
-import { resultsPage, shippedReport, shortTable } from "../claims/results-page.ts";
+import { resultsPage, shippedReport } from "../claims/results-page.ts";
 import { SHIPPED_TIMERS } from "../claims/shipped-timers.ts";
 import { FIGURES, SPECIFICATIONS } from "../experiments/catalogue.ts";
 import { readRecords } from "../records/record-store.ts";
 import { reportOf, writeReport } from "./figure-report.ts";
-import { type Origin, originOf } from "./origin.ts";
-import { markdownTable } from "./report.ts";
+import { originOf } from "./origin.ts";
 import { writeWebPage } from "./web-page.ts";
 
-/** The README's table of results, and the warning that may precede it. */
-const SUMMARY = /^(?:\*\*The records .*\n\n)?\| claim \|.*\n(?:\|.*\n)+/m;
+/** The README's line that counts the verdicts. */
+const SUMMARY = /^The simulation confirms .*$/m;
 
 /** The texts of the manual that follow from the records, by their paths in the repository. */
 export function manualPages(findings: Findings, readme: string): Record<string, string> {
   const { origin, headlines, claims } = findings;
-  invariant(SUMMARY.test(readme), 'a table in the README whose first heading is "claim"');
+  invariant(SUMMARY.test(readme), 'a line in the README that begins with "The simulation confirms"');
   return {
     "docs/experiments/results.md": resultsPage(headlines, origin),
     "docs/experiments/claims.md": claimsPage(claims, origin),
-    "README.md": readme.replace(
-      SUMMARY,
-      () => `${shortWarning(origin)}${markdownTable(shortTable(headlines))}\n`,
-    ),
+    "README.md": readme.replace(SUMMARY, verdictCounts(findings)),
   };
 }
 
-function shortWarning({ outdated }: Origin): string {
-  return outdated.length === 0 ? "" : "**The records with the longer timers are older than the code.**\n\n";
+function verdictCounts({ headlines }: Findings): string {
+  const holding = headlines.filter(({ verdict }) => verdict === "holds").length;
+  const failing = headlines.filter(({ verdict }) => verdict === "does not hold").length;
+  return (
+    `The simulation confirms ${holding} of the paper's ${headlines.length} main claims, ` +
+    `contradicts ${failing}, and leaves ${headlines.length - holding - failing} undecided.`
+  );
 }
 
 /**
