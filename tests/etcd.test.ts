@@ -15,10 +15,12 @@ import { connect } from "destiny";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "./support/command.ts";
+import { DEPLOY, readDeployed } from "./support/deployment-files.ts";
 import { EtcdHistory } from "./support/etcd-history.ts";
 import { jsonTranscript } from "./support/etcd-json.ts";
 import { readEtcdRecord } from "./support/etcd-record.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
+import { run } from "./support/shell.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
@@ -186,6 +188,7 @@ test("the gateway is the only member, has a status, and needs the token", async 
   const { members } = await client.cluster.memberList({});
   expect(members).toMatchObject([{ name: "destiny-gateway", clientURLs: [`http://${endpoint}`] }]);
   expect(await client.maintenance.status()).toMatchObject({ version: "3.5.24", leader: members[0]?.ID });
+  await until("the log names the flag", () => gateway.command.stderr.includes("--advertise-client-urls"));
   await expect(client.maintenance.defragment()).rejects.toThrow(/not capable: .* destiny compact/);
   const stranger = new Etcd3({ hosts: endpoint, auth: { username: "any", password: "another-password" } });
   onTestFinished(() => stranger.close());
@@ -319,6 +322,62 @@ test("gRPC and HTTPS need a client certificate at a gateway with TLS, which relo
     code: 0,
     stderr: expect.stringContaining("sent no certificate"),
   });
+});
+
+test("the systemd unit's example serves etcd's API with both gateways' URLs, progress, and open probes and metrics", async () => {
+  const cwd = cluster.local.directory;
+  const authority = await issueCertificate("authority");
+  const { cert, key } = await issueCertificate("unit", authority);
+  for (const [name, text] of [
+    ["ca.crt", authority.cert],
+    ["server.crt", cert],
+    ["server.key", key],
+  ] as const)
+    writeFileSync(join(cwd, name), text);
+  const [, line] = /^ExecStart=.* gateway (.*)/m.exec(readDeployed("systemd/destiny-gateway@.service")) ?? [];
+  const flags = (await run(DEPLOY, "sh", "-c", `. systemd/gateway-etcd.env; echo ${line}`))
+    .replace("client.key", "org.key")
+    .replaceAll(/\w+\.(json|key|crt)/g, `${cwd}/$&`)
+    .replaceAll(/(?<!https\S*):\d+/g, ":0")
+    .replace(" 5s", " 100ms");
+  const { command } = await startGateway(...flags.trim().split(" "));
+  children.push(command.child);
+  await until("the ports are named", () => command.stdout.includes("probes"));
+  const [, hosts = "", probes] = command.stdout.match(/http\S+/g) ?? [];
+  const statusOf = async (path: string): Promise<number> => (await fetch(`${probes}${path}`)).status;
+  for (const path of ["/readyz", "/livez", "/health?exclude=NOSPACE&serializable=false"])
+    await until(`${path} succeeds`, async () => (await statusOf(path)) === 200);
+  for (const path of ["/kv/from", "/v3/kv/range", "/status"]) expect(await statusOf(path)).toBe(404);
+
+  const credentials = {
+    rootCertificate: Buffer.from(authority.cert),
+    certChain: Buffer.from(cert),
+    privateKey: Buffer.from(key),
+  };
+  const own = new Etcd3({
+    hosts,
+    credentials,
+    grpcOptions: { "grpc.ssl_target_name_override": "unit.test" },
+  });
+  onTestFinished(() => own.close());
+  expect((await own.cluster.memberList({})).members).toMatchObject([
+    { clientURLs: ["https://127.0.0.1:2479", "https://127.0.0.1:2579"] },
+  ]);
+  const watcher = await own.watch().key("quiet").create();
+  expect(await once(watcher, "data")).toMatchObject([{ events: [] }]);
+  await own.put("counted").value(1);
+  const metrics = await (await fetch(`${probes}/metrics`)).text();
+  for (const sample of [
+    /^grpc_server_handled_total{grpc_code="OK",grpc_service="etcdserverpb.KV",grpc_method="Put",grpc_type="unary"} 1$/m,
+    /^grpc_server_handling_seconds_count{.*"Put".*} 1$/m,
+    /^etcd_debugging_mvcc_watcher_total 1$/m,
+    /^etcd_server_has_leader 1$/m,
+    /^etcd_mvcc_db_total_size_in_bytes [1-9]/m,
+    /^destiny_http_streams 0$/m,
+  ])
+    expect(metrics).toMatch(sample);
+  await watcher.cancel();
+  expect(await command.interrupt()).toMatchObject({ code: 0 });
 });
 
 test("destiny import-etcd --replace leaves the source's keys, with leases that the gateway may use", async () => {

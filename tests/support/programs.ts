@@ -12,6 +12,7 @@ const SOURCES = {
   etcd: "apt-get install etcd-server, or a release from https://etcd.io",
   etcdctl: "apt-get install etcd-client, or a release from https://etcd.io",
   coredns: "conda-forge's coredns, or a release from https://coredns.io",
+  vault: "conda-forge's vault",
   "kube-apiserver": "conda-forge's kubernetes-server, or a release from https://kubernetes.io",
 };
 type Name = keyof typeof SOURCES;

@@ -1,4 +1,4 @@
-// Generates the reference of metrics from the registry that a replica serves.
+// Generates the reference of metrics from the registries that a replica and a gateway serve.
 import { Registry } from "prom-client";
 import { code, escaped, table } from "./markdown.mjs";
 import { load } from "./sources.mjs";
@@ -8,6 +8,19 @@ export async function metricsPage() {
   const { createMetrics } = await load("node/observability/metrics");
   const registry = new Registry();
   createMetrics({ processMetrics: false, registry });
+  const { EtcdMetrics } = await load("node/gateway/etcd/metrics");
+  return [
+    "# Metrics",
+    "`GET /metrics` of a replica returns these metrics, and the usual `process_…` and `nodejs_…` metrics of a Node process. " +
+      "[Monitoring](../monitoring.md#metrics) says on which to set alerts.",
+    tableOf(registry),
+    "## The gateway",
+    "`destiny gateway` has the metrics of its process, `destiny_http_seconds`, and `destiny_http_streams` for its open HTTP streams and waits for locks. With `--etcd` it also has:",
+    tableOf(new EtcdMetrics({}).registry),
+  ];
+}
+
+function tableOf(registry) {
   const rows = registry
     .getMetricsAsArray()
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -17,10 +30,5 @@ export async function metricsPage() {
       labelNames.map(code).join(", "),
       escaped(help),
     ]);
-  return [
-    "# Metrics",
-    "`GET /metrics` returns these metrics, and the usual `process_…` and `nodejs_…` metrics of a Node process. " +
-      "[Monitoring](../monitoring.md#metrics) says on which to set alerts.",
-    table(["Metric", "Type", "Labels", "Meaning"], rows),
-  ];
+  return table(["Metric", "Type", "Labels", "Meaning"], rows);
 }

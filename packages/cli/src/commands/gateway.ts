@@ -18,6 +18,7 @@ import {
   withClusterOptions,
 } from "../cluster/find-cluster.ts";
 import { keepClientFile } from "../cluster/keep-client-file.ts";
+import { type EtcdFlags, etcdOptions, etcdSettingsOf } from "../gateway/etcd-flags.ts";
 import { checkExposure, parseListenAddress } from "../gateway/listen-address.ts";
 import { lockIdempotencyFile } from "../gateway/released/lock-idempotency-file.ts";
 import { type TlsFlags, tlsFilesOf, tlsOptions } from "../gateway/tls-flags.ts";
@@ -39,9 +40,8 @@ is down, and updates client.json when the members change. GET / lists the routes
 
 const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };
 
-interface GatewayOptions extends ClientOptions, IdempotencyFlags, TlsFlags {
+interface GatewayOptions extends ClientOptions, EtcdFlags, IdempotencyFlags, TlsFlags {
   readonly key: string;
-  readonly etcd?: HostPort;
   readonly tokenFile?: string;
   readonly withoutToken?: true;
   readonly program?: string;
@@ -59,7 +59,8 @@ export function gatewayCommand(): Command {
     "--key <file>",
     "the key with which the gateway signs every call",
   );
-  for (const option of [...accessOptions(), ...tlsOptions(), ...workOptions()]) command.addOption(option);
+  for (const option of [...accessOptions(), ...tlsOptions(), ...etcdOptions(), ...workOptions()])
+    command.addOption(option);
   return command.addHelpText("after", EXAMPLES).action(gateway);
 }
 
@@ -117,6 +118,7 @@ async function gateway(options: GatewayOptions): Promise<void> {
   const tlsFiles = tlsFilesOf(options);
   checkExposure("--listen", options.listen, options);
   if (options.etcd !== undefined) checkExposure("--etcd", options.etcd, options);
+  const etcdSettings = etcdSettingsOf(options);
   restartWithRuntimeOptions();
   const log = openLog({ level: "info" });
   surviveHangups((message) => log.logger.info(message));
@@ -126,7 +128,13 @@ async function gateway(options: GatewayOptions): Promise<void> {
   const stopping = interruption();
   if (!rulesOf(findCluster(options)).idempotencyKeys)
     lockIdempotencyFile(settings.idempotency.owner.journal, (message) => log.logger.warn(message));
-  const running = await StandaloneGateway.open({ ...settings, tls, etcd: options.etcd, logger: log.logger });
+  const running = await StandaloneGateway.open({
+    ...settings,
+    ...etcdSettings,
+    tls,
+    etcd: options.etcd,
+    logger: log.logger,
+  });
   try {
     printLine(
       `the gateway listens on ${tls ? "https" : "http"}://${formatAddress({ ...options.listen, port: running.port })}`,
@@ -134,6 +142,10 @@ async function gateway(options: GatewayOptions): Promise<void> {
     if (options.etcd !== undefined)
       printLine(
         `the gateway serves etcd's clients on ${tls ? "https://" : ""}${formatAddress({ ...options.etcd, port: running.etcdPort })}`,
+      );
+    for (const [index, { host }] of (etcdSettings.metricsAt ?? []).entries())
+      printLine(
+        `the gateway serves probes and metrics on http://${formatAddress({ host, port: running.metricsPorts[index] ?? 0 })}`,
       );
     await aborted(stopping);
   } finally {

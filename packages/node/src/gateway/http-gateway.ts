@@ -34,7 +34,7 @@ export interface GatewayOptions extends HostOptions {
   /** Port 0 takes any free one. */
   readonly listen: HostPort;
   /** The setting of `replica.json` or the flag that `listen` came from, for error messages. */
-  readonly setting: "listen.http" | "listen.status" | "--listen";
+  readonly setting: "listen.http" | "listen.status" | "--listen" | "--listen-metrics-urls";
   /** The token that requests for data must have. */
   readonly token?: BearerToken | undefined;
   /** With this, the port serves only HTTPS. */
@@ -144,7 +144,7 @@ export class HttpGateway {
       this.#port = await listen(listener, address);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      const place = setting === "--listen" ? setting : `"${setting}" in replica.json`;
+      const place = setting.startsWith("--") ? setting : `"${setting}" in replica.json`;
       throw new ConfigurationError(
         `the HTTP server cannot listen on ${address.host}:${address.port} (${code ?? message}): ` +
           `change ${place}, or stop the process that has the port`,

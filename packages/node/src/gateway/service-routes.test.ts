@@ -238,6 +238,19 @@ test("a client that does not read holds its stream back, and then loses it", asy
   await unread.body?.cancel().catch(() => undefined);
 });
 
+test("a stream waits while an unread event of another stream fills the address's memory", async () => {
+  await open({ unreadBytesMax: 20_000_000, heartbeatMillis: 5 });
+  events.push({ type: "large", key: new Uint8Array(0), data: Buffer.alloc(12_000_000) });
+  const unread = await bed.send("GET /events");
+  let text = "";
+  for await (const part of (await bed.send("GET /events")).body ?? []) {
+    text += Buffer.from(part);
+    if (text.includes("data: ")) break;
+    if (text.includes("\n:\n")) await unread.body?.cancel();
+  }
+  expect(text).toMatch(/\n:\n.*data: /s);
+});
+
 const tooMuch = refusal("TOO_MUCH", z.object({ limit: z.int() }));
 const tenths = defineService({
   name: "counter",

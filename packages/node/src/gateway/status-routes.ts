@@ -1,10 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { StatusBackend } from "./backend/backend.ts";
-import { type Answer, answerIfRead, json, TEXT_TYPE } from "./http/answer.ts";
+import { type Answer, answerIfRead, json, METRICS_TYPE, TEXT_TYPE } from "./http/answer.ts";
 import { HttpError } from "./http/http-error.ts";
 import { pathOf, refuseQuery } from "./http/target.ts";
-
-const METRICS_TYPE = { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" };
 
 type StatusHandler = (backend: StatusBackend) => Answer | Promise<Answer>;
 
@@ -38,5 +36,5 @@ function answerStatus(backend: StatusBackend): Answer {
 }
 
 async function answerMetrics(backend: StatusBackend): Promise<Answer> {
-  return { status: 200, headers: METRICS_TYPE, body: await backend.metrics() };
+  return { status: 200, headers: { "Content-Type": METRICS_TYPE }, body: await backend.metrics() };
 }

@@ -3,6 +3,7 @@ import { Counter, Registry } from "prom-client";
 import type { HostRecorder } from "./host-recorder.ts";
 import { type Buckets, registerHistogram } from "./plain-histogram.ts";
 import { addProcessMetrics } from "./process-metrics.ts";
+import { registerSampled } from "./sampled-metric.ts";
 import { TIMED_EVERY } from "./sampled-timer.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
@@ -59,9 +60,13 @@ export function createMetrics(options: MetricsOptions): Metrics {
 /** The metrics of `destiny gateway`. */
 export type GatewayMetrics = Pick<Metrics, "httpAnswered" | "text">;
 
-/** Makes the metrics of `destiny gateway`: those of its HTTP responses and of its process. */
-export function createGatewayMetrics(): GatewayMetrics {
+/** Makes the metrics of `destiny gateway`: those of its HTTP responses and streams, and of its process. */
+export function createGatewayMetrics(openStreams: () => number): GatewayMetrics {
   const registry = new Registry();
+  const help = "Open HTTP streams of events and watches, and waits for locks";
+  registerSampled(registry, { name: "destiny_http_streams", help, type: "gauge", labelNames: [] }, () => [
+    [openStreams()],
+  ]);
   addProcessMetrics(registry);
   return { ...httpRecorder(registry), text: () => registry.metrics() };
 }

@@ -13,7 +13,7 @@ import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
 import { receiptIssuer } from "../gateway/backend/receipts.ts";
 import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { dataRoute } from "../gateway/data-routes.ts";
-import type { GrpcServer } from "../gateway/etcd/grpc/grpc-server.ts";
+import type { EtcdServer, EtcdServerOptions } from "../gateway/etcd/etcd-server.ts";
 import { refusalLog } from "../gateway/http/refusal-log.ts";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
 import { IdempotencyKeys, type IdempotencyOptions } from "../gateway/idempotency/idempotency-keys.ts";
@@ -22,17 +22,21 @@ import type { HostPort } from "../genesis/genesis.ts";
 import { createGatewayMetrics, type GatewayMetrics } from "../observability/metrics.ts";
 import type { KnownService } from "./ask-facts.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
+import { openMetricsListener } from "./metrics-listener.ts";
 
 /** The limit of connections, as a multiple of the limit of requests: a pool of connections is mostly idle. */
 const CONNECTIONS_PER_REQUEST = 4;
 
 /** What `destiny gateway` is told. */
 export interface StandaloneOptions
-  extends Pick<GatewayOptions, "listen" | "token" | "tls" | "origins" | "hostNames"> {
+  extends Pick<GatewayOptions, "listen" | "token" | "tls" | "origins" | "hostNames">,
+    Pick<EtcdServerOptions, "clientUrls" | "progressMillis"> {
   /** The cluster, the key, the coordinator, and what to do with a new `client.json`. */
   readonly client: ConnectOptions;
   /** Where to serve etcd's API. */
   readonly etcd?: HostPort | undefined;
+  /** Where to serve only probes and metrics. */
+  readonly metricsAt?: readonly HostPort[] | undefined;
   /** The service, for a cluster that cannot describe it. */
   readonly program?: KnownService | undefined;
   readonly idempotency: Pick<IdempotencyOptions, "owner" | "former" | "identitiesFile" | "ageMillis">;
@@ -52,14 +56,15 @@ export class StandaloneGateway {
   readonly context: RouteContext;
   readonly #client: Client;
   readonly #watch: ClusterWatch;
-  readonly #metrics: GatewayMetrics = createGatewayMetrics();
   readonly #room: ReturnType<typeof gatewayRoom>;
+  readonly #metrics: GatewayMetrics = createGatewayMetrics(() => this.context.backend.streams.reserved);
   readonly #unfollowToken: (() => void) | undefined;
   readonly #unfollowTls: (() => void) | undefined;
   /** Whether all ports listen. */
   #listens = false;
   #http: HttpGateway | undefined;
-  #etcd: GrpcServer | undefined;
+  #etcd: EtcdServer | undefined;
+  readonly #metricsListeners: HttpGateway[] = [];
 
   private constructor(client: Client, options: StandaloneOptions) {
     this.#client = client;
@@ -86,6 +91,7 @@ export class StandaloneGateway {
     try {
       await gateway.#start(options);
       await gateway.#startEtcd(options);
+      await gateway.#startMetrics(options);
       gateway.#listens = true;
       return gateway;
     } catch (error) {
@@ -104,12 +110,17 @@ export class StandaloneGateway {
     return this.#etcd?.port ?? 0;
   }
 
+  /** The ports of `metricsAt`. */
+  get metricsPorts(): number[] {
+    return this.#metricsListeners.map(({ port }) => port);
+  }
+
   /** Lets the requests under way finish for a moment, and then ends all connections. */
   async close(): Promise<void> {
     this.#listens = false;
     this.#unfollowToken?.();
     this.#unfollowTls?.();
-    await Promise.all([this.#http?.close(), this.#etcd?.close()]);
+    await Promise.all([this.#http, this.#etcd, ...this.#metricsListeners].map((server) => server?.close()));
     this.#watch.close();
     await this.#client.close();
     await this.context.backend.idempotency.close();
@@ -144,16 +155,33 @@ export class StandaloneGateway {
     });
   }
 
-  async #startEtcd({ etcd: listen, token, tls, requestsMax, logger }: StandaloneOptions): Promise<void> {
+  async #startEtcd({
+    etcd: listen,
+    clientUrls,
+    progressMillis,
+    token,
+    tls,
+    requestsMax,
+    logger,
+  }: StandaloneOptions): Promise<void> {
     if (listen === undefined) return;
     const { openEtcdServer } = await import("../gateway/etcd/etcd-server.ts");
     this.#etcd = await openEtcdServer({
       ...{ ...this.context, listen, token, tls, callsMax: requestsMax },
       room: this.#room,
       refused: refusalLog(logger),
+      ...{ clientUrls, progressMillis, allMetrics: this.context.backend.metrics },
+      warn: (message) => logger.warn(message),
       learning: () => this.#watch.learning,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });
+  }
+
+  async #startMetrics({ metricsAt = [], logger }: StandaloneOptions): Promise<void> {
+    const sources = { backend: this.context.backend, health: this.#etcd?.health };
+    const unexpected = (err: unknown): void => logger.error({ err }, "unexpected");
+    for (const listen of metricsAt)
+      this.#metricsListeners.push(await openMetricsListener({ ...sources, listen, unexpected }));
   }
 
   #createBackend({
@@ -200,7 +228,7 @@ export class StandaloneGateway {
       status: () => this.#status(),
       unreadiness: () =>
         this.#listens ? this.#watch.unreadiness() : ["not all ports of the gateway listen"],
-      metrics: this.#metrics.text,
+      metrics: async () => (await Promise.all([this.#metrics.text(), this.#etcd?.metrics.text()])).join(""),
     };
   }
 

@@ -5,6 +5,7 @@ import { AddressShares } from "../http/address-shares.ts";
 import type { Answer } from "../http/answer.ts";
 import { HttpError, httpErrorOf } from "../http/http-error.ts";
 import { destroyWhenStalled } from "../http/stall.ts";
+import { StreamMemory, UNCOUNTED_BYTES } from "../http/stream-memory.ts";
 
 /** The most streams of events and waits for locks that one gateway serves to one address at a time. */
 const STREAMS_MAX = 128;
@@ -14,6 +15,8 @@ const STREAMS_MAX = 128;
 export const HEARTBEAT_MILLIS = 10_000;
 /** A stream ends if its client has read nothing of the buffered events for this long. */
 const STALL_MILLIS = 60_000;
+/** The events that the streams of one address hold until their clients have read them: 128 MiB. */
+const UNREAD_BYTES_MAX = 134_217_728;
 /**
  * How long the response waits for a first event. An error in this time, such as a cursor that is too old,
  * gets an HTTP status.
@@ -48,6 +51,7 @@ export interface StreamOptions {
   readonly streamsMax?: number;
   readonly heartbeatMillis?: number;
   readonly stallMillis?: number;
+  readonly unreadBytesMax?: number;
 }
 
 /** A reservation under the limit of streams. `end` frees the reservation and aborts the signal. */
@@ -67,16 +71,31 @@ export function lastEventIdOf({ headers }: IncomingMessage): string | undefined 
 }
 
 /**
+ * Answers an `EventSource` that resumes while the cluster is busy or silent, and throws the error for any other
+ * request. An `EventSource` gives up at an error status, and tries again after an empty stream.
+ */
+export function resumeLater(request: IncomingMessage, error: unknown): Answer {
+  const known = httpErrorOf(error);
+  const resumes = lastEventIdOf(request) !== undefined && request.headers.accept === "text/event-stream";
+  if (!resumes || (known?.status !== 503 && known?.status !== 504)) throw error;
+  return { status: 200, headers: STREAM_HEADERS, body: `: ${known.code}\nretry: 1000\n` };
+}
+
+/**
  * Sends events as server-sent events. A stream reads its next event only when its client has taken the
  * earlier ones.
  */
 export class EventStreams {
   readonly #options: Required<StreamOptions>;
+  /** The open streams and waits for locks. */
+  reserved = 0;
   readonly #places: AddressShares;
+  readonly #memory: StreamMemory;
 
   constructor(options: StreamOptions) {
     const usual = { streamsMax: STREAMS_MAX, heartbeatMillis: HEARTBEAT_MILLIS, stallMillis: STALL_MILLIS };
-    this.#options = { ...usual, ...options };
+    this.#options = { ...usual, unreadBytesMax: UNREAD_BYTES_MAX, ...options };
+    this.#memory = new StreamMemory(this.#options.unreadBytesMax);
     this.#places = new AddressShares(this.#options.streamsMax);
   }
 
@@ -123,10 +142,12 @@ export class EventStreams {
       throw new HttpError(503, "busy", message, { "Retry-After": "1" });
     }
     const free = this.#places.take(socket.remoteAddress);
+    this.reserved += 1;
     const controller = new AbortController();
     const end = (): void => {
       if (controller.signal.aborted) return;
       free();
+      this.reserved -= 1;
       socket.off("close", end);
       controller.abort();
     };
@@ -142,8 +163,8 @@ export class EventStreams {
     const heartbeats = setInterval(beat, this.#options.heartbeatMillis);
     try {
       for (let next = await first; next.done !== true && !signal.aborted; next = await events.next()) {
-        const isTaken = write(`id: ${next.value.cursor}\ndata: ${JSON.stringify(next.value)}\n\n`);
-        if (!isTaken) await this.#awaitDrain(response, signal);
+        const taken = this.#offer(next.value, response, signal);
+        if (taken !== undefined) await taken;
       }
     } catch (error) {
       if (!signal.aborted) write(`event: failure\ndata: ${JSON.stringify(this.#describeError(error))}\n\n`);
@@ -152,6 +173,29 @@ export class EventStreams {
       end();
       response.end();
     }
+  }
+
+  /** Sends an event. Returns a promise if the stream must wait for room or for its client. */
+  #offer(event: StreamedEvent, response: ServerResponse, signal: AbortSignal): Promise<void> | undefined {
+    if (signal.aborted || response.writableEnded) return undefined;
+    const bytes = Buffer.from(`id: ${event.cursor}\ndata: ${JSON.stringify(event)}\n\n`);
+    const address = response.socket?.remoteAddress ?? "";
+    if (bytes.length > UNCOUNTED_BYTES && !this.#memory.hasRoom(address, bytes.length))
+      return this.#offerWithRoom(event, bytes.length, response, signal);
+    if (response.write(bytes)) return undefined;
+    return this.#awaitDrain(response, signal).finally(this.#memory.take(address, bytes.length));
+  }
+
+  async #offerWithRoom(
+    event: StreamedEvent,
+    bytes: number,
+    response: ServerResponse,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const address = response.socket?.remoteAddress ?? "";
+    while (!signal.aborted && !this.#memory.hasRoom(address, bytes))
+      await this.#memory.room(address, bytes, signal);
+    await this.#offer(event, response, signal);
   }
 
   async #awaitDrain(response: ServerResponse, signal: AbortSignal): Promise<void> {

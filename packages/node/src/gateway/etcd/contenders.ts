@@ -9,6 +9,7 @@ import { type Call, closingOf } from "./call.ts";
 import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { type Int64, type KeyValue, keyValueOf, leaseIdOf, numberOf } from "./messages.ts";
+import { isBusy, repeated } from "./repeat.ts";
 import { checkedKeyToPut, intervalOfRange } from "./store-steps.ts";
 import type { WatchSettings } from "./watch/watch-stream.ts";
 
@@ -81,7 +82,7 @@ export class Contenders {
       const [oldest] = listing.entries.toSorted((a, b) => a.createRevision - b.createRevision);
       if (oldest === undefined) return { revision: listing.revision };
       const keys = intervalOfKey(Buffer.from(oldest.key, "latin1"));
-      const { revision, entries } = await this.#store.runAlone(listingOf(keys, true));
+      const { revision, entries } = await this.#read(() => this.#store.runAlone(listingOf(keys, true)));
       const [kv] = entries.map(keyValueOf);
       // The oldest key stays the oldest for as long as it exists.
       if (kv?.createRevision === oldest.createRevision) return { revision, kv };
@@ -96,7 +97,9 @@ export class Contenders {
   async awaitChange(key: Uint8Array | undefined, revision: number): Promise<void> {
     const { address } = this.#call;
     const keys = key === undefined ? this.#queue : intervalOfKey(key);
-    const { answer } = await this.#store.ask({ type: "locate", keys, revision: revision + 1 }, "located");
+    const { answer } = await this.#read(() =>
+      this.#store.ask({ type: "locate", keys, revision: revision + 1 }, "located"),
+    );
     if (answer.compacted <= revision && !this.#call.isOver) {
       if (!this.#places.hasRoom(address))
         throw etcdError("busy", "this address has reached its share of waiting calls");
@@ -135,13 +138,22 @@ export class Contenders {
 
   /** As in etcd, every key of the range is a contender. A key's text has one character for each byte. */
   async #list(): Promise<Listing> {
-    const { revision, entries: found, next } = await this.#store.runAlone(listingOf(this.#queue, false));
+    const {
+      revision,
+      entries: found,
+      next,
+    } = await this.#read(() => this.#store.runAlone(listingOf(this.#queue, false)));
     if (next !== null) throw etcdError("too large", "there are more contenders than fit into one result");
     const entries = found.map((entry) => ({
       ...entry.revisions,
       key: Buffer.from(keyValueOf(entry).key).toString("latin1"),
     }));
     return { revision, entries };
+  }
+
+  /** An overload must not cost a contender its place, or an observer its stream. */
+  #read<T>(read: () => Promise<T>): Promise<T> {
+    return repeated(read, () => this.#call.isOver, isBusy);
   }
 
   async #grant(): Promise<number> {

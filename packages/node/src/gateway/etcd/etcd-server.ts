@@ -1,8 +1,8 @@
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
-import { formatAddress } from "@destiny/signer/connection/address";
 import { AddressShares } from "../http/address-shares.ts";
 import type { BearerToken } from "../http/bearer-token.ts";
 import type { Call } from "./call.ts";
+import type { CallType } from "./call-metrics.ts";
 import { ElectionService } from "./election-service.ts";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import { type EtcdContext, EtcdStore } from "./etcd-store.ts";
@@ -14,36 +14,52 @@ import { LeaseService } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { LockService } from "./lock-service.ts";
 import { MaintenanceService } from "./maintenance-service.ts";
+import { type MemberOptions, memberList } from "./member-list.ts";
 import type { WatchRequest } from "./messages.ts";
 import { grpcPathOf, refusalOf } from "./method-names.ts";
+import { EtcdMetrics } from "./metrics.ts";
 import { QuorumProbe } from "./quorum-probe.ts";
 import { messageType } from "./schema.ts";
+import { OpenStreams } from "./watch/open-streams.ts";
 import { WatchFeeds } from "./watch/watch-feeds.ts";
+import { WatchMemory } from "./watch/watch-memory.ts";
 import { type WatchSettings, WatchStream } from "./watch/watch-stream.ts";
 
-/** etcd's default interval of progress notifications: ten minutes. */
-const PROGRESS_MILLIS = 600_000;
 /** These methods need no token. etcdctl lists the members before it authenticates. */
 const OPEN_PATHS = ["Auth/Authenticate", "Cluster/MemberList", "Health/Check", "Health/Watch"].map(
   grpcPathOf,
 );
 
-export interface EtcdServerOptions extends EtcdContext, Omit<GrpcServerOptions, "route" | "http1"> {
+export interface EtcdServerOptions
+  extends EtcdContext,
+    MemberOptions,
+    Omit<GrpcServerOptions, "route" | "http1"> {
   /**
    * The token that calls must have. Clients get it from `Authenticate`, with the token as any user's
    * password.
    */
   readonly token?: BearerToken | undefined;
-  readonly progressMillis?: number;
+  /** How often a watch without events gets the store's revision, if it has asked for that. */
+  readonly progressMillis?: number | undefined;
+  /** The body of `/metrics`, if it has more than this server's metrics. */
+  readonly allMetrics?: () => Promise<string>;
 }
 
+/** The server, with the parts that the gateway's other ports use too. */
+export type EtcdServer = GrpcServer & { readonly health: HealthService; readonly metrics: EtcdMetrics };
+
+/** A method, with its type in metrics. */
+type Method = GrpcMethod & { readonly type: CallType };
+
 /** Serves etcd's v3 API (docs/etcd.md). Rejects with `ConfigurationError` if it cannot listen. */
-export function openEtcdServer(options: EtcdServerOptions): Promise<GrpcServer> {
+export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdServer> {
   const store = new EtcdStore(options);
   const maintenance = new MaintenanceService(store);
-  const health = new HealthService(maintenance);
+  const health = new HealthService(store, maintenance);
+  const streams = new OpenStreams(options.progressMillis);
+  const metrics = new EtcdMetrics({ store, health, streams });
   const named = Object.entries({
-    ...dataMethods(store, options),
+    ...dataMethods(store, streams, options),
     ...clusterMethods(store, options),
     "Maintenance/Status": unary("Empty", "StatusResponse", maintenance.status.bind(maintenance)),
     "Maintenance/Alarm": unary("AlarmRequest", "AlarmResponse", maintenance.alarm.bind(maintenance)),
@@ -51,7 +67,10 @@ export function openEtcdServer(options: EtcdServerOptions): Promise<GrpcServer> 
     "Health/Watch": serverStreaming("HealthRequest", "HealthResponse", health.watch.bind(health)),
   });
   const methods = new Map(named.map(([name, method]) => [grpcPathOf(name), method]));
+  for (const [path, { type }] of methods) metrics.calls.add(path, type);
   const authorize = (call: Call, path: string): void => {
+    // A refused call counts too.
+    metrics.calls.follow(call, path);
     if (options.token !== undefined && !OPEN_PATHS.includes(path)) checkToken(call, path, options.token);
   };
   const route = (call: Call): GrpcMethod => {
@@ -62,21 +81,30 @@ export function openEtcdServer(options: EtcdServerOptions): Promise<GrpcServer> 
       throw refusalOf(path) ?? etcdError("not capable", `the gateway has no method ${path.slice(0, 100)}`);
     return method;
   };
-  const json = new JsonApi({ ...options, methods, authorize, health });
-  return GrpcServer.open({ ...options, route, http1: json.handle.bind(json) });
+  const json = new JsonApi({
+    ...options,
+    methods,
+    authorize,
+    health,
+    metrics: options.allMetrics ?? (() => metrics.text()),
+  });
+  const server = await GrpcServer.open({ ...options, route, http1: json.handle.bind(json) });
+  return Object.assign(server, { health, metrics });
 }
 
 function dataMethods(
   store: EtcdStore,
-  { progressMillis = PROGRESS_MILLIS, unexpected }: EtcdServerOptions,
-): Record<string, GrpcMethod> {
+  streams: OpenStreams,
+  { unexpected }: EtcdServerOptions,
+): Record<string, Method> {
   const [kv, leases] = [new KvService(store), new LeaseService(store)];
   const watching = {
     store,
     feeds: new WatchFeeds(store),
     quorum: new QuorumProbe(store),
     places: new AddressShares(GRPC_LIMITS.watchesMax),
-    progressMillis,
+    memory: new WatchMemory(GRPC_LIMITS.unreadBytesMax),
+    streams,
     unexpected,
   };
   const watch = (stream: CallStream<WatchRequest>): Promise<void> => new WatchStream(stream, watching).run();
@@ -96,7 +124,7 @@ function dataMethods(
   };
 }
 
-function queueMethods(settings: WatchSettings): Record<string, GrpcMethod> {
+function queueMethods(settings: WatchSettings): Record<string, Method> {
   const [locks, elections] = [new LockService(settings), new ElectionService(settings)];
   return {
     "Lock/Lock": unary("LockRequest", "LockResponse", locks.lock.bind(locks)),
@@ -109,18 +137,11 @@ function queueMethods(settings: WatchSettings): Record<string, GrpcMethod> {
   };
 }
 
-/**
- * The gateway shows itself as the only member and the leader, so a client that follows the list of members
- * stays with the gateway.
- */
-function clusterMethods(store: EtcdStore, { token, tls }: EtcdServerOptions): Record<string, GrpcMethod> {
-  const { id } = store;
+function clusterMethods(store: EtcdStore, options: EtcdServerOptions): Record<string, Method> {
+  const { token, tls } = options;
   const scheme = tls === undefined ? "http" : "https";
   return {
-    "Cluster/MemberList": unary("Empty", "MembersResponse", async (_, call) => ({
-      header: store.header(0),
-      members: [{ id, name: "destiny-gateway", clientUrls: [`${scheme}://${endpointOf(call)}`] }],
-    })),
+    "Cluster/MemberList": unary("Empty", "MembersResponse", memberList(store, scheme, options)),
     "Auth/AuthStatus": unary("Empty", "AuthStatusResponse", async () => ({
       header: store.header(0),
       enabled: token !== undefined,
@@ -155,31 +176,25 @@ function checkToken(call: Call, path: string, token: BearerToken): void {
     call.onClose(token.onRevoked(given, () => call.end(etcdError("wrong token"))));
 }
 
-/**
- * The name by which the client has reached the gateway, which also works through a forwarded port. Some
- * clients send none.
- */
-function endpointOf(call: Call): string {
-  const authority = call.headers[":authority"] ?? "";
-  if (/^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(authority)) return authority;
-  const { host, port } = call.localAddress;
-  return formatAddress({ host: host.replace(/^::ffff:(?=\d+\.)/, ""), port });
-}
-
 function unary(
   request: string,
   response: string,
   handler: (request: never, call: Call) => Promise<object>,
-): GrpcMethod {
-  return { request: messageType(request), response: messageType(response), unary: handler };
+): Method {
+  return { request: messageType(request), response: messageType(response), unary: handler, type: "unary" };
 }
 
 function streaming(
   request: string,
   response: string,
   handler: (stream: CallStream<never>) => Promise<void>,
-): GrpcMethod {
-  return { request: messageType(request), response: messageType(response), streaming: handler };
+): Method {
+  return {
+    request: messageType(request),
+    response: messageType(response),
+    streaming: handler,
+    type: "bidi_stream",
+  };
 }
 
 /** A method with one request and a stream of responses. */
@@ -187,8 +202,8 @@ function serverStreaming(
   request: string,
   response: string,
   handler: (request: never, call: Call) => AsyncIterable<object>,
-): GrpcMethod {
-  return streaming(request, response, async ({ call, requests, send }) => {
+): Method {
+  const method = streaming(request, response, async ({ call, requests, send }) => {
     const given: unknown[] = [];
     for await (const each of requests) if (given.push(each) > 1) break;
     if (given.length !== 1) throw new GrpcError(Status.InvalidArgument, "the method takes one request");
@@ -197,4 +212,5 @@ function serverStreaming(
       await call.drained();
     }
   });
+  return { ...method, type: "server_stream" };
 }

@@ -53,6 +53,8 @@ export class EtcdStore {
   readonly id: number;
   /** The number of the cluster's replies so far. */
   replies = 0;
+  /** The commands that wait for the cluster, and those that have got no reply. */
+  readonly commands = { pending: 0, failed: 0 };
   /** These get each request of this gateway when it is answered, with the store's revision after it. */
   readonly answerListeners: Set<(request: EtcdRequest, revision: number) => void> = new Set();
   readonly #context: EtcdContext;
@@ -144,14 +146,22 @@ export class EtcdStore {
     return reads.read(operation, millis, null);
   }
 
-  #submit(request: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {
+  async #submit(request: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {
     const isRenewal = request.type === "lease" && request.request.type === "keepAlive";
-    return this.#context.backend.execute(
-      operation,
-      millis,
-      isRenewal,
-      hasShortResult(request) ? SHORT_RESULT_BYTES : undefined,
-    );
+    this.commands.pending += 1;
+    try {
+      return await this.#context.backend.execute(
+        operation,
+        millis,
+        isRenewal,
+        hasShortResult(request) ? SHORT_RESULT_BYTES : undefined,
+      );
+    } catch (error) {
+      this.commands.failed += 1;
+      throw error;
+    } finally {
+      this.commands.pending -= 1;
+    }
   }
 }
 

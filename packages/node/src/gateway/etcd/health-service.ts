@@ -1,6 +1,8 @@
 import { setTimeout as pause } from "node:timers/promises";
+import type { StateSize } from "@destiny/core/service/invocation";
 import type { Call } from "./call.ts";
 import { GrpcError, grpcErrorOf, Status } from "./errors.ts";
+import type { EtcdStore } from "./etcd-store.ts";
 import type { MaintenanceService } from "./maintenance-service.ts";
 
 const PROBE_MILLIS = 5_000;
@@ -17,23 +19,53 @@ interface HealthRequest {
   readonly service: string;
 }
 
+/** The result of a read that tests the cluster. */
+export interface Probe {
+  /** Why the gateway is not healthy; empty if it is. */
+  readonly reason: string;
+  /** Whether the cluster has answered this read, or another request meanwhile. */
+  readonly isAnswered: boolean;
+  readonly revision?: number;
+  readonly size?: StateSize | undefined;
+}
+
 /**
  * Answers `/health` and the service `grpc.health.v1.Health`. The gateway is healthy if the cluster answers
  * its read.
  */
 export class HealthService {
+  /** The newest probe that has ended. */
+  last: Probe | undefined;
+  readonly #store: EtcdStore;
   readonly #maintenance: MaintenanceService;
-  #probe: Promise<string> | undefined;
+  #probe: Promise<Probe> | undefined;
 
-  constructor(maintenance: MaintenanceService) {
+  constructor(store: EtcdStore, maintenance: MaintenanceService) {
+    this.#store = store;
     this.#maintenance = maintenance;
   }
 
+  probe(): Promise<Probe> {
+    this.#probe ??= this.#probeCluster().then((probe) => {
+      this.last = probe;
+      return probe;
+    });
+    return this.#probe;
+  }
+
+  /** The answer to `/health`, `/livez` or `/readyz`. */
+  async report(path: string, query: URLSearchParams): Promise<{ status: number; body: object }> {
+    const reason = await this.#trouble({
+      needsQuorum: path !== "/livez" && query.get("serializable") !== "true",
+      needsSpace: path === "/health" && !query.getAll("exclude").includes("NOSPACE"),
+    });
+    return { status: reason === "" ? 200 : 503, body: { health: `${reason === ""}`, reason } };
+  }
+
   /** Why the gateway is not healthy; empty if it is. */
-  async trouble(check: { readonly needsQuorum: boolean; readonly needsSpace: boolean }): Promise<string> {
+  async #trouble(check: { readonly needsQuorum: boolean; readonly needsSpace: boolean }): Promise<string> {
     if (!check.needsQuorum) return "";
-    this.#probe ??= this.#probeCluster();
-    const reason = await this.#probe;
+    const { reason } = await this.probe();
     return reason === NO_SPACE && !check.needsSpace ? "" : reason;
   }
 
@@ -53,16 +85,18 @@ export class HealthService {
 
   /** A full store still serves, because clients must reach it to delete data. */
   async #serving(): Promise<number> {
-    return (await this.trouble({ needsQuorum: true, needsSpace: false })) === "" ? Serving.Yes : Serving.No;
+    return (await this.#trouble({ needsQuorum: true, needsSpace: false })) === "" ? Serving.Yes : Serving.No;
   }
 
-  async #probeCluster(): Promise<string> {
+  async #probeCluster(): Promise<Probe> {
+    const { replies } = this.#store;
     try {
-      return (await this.#maintenance.hasAlarm(PROBE_MILLIS)) ? NO_SPACE : "";
+      const { hasAlarm, ...found } = await this.#maintenance.inspect(PROBE_MILLIS);
+      return { ...found, reason: hasAlarm ? NO_SPACE : "", isAnswered: true };
     } catch (error) {
       const known = grpcErrorOf(error);
       if (known === undefined) throw error;
-      return `RANGE ERROR:${known.message}`;
+      return { reason: `RANGE ERROR:${known.message}`, isAnswered: this.#store.replies > replies };
     } finally {
       setTimeout(() => {
         this.#probe = undefined;

@@ -22,6 +22,8 @@ export const GRPC_LIMITS = {
   keptBytesMax: 33_554_432,
   /** The bytes of large requests and responses that the calls of one address may hold: 128 MiB. */
   heldBytesMax: 134_217_728,
+  /** The events that the watches of one address hold until their clients have read them: 128 MiB. */
+  unreadBytesMax: 134_217_728,
   /** The watches of one address. All addresses together get twice as many. */
   watchesMax: 10_000,
   /**

@@ -55,9 +55,12 @@ export class MaintenanceService {
     return { header: this.#store.header(revision), alarms };
   }
 
-  /** Whether the alarm is raised. Rejects if the cluster does not answer within `millis`. */
-  async hasAlarm(millis: number): Promise<boolean> {
-    return isFull((await this.#measure(performance.now() + millis)).size);
+  /** The store's size, if known, and whether the alarm is raised. Rejects if the cluster does not answer within `millis`. */
+  async inspect(
+    millis: number,
+  ): Promise<{ revision: number; size: StateSize | undefined; hasAlarm: boolean }> {
+    const { revision, size } = await this.#measure(performance.now() + millis);
+    return { revision, size: size === UNKNOWN_SIZE ? undefined : size, hasAlarm: isFull(size) };
   }
 
   async #measure(deadline?: number): Promise<{ revision: number; size: StateSize }> {

@@ -14,6 +14,8 @@ export interface Answer {
 export const JSON_TYPE: Answer["headers"] = { "Content-Type": "application/json" };
 /** The header of a body that is text. */
 export const TEXT_TYPE: Answer["headers"] = { "Content-Type": "text/plain; charset=utf-8" };
+/** The type of a body in the text format of Prometheus. */
+export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 /** The header of a body that may be any bytes. */
 export const BYTES_TYPE: Answer["headers"] = { "Content-Type": "application/octet-stream" };
 

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { type BedOptions, GatewayBed, takeEvents } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, expect, test } from "vitest";
+import { HttpError } from "../http/http-error.ts";
 
 const tagOf = (value: string): string => `"${createHash("sha256").update(value).digest("hex")}"`;
 const [OLD, OTHER] = [tagOf("old"), tagOf("other")];
@@ -231,5 +232,16 @@ test("a transaction with a name twice, and a page after a key of another range, 
   expect(await bed.ask("GET /kv?prefix=a&after=b1")).toMatchObject({ status: 400, code: "bad-argument" });
   expect(await bed.ask("POST /txn", '{"success":[{"range":{"to":"b","after":"b"}}]}')).toMatchObject({
     code: "bad-argument",
+  });
+});
+
+test("an EventSource that resumes during an overload is told to try again, and other clients get the error", async () => {
+  await open(["a"]);
+  bed.beforeExecution = () => Promise.reject(new HttpError(503, "busy", "Busy."));
+  const resumed = { "Last-Event-ID": "1" };
+  expect(await bed.ask("GET /watch", undefined, resumed)).toMatchObject({ status: 503 });
+  expect(await bed.ask("GET /watch", undefined, { ...resumed, Accept: "text/event-stream" })).toMatchObject({
+    status: 200,
+    body: ": busy\nretry: 1000\n",
   });
 });

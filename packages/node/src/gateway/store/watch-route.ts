@@ -4,7 +4,7 @@ import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
 import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
-import { lastEventIdOf, type StreamedEvent } from "../backend/event-streams.ts";
+import { lastEventIdOf, resumeLater, type StreamedEvent } from "../backend/event-streams.ts";
 import { type Answer, methodNotAllowedError } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
 import { badQuery, queryOf } from "../http/target.ts";
@@ -12,7 +12,11 @@ import { transact } from "./ask-store.ts";
 import { entryJson } from "./store-json.ts";
 
 /** `GET /watch`: the changes of a key, or of the keys with a prefix, as server-sent events. */
-export async function watchRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+export function watchRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  return openWatch(request, context).catch((error: unknown) => resumeLater(request, error));
+}
+
+async function openWatch(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "GET") throw methodNotAllowedError("GET");
   const { key, prefix, after: given } = queryOf(request, ["key", "prefix", "after"]);
   if (key !== undefined && prefix !== undefined) throw badQuery("Give either key or prefix.");
@@ -45,7 +49,11 @@ async function* changesOf(events: AsyncIterable<NumberedEvent>): AsyncGenerator<
   for await (const { type, key: bytes, data, number: cursor } of events) {
     if (type === EventType.Start) continue;
     const [key, { revision, stored }] = [decodeUtf8(bytes), decodeChange(data)];
-    const change = { type, ...(stored === null ? { key } : entryJson(key, stored)), revision, cursor };
+    // The value becomes text only when the stream sends it, so a stream that waits for room holds no copy.
+    const change = {
+      cursor,
+      toJSON: () => ({ type, ...(stored === null ? { key } : entryJson(key, stored)), revision, cursor }),
+    };
     yield change;
   }
 }

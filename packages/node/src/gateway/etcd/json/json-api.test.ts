@@ -79,6 +79,31 @@ function dialHttp2(type = "application/json") {
 const checkHealth = async (): Promise<unknown> =>
   (await buffer(dialHttp2("application/grpc")("/grpc.health.v1.Health/Check", Buffer.alloc(5)))).at(-1);
 
+test("a large revision is one line of a watch, and one chunk in HTTP/1.1", async () => {
+  await open();
+  const [value, keys] = [btoa("v".repeat(150_000)), { ...KEY, range_end: btoa("c") }];
+  for (const key of ["a", "b"]) await ask("/v3/kv/put", { key: btoa(key), value });
+  await ask("/v3/kv/deleterange", keys);
+  await ask("/v3/kv/put", { ...KEY, value: "last" });
+  const body = JSON.stringify({ create_request: { ...keys, prev_kv: true, start_revision: 4 } });
+  const socket = connect(server.port, "127.0.0.1");
+  socket.write(`POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  const read = async (source: AsyncIterable<Buffer>): Promise<string> => {
+    let all = "";
+    for await (const part of source) {
+      all += part;
+      if (/"last".*\n/.test(all)) break;
+    }
+    return all;
+  };
+  const lines = (await read(dialHttp2()("/v3/watch", body))).trim().split("\n");
+  expect(JSON.parse(lines[1] ?? "").result.events).toMatchObject(
+    Array(2).fill({ type: "DELETE", prev_kv: { value } }),
+  );
+  const chunks = lines.map((line) => `${(line.length + 1).toString(16)}\r\n${line}\n`);
+  expect((await read(socket)).includes(chunks.join("\r\n"))).toBe(true);
+});
+
 test("malformed JSON, wrong paths and browsers get an error with its cause, and change nothing", async () => {
   await open();
   const put = JSON.stringify(KEY);

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { AddressShares } from "../../http/address-shares.ts";
+import { METRICS_TYPE } from "../../http/answer.ts";
 import { mayBeBrowser } from "../../http/browser-headers.ts";
 import { withoutQuery } from "../../http/target.ts";
 import type { Call } from "../call.ts";
@@ -13,7 +14,7 @@ import { grpcPathOfJson, refusalOf } from "../method-names.ts";
 import { JsonCall } from "./json-call.ts";
 import { errorBodyOf, requestsOf } from "./json-codec.ts";
 
-const STATUS_PATHS = ["/version", "/health", "/livez", "/readyz"];
+const STATUS_PATHS = ["/version", "/health", "/livez", "/readyz", "/metrics"];
 const VERSIONS = JSON.stringify({ etcdserver: ETCD_VERSION, etcdcluster: ETCD_VERSION.replace(/\d+$/, "0") });
 
 type Kind = "calls" | "streams" | "probes";
@@ -24,9 +25,10 @@ interface JsonApiOptions extends Pick<GrpcServerOptions, "callsMax" | "unexpecte
   /** Throws unless the call may use the method at this path. */
   readonly authorize: (call: Call, path: string) => void;
   readonly health: HealthService;
+  readonly metrics: () => Promise<string>;
 }
 
-/** What etcd serves beside gRPC: the same methods as JSON, its version, and its health. */
+/** What etcd serves beside gRPC: the same methods as JSON, its version, its health and its metrics. */
 export class JsonApi {
   readonly #options: JsonApiOptions;
   readonly #shares: Readonly<Record<Kind, AddressShares>>;
@@ -88,7 +90,7 @@ export class JsonApi {
     }
     if (method === undefined) {
       const query = new URLSearchParams(url.slice(path.length));
-      return this.#counted("probes", call, () => this.#serveStatus(call, path, query));
+      return this.#counted("probes", call, () => this.#serveStatus(call, response, path, query));
     }
     call.isStreaming = "streaming" in method;
     // Any site can make its visitor's browser post to a port of the visitor's machine.
@@ -97,13 +99,19 @@ export class JsonApi {
     await this.#counted(call.isStreaming ? "streams" : "calls", call, () => serveMethod(call, method));
   }
 
-  async #serveStatus(call: JsonCall, path: string, query: URLSearchParams): Promise<void> {
+  async #serveStatus(
+    call: JsonCall,
+    response: ServerResponse,
+    path: string,
+    query: URLSearchParams,
+  ): Promise<void> {
     if (path === "/version") return call.finish(200, VERSIONS);
-    const reason = await this.#options.health.trouble({
-      needsQuorum: path !== "/livez" && query.get("serializable") !== "true",
-      needsSpace: path === "/health" && !query.getAll("exclude").includes("NOSPACE"),
-    });
-    call.finish(reason === "" ? 200 : 503, JSON.stringify({ health: `${reason === ""}`, reason }));
+    if (path === "/metrics") {
+      response.setHeader("Content-Type", METRICS_TYPE);
+      return call.finish(200, await this.#options.metrics());
+    }
+    const { status, body } = await this.#options.health.report(path, query);
+    call.finish(status, JSON.stringify(body));
   }
 
   /** A call counts until its work is done and its response has closed. */

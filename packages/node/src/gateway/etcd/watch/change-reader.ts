@@ -1,4 +1,3 @@
-import { setTimeout as pause } from "node:timers/promises";
 import { CursorTooOldError } from "@destiny/client/client-errors";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
@@ -18,9 +17,11 @@ import { etcdError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { isUnknownRequest } from "../level-error.ts";
 import { keyValueOf, type WatchEvent } from "../messages.ts";
+import { repeated } from "../repeat.ts";
 import { WatchedEvents } from "./watched-events.ts";
 
-export const RETRY_MILLIS = 250;
+/** The memory of a change, apart from its encoded size. */
+const CHANGE_OVERHEAD_BYTES = 512;
 const ALL_KEYS = intervalOfPrefix(NO_BYTES);
 
 /** One change of a key, for all watches of that key. */
@@ -92,6 +93,11 @@ export class ChangeReader {
     return (this.#partial[0]?.number ?? this.#examined + 1) - 1;
   }
 
+  /** The memory of the revision of which only a part has been read. */
+  get partialBytes(): number {
+    return this.#partial.reduce((sum, { event }) => sum + memoryOf(event), 0);
+  }
+
   /** Whether an event waits for `readPage`. If none does, `onEvent` is called when one comes. */
   hasEvent(onEvent: () => void): boolean {
     this.#onEvent = onEvent;
@@ -117,7 +123,13 @@ export class ChangeReader {
       return this.through >= revision;
     } catch (error) {
       if (this.isClosed) return false;
-      throw error instanceof CursorTooOldError ? new CompactedError(await this.#store.revision()) : error;
+      if (!(error instanceof CursorTooOldError)) throw error;
+      throw new CompactedError(
+        await repeated(
+          () => this.#store.revision(),
+          () => this.isClosed,
+        ),
+      );
     }
   }
 
@@ -226,16 +238,11 @@ export class ChangeReader {
   }
 
   /** Asks until the cluster answers. */
-  async #ask(request: EtcdRequest): Promise<EtcdResult> {
-    for (;;) {
-      this.#checkOpen();
-      try {
-        return await this.#store.execute(request);
-      } catch (error) {
-        if (!isTransient(error)) throw error;
-        await pause(RETRY_MILLIS);
-      }
-    }
+  #ask(request: EtcdRequest): Promise<EtcdResult> {
+    return repeated(
+      () => this.#store.execute(request),
+      () => this.isClosed,
+    );
   }
 
   #checkOpen(): void {
@@ -247,9 +254,9 @@ export function isDenied(error: unknown): boolean {
   return grpcErrorOf(error)?.status === Status.PermissionDenied;
 }
 
-export function isTransient(error: unknown): boolean {
-  const status = grpcErrorOf(error)?.status;
-  return status === Status.Unavailable || status === Status.ResourceExhausted;
+/** An estimate of the memory that a decoded event takes. */
+export function memoryOf(event: WatchEvent): number {
+  return CHANGE_OVERHEAD_BYTES + sizeOf(event);
 }
 
 /** An upper bound on an event's encoding. */

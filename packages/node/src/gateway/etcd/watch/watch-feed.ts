@@ -4,22 +4,20 @@ import type { Interval } from "@destiny/core/service/key-value/bytes";
 import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
 import type { EtcdStore } from "../etcd-store.ts";
 import { Notifier } from "../notifier.ts";
+import { RETRY_MILLIS } from "../repeat.ts";
 import {
   ChangeReader,
   type ChangeSink,
   CompactedError,
   isDenied,
   type KeyChange,
-  RETRY_MILLIS,
-  sizeOf,
+  memoryOf,
 } from "./change-reader.ts";
 import { WatchIndex } from "./watch-index.ts";
 import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
 
 /** A feed keeps its newest changes up to this size, for watches that are a little behind. */
 const RECENT_BYTES_MAX = 16_777_216;
-/** The memory of a change, apart from its encoded size. */
-const CHANGE_OVERHEAD_BYTES = 512;
 /** After this many pages a feed narrows its scope to the watches that remain. */
 const NARROWING_PAGES = 200;
 
@@ -169,11 +167,11 @@ export class WatchFeed {
       }
     }
     for (const [follower, own] of selected) follower.take(own);
-    const bytes = memoryOf(changes);
+    const bytes = memoryOfAll(changes);
     this.#recent.push(changes);
     for (this.#recentBytes += bytes; this.#recentBytes > RECENT_BYTES_MAX; ) {
       const oldest = this.#recent.shift() ?? [];
-      this.#recentBytes -= memoryOf(oldest);
+      this.#recentBytes -= memoryOfAll(oldest);
       this.#recentAfter = Math.max(this.#recentAfter, lastNumberOf(oldest));
     }
   }
@@ -211,6 +209,6 @@ function lastNumberOf(changes: readonly KeyChange[]): number {
   return changes.at(-1)?.number ?? 0;
 }
 
-function memoryOf(changes: readonly KeyChange[]): number {
-  return changes.reduce((sum, { event }) => sum + CHANGE_OVERHEAD_BYTES + sizeOf(event), 0);
+function memoryOfAll(changes: readonly KeyChange[]): number {
+  return changes.reduce((sum, { event }) => sum + memoryOf(event), 0);
 }

@@ -1,5 +1,7 @@
 import type { EtcdStore } from "../etcd-store.ts";
-import { isDenied, isTransient } from "./change-reader.ts";
+import { isTransient } from "../repeat.ts";
+import { isDenied } from "./change-reader.ts";
+import { Turns } from "./turns.ts";
 import { WatchFeed } from "./watch-feed.ts";
 import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
 
@@ -8,16 +10,18 @@ import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
  * at a replica.
  */
 const CATCHING_UP_MAX = 32;
+/** The most of those watches that collect a revision of several pages. */
+const COLLECTING_MAX = 2;
 
 /**
  * The feeds of a gateway: one, or one for each prefix if access rules forbid the gateway to read the keys
  * between its watches.
  */
 export class WatchFeeds {
+  readonly catchingUp: Turns = new Turns(CATCHING_UP_MAX);
+  readonly collecting: Turns = new Turns(COLLECTING_MAX);
   readonly #store: EtcdStore;
   readonly #feeds = new Set<WatchFeed>();
-  readonly #waiting: (() => void)[] = [];
-  #catchingUp = 0;
   #widening: Promise<unknown> = Promise.resolve();
 
   constructor(store: EtcdStore) {
@@ -45,19 +49,6 @@ export class WatchFeeds {
     });
     this.#widening = done.catch(() => null);
     return done;
-  }
-
-  /** Runs a watch's own read of the history when its turn has come. */
-  async inTurn<T>(read: () => Promise<T>): Promise<T> {
-    if (this.#catchingUp < CATCHING_UP_MAX) this.#catchingUp += 1;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      return await read();
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#catchingUp -= 1;
-      else next();
-    }
   }
 
   /** Access rules grant prefixes, so if they forbid the longest common prefix, they forbid all others. */

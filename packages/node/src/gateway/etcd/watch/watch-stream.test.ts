@@ -5,13 +5,18 @@ import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { AddressShares } from "../../http/address-shares.ts";
+import { etcdError } from "../errors.ts";
 import { EtcdStore } from "../etcd-store.ts";
 import { GRPC_LIMITS } from "../limits.ts";
+import { type LongList, LongResponse } from "../long-response.ts";
 import type { Header, WatchEvent } from "../messages.ts";
 import { Notifier } from "../notifier.ts";
 import { QuorumProbe } from "../quorum-probe.ts";
 import { messageType } from "../schema.ts";
+import { ChangeReader } from "./change-reader.ts";
+import { OpenStreams } from "./open-streams.ts";
 import { WatchFeeds } from "./watch-feeds.ts";
+import { WatchMemory } from "./watch-memory.ts";
 import { type WatchSettings, WatchStream } from "./watch-stream.ts";
 
 const LARGE = Buffer.alloc(250_000);
@@ -39,7 +44,8 @@ beforeEach(async () => {
     feeds: new WatchFeeds(store),
     quorum: new QuorumProbe(store),
     places: new AddressShares(GRPC_LIMITS.watchesMax),
-    progressMillis: 600_000,
+    memory: new WatchMemory(4_000_000),
+    streams: new OpenStreams(5_000),
     unexpected: (error) => void bed.unexpected.push(error),
   };
 });
@@ -70,8 +76,10 @@ class Client {
         this.failure = error.message;
       },
     };
-    const send = (response: object): void => {
-      this.responses.push(response as Response);
+    const send = async (response: object): Promise<void> => {
+      this.responses.push(
+        response instanceof LongResponse ? await this.#readLong(response) : (response as Response),
+      );
       this.#responded.notify();
     };
     void new WatchStream({ call: call as never, requests: this.#requests, send }, settings).run();
@@ -85,6 +93,20 @@ class Client {
     await this.#ask({ create: { key: Buffer.from(key), ...options } }, (each) => "created" in each);
   }
 
+  async cancel(watchId: number): Promise<void> {
+    await this.#ask({ cancel: { watchId } }, (each) => "canceled" in each);
+  }
+
+  /** Reads nothing until the returned function is called. */
+  pause(): () => void {
+    const resumed = new Notifier();
+    this.stall = resumed.wait();
+    return () => {
+      this.stall = undefined;
+      resumed.notify();
+    };
+  }
+
   /** Resolves with the reported revision. */
   async progress(): Promise<number> {
     return (await this.#ask({ progress: {} }, ({ watchId }) => watchId === -1)).header.revision;
@@ -95,6 +117,14 @@ class Client {
     return this.responses.flatMap(({ watchId, events }) =>
       watchId === id && events ? [events.map(({ kv }) => kv.modRevision)] : [],
     );
+  }
+
+  async #readLong({ message }: LongResponse): Promise<Response> {
+    await this.stall;
+    const events: WatchEvent[] = [];
+    for await (const page of (message as { events: LongList<WatchEvent> }).events.pages())
+      events.push(...page);
+    return { ...(message as Response), events };
   }
 
   async #ask(request: object, isAnswer: (response: Response) => boolean): Promise<Response> {
@@ -259,4 +289,94 @@ test("a feed that is 15 large values behind catches up in three reads", async ()
   expect(client.revisionsOf(0)).toEqual(eachRevision(15));
   const reads = execute.mock.calls.map(([{ type }]) => type).filter((type) => /feed/i.test(type));
   expect(reads).toEqual(["feed", "largeFeed", "largeFeed"]);
+});
+
+test.each(["busy", "timed out"] as const)(
+  "no request or notification ends a stream when its read is %s",
+  async (name) => {
+    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+    const clients = [new Client(), new Client(), new Client(), new Client()] as const;
+    for (const client of clients) await client.watch("a", { progressNotify: client === clients[3] });
+    await clients[0].watch("b");
+    const execute = vi.spyOn(settings.store, "execute").mockRejectedValue(etcdError(name));
+    const answered = [clients[0].cancel(1), clients[1].watch("b"), clients[2].progress()];
+    await vi.advanceTimersByTimeAsync(5_000);
+    execute.mockRestore();
+    expect(clients.filter(({ failure }) => failure)).toEqual([]);
+    await Promise.all(answered);
+    await put(["a"]);
+    await expect.poll(() => clients.map((client) => client.revisionsOf(0))).toEqual(Array(4).fill([[2]]));
+  },
+);
+
+test("notifications of progress skip a paused client, and a watch that begins in the future", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  const [prompt, paused, early] = [new Client(), new Client(), new Client()];
+  for (const client of [prompt, paused, early])
+    await client.watch("a", { progressNotify: true, startRevision: client === early ? 9 : 0 });
+  paused.pause();
+  await vi.advanceTimersByTimeAsync(15_000);
+  expect([prompt, paused, early].map(({ responses }) => responses.length - 1)).toEqual([3, 0, 0]);
+});
+
+test("paused watches get events only up to their address's memory, delay no small event, and miss nothing", async () => {
+  const [paused, prompt] = [Array.from({ length: 20 }, () => new Client()), new Client()];
+  for (const client of paused) await client.watch("a");
+  await prompt.watch("b");
+  const resumes = paused.map((client) => client.pause());
+  await put(["a"], LARGE);
+  await put(["b"]);
+  await prompt.progress();
+  expect(prompt.revisionsOf(0)).toEqual([[3]]);
+  expect(paused.flatMap((client) => client.revisionsOf(0))).toHaveLength(15);
+  for (const resume of resumes) resume();
+  await expect.poll(() => paused.map((client) => client.revisionsOf(0))).toEqual(Array(20).fill([[2]]));
+});
+
+/** Deletes 3 MB in the revision 14. */
+async function deleteMuch(before: () => Promise<void>): Promise<void> {
+  for (let i = 0; i < 12; i += 1) await put([`a${i}`], LARGE);
+  await before();
+  const keys = { start: Buffer.from("a"), end: Buffer.from("b") };
+  await settings.store.runAlone({ type: "delete", keys, withPrevious: false });
+}
+
+test("equal watches share a large revision, others wait for room, and later responses keep their order", async () => {
+  const [paused, equal, other] = [new Client(), new Client(), new Client()];
+  let resume = (): void => undefined;
+  await deleteMuch(async () => {
+    for (const client of [paused, equal])
+      await client.watch("a", { rangeEnd: Buffer.from("b"), prevKv: true });
+    await nextTurn();
+    resume = paused.pause();
+  });
+  await equal.progress();
+  await other.watch("a", { rangeEnd: Buffer.from("az"), prevKv: true, startRevision: 14 });
+  const reports = [paused.progress(), other.progress()];
+  await nextTurn();
+  expect([paused, equal, other].map(({ responses }) => responses.length)).toEqual([1, 3, 1]);
+  resume();
+  await Promise.all(reports);
+  for (const client of [paused, equal, other]) expect(client.revisionsOf(0)).toEqual([Array(12).fill(14)]);
+  settings.memory.take("127.0.0.1", 1);
+  expect(settings.memory.hasRoom("127.0.0.1", 3_999_999)).toBe(true);
+});
+
+test("only two watches collect a large revision from the history at a time", async () => {
+  await deleteMuch(async () => undefined);
+  const readers = vi.spyOn(ChangeReader.prototype, "readPage").mock.contexts as ChangeReader[];
+  let most = 0;
+  delayReads(() => {
+    most = Math.max(most, new Set(readers.filter(({ partialBytes }) => partialBytes > 2_000_000)).size);
+    return nextTurn();
+  });
+  const read = async (client: Client): Promise<unknown> => {
+    await client.watch("a", { rangeEnd: Buffer.from("b"), prevKv: true, startRevision: 14 });
+    await client.progress();
+    return client.revisionsOf(0);
+  };
+  expect(await Promise.all(Array.from({ length: 5 }, () => read(new Client())))).toEqual(
+    Array(5).fill([Array(12).fill(14)]),
+  );
+  expect(most).toBe(2);
 });

@@ -7,18 +7,20 @@ import { GRPC_LIMITS } from "../limits.ts";
 import { type Int64, numberOf, type WatchCreate, type WatchEvent, type WatchRequest } from "../messages.ts";
 import { Notifier } from "../notifier.ts";
 import type { QuorumProbe } from "../quorum-probe.ts";
+import { repeated } from "../repeat.ts";
 import { intervalOfRange } from "../store-steps.ts";
-import { CompactedError, sizeOf } from "./change-reader.ts";
+import { CompactedError } from "./change-reader.ts";
+import type { OpenStreams } from "./open-streams.ts";
 import { Watch, type WatchPlan } from "./watch.ts";
 import type { WatchFeeds } from "./watch-feeds.ts";
+import type { WatchMemory } from "./watch-memory.ts";
+import { type Recipient, WatchOutbox } from "./watch-outbox.ts";
 
 /** The id in a response that concerns no watch, or all watches of the stream. */
 const NO_WATCH = -1;
 const LOWEST_KEY = Uint8Array.of(0);
-/** A client that takes fragments gets a revision in parts of this size. */
-const FRAGMENT_BYTES = 1_048_576;
-/** A stream's watches wait for their client after events of this size. */
-const UNREAD_BYTES_MAX = 262_144;
+/** A repetition would not help a watch whose creation has failed with one of these. */
+const LASTING: readonly number[] = [Status.InvalidArgument, Status.Unimplemented, Status.ResourceExhausted];
 
 /** What the streams of watches share. */
 export interface WatchSettings {
@@ -26,22 +28,25 @@ export interface WatchSettings {
   readonly feeds: WatchFeeds;
   readonly quorum: QuorumProbe;
   readonly places: AddressShares;
-  /** How often a watch without events gets the store's revision, if it has asked for that. */
-  readonly progressMillis: number;
+  readonly memory: WatchMemory;
+  readonly streams: OpenStreams;
   readonly unexpected: (error: unknown) => void;
 }
 
-interface OpenWatch {
+interface OpenWatch extends Recipient {
   readonly id: Int64 | number;
   readonly watch: Watch;
   readonly wantsProgress: boolean;
+  readonly firstRevision: number;
+  /** Whether a notification of progress waits for the cluster or for the watch. */
+  isNotifying: boolean;
   /** Whether the watch has had no event in the present interval of progress. */
   isQuiet: boolean;
 }
 
 /**
  * One call of etcd's method `Watch`, which carries any number of watches. Its requests are handled in their
- * order.
+ * order. While the cluster is busy or silent, a request waits, because an error would end all watches.
  */
 export class WatchStream {
   readonly #stream: CallStream<WatchRequest>;
@@ -53,11 +58,16 @@ export class WatchStream {
   /** No event above this revision is sent until a report of progress has been sent. */
   #heldAbove = Number.POSITIVE_INFINITY;
   readonly #reported = new Notifier();
-  #unreadBytes = 0;
+  readonly #outbox: WatchOutbox;
 
   constructor(stream: CallStream<WatchRequest>, settings: WatchSettings) {
     this.#stream = stream;
     this.#settings = settings;
+    this.#outbox = new WatchOutbox(stream, settings.memory, this.#fail);
+  }
+
+  get watches(): Watch[] {
+    return [...this.#watches.values()].map(({ watch }) => watch);
   }
 
   /** Settles when the call is over. As in etcd, the watches go on after the client's last request. */
@@ -65,26 +75,39 @@ export class WatchStream {
     const { call, requests } = this.#stream;
     if (call.requiresLeader)
       call.onClose(this.#settings.quorum.onLost(() => call.end(etcdError("no leader"))));
-    const timer = setInterval(
-      () => void this.#notifyQuietWatches().catch(this.#fail),
-      this.#settings.progressMillis,
-    );
+    this.#settings.streams.add(this);
     const endAll = (): void => {
-      clearInterval(timer);
+      this.#settings.streams.delete(this);
       for (const { watch } of this.#watches.values()) watch.end();
     };
     const closed = new Promise<void>((resolve) => call.onClose(resolve)).then(endAll);
     try {
-      for await (const { create, cancel, progress } of requests) {
-        if (create) await this.#create(create);
-        else if (cancel) await this.#cancel(cancel.watchId);
-        else if (progress) await this.#reportProgress();
-        await call.drained();
+      for await (const request of requests) {
+        await this.#handle(request).catch(this.#fail);
+        await this.#outbox.drained();
       }
       await closed;
     } finally {
       endAll();
     }
+  }
+
+  /** Sends the store's revision to the watches that have asked for it, and have had no event since the last call. */
+  notifyQuietWatches(): void {
+    const all = [...this.#watches.values()];
+    const quiet = all.filter(
+      ({ wantsProgress, isQuiet, isNotifying }) => wantsProgress && isQuiet && !isNotifying,
+    );
+    for (const open of all) open.isQuiet = true;
+    if (quiet.length === 0 || this.#outbox.drained() !== undefined) return;
+    const revision = this.#revision();
+    for (const open of quiet) this.#notify(open, revision).catch(this.#fail);
+  }
+
+  async #handle({ create, cancel, progress }: WatchRequest): Promise<void> {
+    if (create) await this.#create(create);
+    else if (cancel) await this.#cancel(cancel.watchId);
+    else if (progress) await this.#reportProgress();
   }
 
   async #create(request: WatchCreate): Promise<void> {
@@ -113,8 +136,7 @@ export class WatchStream {
   #refuseFor(error: unknown): undefined {
     const known = grpcErrorOf(error);
     if (known?.status === Status.PermissionDenied) this.#refuse(0, reasonOf(known));
-    else if (known?.status === Status.InvalidArgument || known?.status === Status.Unimplemented)
-      this.#refuse(0, known.message);
+    else if (known !== undefined && LASTING.includes(known.status)) this.#refuse(0, known.message);
     else throw error;
   }
 
@@ -123,9 +145,9 @@ export class WatchStream {
     // The request's bytes are views of a large buffer.
     const keys = { start: new Uint8Array(start), end: new Uint8Array(end) };
     const wanted = Math.max(0, numberOf(request.startRevision));
-    const { revision, answer } = await this.#settings.store.ask(
-      { type: "locate", keys, revision: wanted },
-      "located",
+    const { revision, answer } = await repeated(
+      () => this.#settings.store.ask({ type: "locate", keys, revision: wanted }, "located"),
+      this.#isOver,
     );
     const { after, compacted } = answer;
     // etcd has no previous values for the changes of the compacted revision.
@@ -162,10 +184,15 @@ export class WatchStream {
   ): Promise<void> {
     const watch = new Watch(plan, {
       blocked: (revision) => this.#blocked(revision),
-      send: (events) => this.#sendEvents(open, events, fragment),
+      send: (events) => this.#sendEvents(open, events),
       fail: (error) => this.#onFailure(open, error),
     });
-    const open: OpenWatch = { id, watch, wantsProgress: progressNotify, isQuiet: true };
+    const { keys, filters, firstRevision } = plan;
+    const open: OpenWatch = {
+      ...{ id, watch, firstRevision, takesFragments: fragment },
+      ...{ wantsProgress: progressNotify, isQuiet: true, isNotifying: false },
+      selection: () => `${keys.start.join()} ${keys.end.join()} ${filters.join()}`,
+    };
     this.#watches.set(`${id}`, open);
     await watch.run(this.#settings.store, this.#settings.feeds).finally(free);
   }
@@ -179,31 +206,24 @@ export class WatchStream {
   }
 
   #blocked(revision: number): Promise<void> | undefined {
-    if (revision > this.#heldAbove) return this.#reported.wait();
-    if (this.#unreadBytes < UNREAD_BYTES_MAX) return undefined;
-    const drained = this.#stream.call.drained();
-    if (drained === undefined) this.#unreadBytes = 0;
-    return drained;
+    return revision > this.#heldAbove ? this.#reported.wait() : this.#outbox.blocked();
   }
 
-  #sendEvents(open: OpenWatch, events: readonly WatchEvent[], mayFragment: boolean): void {
+  #sendEvents(open: OpenWatch, events: readonly WatchEvent[]): Promise<void> | undefined {
     const revision = events.at(-1)?.kv.modRevision ?? 0;
+    const { store, streams } = this.#settings;
+    const wait = this.#outbox.offer(events, { header: store.header(revision), watchId: open.id }, open);
+    if (wait !== undefined) return wait;
     open.isQuiet = false;
-    for (const event of events) this.#unreadBytes += sizeOf(event);
-    let [first, bytes] = [0, 0];
-    for (const [index, event] of mayFragment ? events.entries() : []) {
-      bytes += sizeOf(event);
-      if (bytes <= FRAGMENT_BYTES || index === first) continue;
-      this.#send(revision, { watchId: open.id, events: events.slice(first, index), fragment: true });
-      [first, bytes] = [index, sizeOf(event)];
-    }
-    this.#send(revision, { watchId: open.id, events: events.slice(first) });
+    streams.sentEvents += events.length;
+    this.#newestSent = Math.max(this.#newestSent, revision);
+    return undefined;
   }
 
   async #cancel(id: Int64): Promise<void> {
     const open = this.#watches.get(`${id}`);
     open?.watch.end();
-    if (open !== undefined) this.#close(open, await this.#settings.store.revision(), {});
+    if (open !== undefined) this.#close(open, await this.#revision(), {});
   }
 
   #close(open: OpenWatch, revision: number, details: object): void {
@@ -217,39 +237,43 @@ export class WatchStream {
    * it and none above.
    */
   async #reportProgress(): Promise<void> {
-    const newest = await this.#settings.store.revision();
+    const newest = await this.#revision();
     const revision = Math.max(newest, this.#newestSent);
     this.#heldAbove = revision;
-    await Promise.all([...this.#watches.values()].map(({ watch }) => watch.reach(revision)));
+    await Promise.all(this.watches.map((watch) => watch.reach(revision)));
     this.#send(revision, { watchId: NO_WATCH });
     this.#heldAbove = Number.POSITIVE_INFINITY;
     this.#reported.notify();
   }
 
-  async #notifyQuietWatches(): Promise<void> {
-    const quiet = [...this.#watches.values()].filter(
-      ({ wantsProgress, isQuiet }) => wantsProgress && isQuiet,
-    );
-    for (const open of this.#watches.values()) open.isQuiet = true;
-    if (quiet.length === 0) return;
-    const revision = await this.#settings.store.revision();
-    const notify = async (open: OpenWatch): Promise<void> => {
-      await open.watch.reach(revision);
-      if (open.watch.through >= revision && this.#watches.get(`${open.id}`) === open)
-        this.#send(Math.min(open.watch.through, this.#heldAbove), { watchId: open.id });
-    };
-    await Promise.all(quiet.map(notify));
+  async #notify(open: OpenWatch, newest: Promise<number>): Promise<void> {
+    open.isNotifying = true;
+    const revision = await newest;
+    await open.watch.reach(revision);
+    open.isNotifying = false;
+    // A client resumes after the notified revision, which must not move a watch before its start.
+    const isDue = open.watch.through >= Math.max(revision, open.firstRevision - 1);
+    if (isDue && this.#watches.get(`${open.id}`) === open)
+      this.#send(Math.min(open.watch.through, this.#heldAbove), { watchId: open.id });
+  }
+
+  #revision(): Promise<number> {
+    return repeated(() => this.#settings.store.revision(), this.#isOver);
   }
 
   #send(revision: number, response: object): void {
     this.#newestSent = Math.max(this.#newestSent, revision);
-    this.#stream.send({ header: this.#settings.store.header(revision), ...response });
+    this.#outbox.send({ header: this.#settings.store.header(revision), ...response });
   }
 
+  readonly #isOver = (): boolean => this.#stream.call.isOver;
+
+  /** etcd's clients resume their watches after `Unavailable` and `Internal`, and after no other status. */
   readonly #fail = (error: unknown): void => {
     const known = grpcErrorOf(error);
     if (known === undefined) this.#settings.unexpected(error);
-    this.#stream.call.end(known ?? new GrpcError(Status.Internal, "the gateway failed"));
+    const status = known?.status === Status.Unknown ? Status.Unavailable : known?.status;
+    this.#stream.call.end(new GrpcError(status ?? Status.Internal, known?.message ?? "the gateway failed"));
   };
 }
 

@@ -10,6 +10,8 @@ import { filterOf, type Scope } from "./watch-scope.ts";
 
 /** A watch that catches up gives way to others after this many pages. */
 const PAGES_PER_TURN = 16;
+/** A watch needs a further turn to collect more of one revision than this. */
+const PARTIAL_BYTES_MAX = 1_048_576;
 
 /** What a watch selects, and where it begins. */
 export interface WatchPlan {
@@ -32,8 +34,8 @@ export interface WatchOutput {
    * again.
    */
   blocked(revision: number): Promise<void> | undefined;
-  /** Sends the events of one revision. */
-  send(events: readonly WatchEvent[]): void;
+  /** Sends the events of one revision. Without room, sends nothing and returns a promise like `blocked`. */
+  send(events: readonly WatchEvent[]): Promise<void> | undefined;
   /** The watch has ended with a {@link CompactedError} or an error of the store. */
   fail(error: unknown): void;
 }
@@ -74,6 +76,11 @@ export class Watch implements Follower {
     return Math.max(this.#through, this.#live?.position.through ?? 0);
   }
 
+  /** Whether the watch waits for its client, or reads the history by itself. */
+  get isBehind(): boolean {
+    return this.#live === undefined;
+  }
+
   /** Sends events, and resolves when the watch has ended. */
   async run(store: EtcdStore, feeds: WatchFeeds): Promise<void> {
     try {
@@ -83,7 +90,7 @@ export class Watch implements Follower {
         else if (isCurrent) await feeds.provide(this.scope, this.#after, (found) => this.#join(found));
         if (this.#feed !== undefined) await this.#follow(this.#feed);
         if (this.#hasEnded) return;
-        isCurrent = await feeds.inTurn(() => this.#catchUp(store));
+        isCurrent = await feeds.catchingUp.run(() => this.#catchUp(store, feeds));
         await this.#idle();
       }
     } catch (error) {
@@ -154,7 +161,7 @@ export class Watch implements Follower {
    * Reads for one turn, which never waits for the client. Resolves with whether the watch has reached the end
    * of the history.
    */
-  async #catchUp(store: EtcdStore): Promise<boolean> {
+  async #catchUp(store: EtcdStore, feeds: WatchFeeds): Promise<boolean> {
     const start = { keys: this.keys, withValues: this.scope.withValues, after: this.#after };
     const reader: ChangeReader = new ChangeReader(store, start, {
       take: (changes) => this.#offer(changes) || reader.close(),
@@ -168,6 +175,7 @@ export class Watch implements Follower {
         pages += 1
       ) {
         const isCurrent = await reader.readPage();
+        if (reader.partialBytes > PARTIAL_BYTES_MAX) await feeds.collecting.run(() => this.#collect(reader));
         if (reader.isClosed) break;
         this.#moveTo(reader);
         if (isCurrent) return true;
@@ -179,34 +187,51 @@ export class Watch implements Follower {
     }
   }
 
+  /** Reads the rest of a large revision, unless the watch could not send it. */
+  async #collect(reader: ChangeReader): Promise<void> {
+    const { after, through, isClosed } = reader;
+    const blocked = isClosed ? undefined : this.#output.blocked(through + 1);
+    if (blocked !== undefined) {
+      this.#wait(blocked, { after, through });
+      reader.close();
+    }
+    while (!reader.isClosed && reader.after === after) await reader.readPage();
+  }
+
   /** Sends the changes of the watch's next revision. Returns false if the watch must wait or has ended. */
   #offer(changes: readonly KeyChange[]): boolean {
     const [first, last] = [changes[0], changes.at(-1)];
     if (first === undefined || last === undefined || last.number <= this.#after) return true;
     const revision = first.event.kv.modRevision;
-    const blocked = this.#output.blocked(revision);
+    const blocked = this.#output.blocked(revision) ?? this.#send(changes, revision);
     if (blocked === undefined) {
-      this.#send(changes, revision);
       this.#after = last.number;
       this.#through = revision;
       return !this.#hasEnded;
     }
+    this.#wait(blocked, { after: first.number - 1, through: revision - 1 });
+    return false;
+  }
+
+  #wait(blocked: Promise<void>, position: WatchFeed["position"]): void {
     this.#isBlocked = true;
-    this.#moveTo({ after: first.number - 1, through: revision - 1 });
+    this.#moveTo(position);
     void blocked.then(() => {
       this.#isBlocked = false;
       this.#changed.notify();
     });
-    return false;
   }
 
-  #send(changes: readonly KeyChange[], revision: number): void {
+  #send(changes: readonly KeyChange[], revision: number): Promise<void> | undefined {
     const { firstRevision, previousAfter, filters } = this.#plan;
     const wanted = changes.filter(({ event }) => !filters.includes(event.type));
-    if (revision < firstRevision || wanted.length === 0) return;
-    if (revision <= previousAfter) this.#output.send(wanted.map(({ event }) => ({ ...event, prevKv: null })));
-    else if (wanted.some(({ lacksValue }) => lacksValue)) this.fail(new CompactedError(revision));
-    else this.#output.send(wanted.map(({ event }) => event));
+    if (revision < firstRevision || wanted.length === 0) return undefined;
+    if (revision <= previousAfter)
+      return this.#output.send(wanted.map(({ event }) => ({ ...event, prevKv: null })));
+    if (!wanted.some(({ lacksValue }) => lacksValue))
+      return this.#output.send(wanted.map(({ event }) => event));
+    this.fail(new CompactedError(revision));
+    return undefined;
   }
 
   #moveTo({ after, through }: WatchFeed["position"]): void {

@@ -1,0 +1,46 @@
+import type { IncomingMessage } from "node:http";
+import type { StatusBackend } from "../gateway/backend/backend.ts";
+import type { HealthService } from "../gateway/etcd/health-service.ts";
+import { type Answer, answerIfRead, json } from "../gateway/http/answer.ts";
+import { HttpError } from "../gateway/http/http-error.ts";
+import { withoutQuery } from "../gateway/http/target.ts";
+import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
+import { STATUS_HANDLERS } from "../gateway/status-routes.ts";
+
+/** The most connections of one port for probes and metrics. */
+const CONNECTIONS_MAX = 64;
+
+interface Options extends Pick<GatewayOptions, "listen" | "unexpected"> {
+  readonly backend: StatusBackend;
+  /** Defined if the gateway serves etcd's API. */
+  readonly health: HealthService | undefined;
+}
+
+/** Serves the probes and metrics of `destiny gateway` to anybody, without TLS. It serves no data. */
+export function openMetricsListener(options: Options): Promise<HttpGateway> {
+  return HttpGateway.open({
+    listen: options.listen,
+    setting: "--listen-metrics-urls",
+    origins: [],
+    limits: {
+      connectionsMax: CONNECTIONS_MAX,
+      commandsMax: CONNECTIONS_MAX / 4,
+      requestTimeoutMillis: REQUEST_TIMEOUT_MILLIS,
+    },
+    answer: async (request) => answerIfRead(request, await answerOf(request, options)),
+    answered: () => undefined,
+    unexpected: options.unexpected,
+  });
+}
+
+/** Probes that were written for etcd have queries, so no query is refused. */
+async function answerOf({ url = "" }: IncomingMessage, { backend, health }: Options): Promise<Answer> {
+  const path = withoutQuery(url);
+  if (path === "/health" && health !== undefined) {
+    const { status, body } = await health.report(path, new URLSearchParams(url.slice(path.length)));
+    return json(body, {}, status);
+  }
+  const handler = path === "/status" ? undefined : STATUS_HANDLERS.get(path);
+  if (handler !== undefined) return handler(backend);
+  throw new HttpError(404, "no-such-path", "There are /livez, /readyz, /metrics and, with --etcd, /health.");
+}
