@@ -67,12 +67,24 @@ test("a message in another client's name ends the connection", async () => {
   expect(await cluster.refusals("-")).toMatchObject({ "client-impostor": 1 });
 });
 
+test("a stranger who knows a client's session is refused", async () => {
+  const { reply } = await honest.put("shown", "in a receipt");
+  raw = await RawClient.open(cluster, 0);
+  raw.send({
+    type: "hello",
+    cluster: cluster.local.description.cluster,
+    client: reply.client + reply.request?.session,
+  });
+  await until("an answer", () => raw!.received.length > 0);
+  expect(refusals(raw)).toEqual([RefusalCode.BadSignature]);
+});
+
 test("a used timestamp with another command is refused, and the first command stays", async () => {
   const { key } = keyOf(seed);
   const { reply } = await honest.put("reused", "first");
   const name = reply.client + reply.request?.session;
   for (const replica of [0, 1, 2]) {
-    raw = await RawClient.greet(cluster, replica, name);
+    raw = await RawClient.greet(cluster, replica, name, key);
     const fields = { client: name, timestamp: reply.timestamp, operations: [put("reused")] };
     raw.send({ type: "submit", request: requestOf(cluster, key, fields) });
     await until("the refusal", () => refusals(raw!).includes(RefusalCode.TimestampUsed));

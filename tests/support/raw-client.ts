@@ -1,6 +1,10 @@
 import { connect, type TLSSocket } from "node:tls";
-import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { decodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
+import { CLIENT_PROTOCOL, SIGNING_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { hellosOf } from "@destiny/client/links/hellos";
+import { bindingOf, fingerprintOf } from "@destiny/client/links/open-tls";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { decodeNotice } from "@destiny/core/wire/client-link";
 import {
   type ClientMessage,
   decodeReplicaMessage,
@@ -24,30 +28,43 @@ export class RawClient {
 
   private constructor(socket: TLSSocket) {
     this.#socket = socket;
-    const parser = new FrameParser(REPLY_BYTES_MAX, (frame) =>
-      this.received.push(decodeReplicaMessage(frame)),
-    );
+    const parser = new FrameParser(REPLY_BYTES_MAX, (frame) => {
+      if ((decodeNotice(frame) ?? decodeEpochNotice(frame)) === null)
+        this.received.push(decodeReplicaMessage(frame));
+    });
     socket.on("data", (chunk: Buffer) => parser.push(chunk));
     socket.on("error", () => undefined);
   }
 
-  static async open(cluster: TestCluster, replica: ReplicaId): Promise<RawClient> {
+  static async open(
+    cluster: TestCluster,
+    replica: ReplicaId,
+    protocol: string = CLIENT_PROTOCOL,
+  ): Promise<RawClient> {
     const address = cluster.local.description.replicas[replica];
     if (address === undefined) throw new Error(`there is no replica ${replica}`);
     const socket = connect({
       host: address.clientHost,
       port: address.clientPort,
-      ALPNProtocols: [CLIENT_PROTOCOL],
+      ALPNProtocols: [protocol],
       rejectUnauthorized: false,
     });
     await new Promise((resolve, reject) => socket.once("secureConnect", resolve).once("error", reject));
     return new RawClient(socket);
   }
 
-  /** The same, past its hello in this client's name. */
-  static async greet(cluster: TestCluster, replica: ReplicaId, client: Digest): Promise<RawClient> {
-    const raw = await RawClient.open(cluster, replica);
-    raw.send({ type: "hello", cluster: cluster.local.description.cluster, client });
+  /** The same, past its hello in this client's name. With a key, the hello is signed. */
+  static async greet(
+    cluster: TestCluster,
+    replica: ReplicaId,
+    client: Digest,
+    key?: Ed25519Key,
+  ): Promise<RawClient> {
+    const raw = await RawClient.open(cluster, replica, key && SIGNING_PROTOCOL);
+    const { cluster: name } = cluster.local.description;
+    const channel = { fingerprint: fingerprintOf(raw.#socket) ?? "", binding: bindingOf(raw.#socket) };
+    if (key === undefined) raw.send({ type: "hello", cluster: name, client });
+    else raw.write(encodeFrame(hellosOf(name, client, key).signHello(channel)));
     await until("a welcome", () => raw.received.some(({ type }) => type === "welcome"));
     return raw;
   }

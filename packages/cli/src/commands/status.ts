@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { clientWarningsOf } from "@destiny/node/gateway/live/client-warnings";
 import { failuresOf } from "@destiny/node/gateway/live/cluster-view";
 import { conversionRemarksOf } from "@destiny/node/gateway/live/conversion-remarks";
 import { divergences } from "@destiny/node/gateway/live/divergences";
@@ -128,6 +129,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     const reports = statuses.filter((each) => each !== null);
     for (const line of [
       ...conversionRemarksOf(reports),
+      ...clientWarningsOf(reports),
       ...timeWarningsOf(reports),
       ...quotaWarningsOf(reports),
     ])

@@ -2,7 +2,6 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ClientId } from "@destiny/core/wire/client-id";
-import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { runningMillis } from "@destiny/system/time/running-time";
@@ -12,6 +11,7 @@ import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
+import { hellosOf } from "../links/hellos.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/link-user.ts";
 import type { LocalLink } from "../links/local-links.ts";
@@ -216,12 +216,12 @@ export class Client {
    */
   seekNearest(): void {
     if (this.#parts.options.coordinator !== "nearest") return;
-    keepNearest(
-      this,
-      (replica) => this.#session.prefer(replica, now()),
-      this.#lifetime.signal,
-      this.#parts.first !== undefined,
-    );
+    keepNearest(this, {
+      key: this.#parts.key,
+      prefer: (replica) => this.#session.prefer(replica, now()),
+      signal: this.#lifetime.signal,
+      isPlaced: this.#parts.first !== undefined,
+    });
   }
 
   /** Called when an epoch has ended. Closes the links, because replica ids may change. */
@@ -295,12 +295,8 @@ export class Client {
   }
 
   #dial(replica: ReplicaId): void {
-    const hello = encodeClientMessage({
-      type: "hello",
-      cluster: this.#cluster.cluster,
-      client: this.#clientId,
-    });
-    const user = { client: this.#clientId, hello, events: this.#createLinkEvents() };
+    const hellos = hellosOf(this.#cluster.cluster, this.#clientId, this.#parts.key);
+    const user = { ...hellos, events: this.#createLinkEvents() };
     const { replicas, epoch = 0 } = this.#cluster;
     const address = replicas[replica];
     const link =

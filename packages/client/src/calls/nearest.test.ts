@@ -1,7 +1,6 @@
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
-import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
@@ -77,7 +76,7 @@ test("replicas say in time whether they are crowded", async () => {
 
 test("a client with a key of its own finds a replica that is clearly nearer, and no other", async () => {
   const cluster = await replicasAt([300, 600, 0]);
-  const client = toDigest(openEd25519().publicKeyFromSeed(seedFor(0, 3)));
+  const client = openEd25519().keyFromSeed(seedFor(0, 3));
   const { signal } = new AbortController();
   expect(await findNearer(cluster, client, 0, signal)).toBe(2);
   expect(await findNearer(cluster, client, 2, signal)).toBeUndefined();

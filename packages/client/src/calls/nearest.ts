@@ -1,12 +1,12 @@
 import { randomBytes, randomInt } from "node:crypto";
-import { DIGEST_BYTES, type Digest, type Micros, type ReplicaId } from "@destiny/core/kernel/ids";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { Notice } from "@destiny/core/wire/client-link";
-import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { drawClientId } from "../links/draw-session.ts";
+import { hellosOf } from "../links/hellos.ts";
 import { type Link, LinkPool } from "../links/link-pool.ts";
 import type { FullOptions } from "./connect-options.ts";
 
@@ -37,16 +37,16 @@ const SEEK_AGAIN_MILLIS = 600_000;
 let lastBucket: number | undefined;
 
 /**
- * The replica at which a new client should begin, if the options prefer one. `client` is a key that the
+ * The replica at which a new client should begin, if the options prefer one. `key` is one that the
  * cluster admits.
  */
 export async function firstCoordinator(
   cluster: ClusterDescription,
   { coordinator, connectMillis }: FullOptions,
-  client?: Digest,
+  key?: Ed25519Key,
 ): Promise<ReplicaId | undefined> {
   if (coordinator === "nearest")
-    return drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)), client);
+    return drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)), key);
   return coordinator === "assigned" ? undefined : coordinator;
 }
 
@@ -56,8 +56,14 @@ export async function drawSeed(cluster: ClusterDescription, options: FullOptions
   return wanted === undefined ? randomBytes(SEED_BYTES) : seedFor(wanted, cluster.faults.n);
 }
 
+interface Search {
+  readonly key: Ed25519Key;
+  readonly prefer: (replica: ReplicaId) => void;
+  readonly signal: AbortSignal;
+  readonly isPlaced: boolean;
+}
+
 interface LocatedClient {
-  readonly id: Digest;
   readonly cluster: ClusterDescription;
   readonly coordinator: ReplicaId | null;
 }
@@ -66,17 +72,12 @@ interface LocatedClient {
  * Calls `prefer` with the nearest replica shortly after the start, unless the client `isPlaced` there, and
  * later with any replica that is clearly nearer than the client's coordinator. Stops when the signal aborts.
  */
-export function keepNearest(
-  client: LocatedClient,
-  prefer: (replica: ReplicaId) => void,
-  signal: AbortSignal,
-  isPlaced = false,
-): void {
+export function keepNearest(client: LocatedClient, { key, prefer, signal, isPlaced }: Search): void {
   const seek = async (isFirst: boolean): Promise<void> => {
-    const { id, cluster, coordinator } = client;
+    const { cluster, coordinator } = client;
     let found: ReplicaId | undefined;
-    if (isFirst) found = await drawNearest(cluster, signal, id);
-    else if (coordinator !== null) found = await findNearer(cluster, id, coordinator, signal);
+    if (isFirst) found = await drawNearest(cluster, signal, key);
+    else if (coordinator !== null) found = await findNearer(cluster, key, coordinator, signal);
     if (signal.aborted) return;
     if (found !== undefined && cluster === client.cluster) prefer(found);
     timer = setTimeout(() => void seek(false), SEEK_AGAIN_MILLIS).unref();
@@ -101,10 +102,10 @@ export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {
 export async function drawNearest(
   cluster: ClusterDescription,
   signal: AbortSignal,
-  client: Digest = toDigest(randomBytes(DIGEST_BYTES)),
+  key: Ed25519Key = openEd25519().keyFromSeed(randomBytes(SEED_BYTES)),
 ): Promise<ReplicaId | undefined> {
   const replicas = sampleReplicas(cluster);
-  const answers = await measureRoundTrips({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS });
+  const answers = await measureRoundTrips({ cluster, key, replicas, signal, graceMillis: GRACE_MILLIS });
   if (answers.hasBuckets !== true) return chooseFrom(answers);
   // Buckets rotate among the leaders, so none is near, and a client cannot move later.
   lastBucket = (lastBucket ?? randomInt(cluster.faults.n)) + 1;
@@ -130,7 +131,7 @@ export function chooseFrom({ trips, crowded }: Answers): ReplicaId | undefined {
  */
 export async function findNearer(
   cluster: ClusterDescription,
-  client: Digest,
+  key: Ed25519Key,
   coordinator: ReplicaId,
   signal: AbortSignal,
 ): Promise<ReplicaId | undefined> {
@@ -139,7 +140,7 @@ export async function findNearer(
   let nearest: ReplicaId | undefined;
   for (let i = 0; i < MEASUREMENTS_BEFORE_MOVE && !signal.aborted; i += 1) {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(MEASUREMENT_MILLIS)]);
-    const { trips } = await measureRoundTrips({ cluster, client, replicas, signal: limit });
+    const { trips } = await measureRoundTrips({ cluster, key, replicas, signal: limit });
     for (const [replica, trip] of trips) {
       least.set(replica, Math.min(trip, least.get(replica) ?? trip));
     }
@@ -162,7 +163,7 @@ function sampleReplicas({ replicas }: ClusterDescription): ReplicaId[] {
 
 interface RoundTripSurvey {
   readonly cluster: ClusterDescription;
-  readonly client: Digest;
+  readonly key: Ed25519Key;
   readonly replicas: readonly ReplicaId[];
   /** Ends the survey. */
   readonly signal: AbortSignal;
@@ -210,9 +211,8 @@ async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
     };
     const events = { up, down: settle, message: () => undefined, notice };
     links = replicas.map((replica) => {
-      const client = drawClientId(cluster, survey.client, replica);
-      const hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client });
-      return pool.open(replica, { client, hello, events });
+      const client = drawClientId(cluster, toDigest(survey.key.publicKey), replica);
+      return pool.open(replica, { ...hellosOf(cluster.cluster, client, survey.key), events });
     });
   });
   clearTimeout(grace);

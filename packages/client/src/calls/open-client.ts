@@ -1,5 +1,4 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { LinkPool } from "../links/link-pool.ts";
@@ -26,7 +25,7 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
   const key = openEd25519().keyFromSeed(seed);
   const hasNewKey = options.seed === undefined;
   const choosesFirst = !hasNewKey && rulesOf(cluster).clientSessions && options.awaitReplicas !== false;
-  const first = choosesFirst ? await firstCoordinator(cluster, full, toDigest(key.publicKey)) : undefined;
+  const first = choosesFirst ? await firstCoordinator(cluster, full, key) : undefined;
   const opened =
     options.proofs === undefined
       ? await openProofVerifier(cluster, options.log)

@@ -10,9 +10,13 @@ const NOTICE_PROTOCOL = "destiny-client/2";
 /** The client protocol that also has certified reads (`core/wire/client-reads`). */
 const READ_PROTOCOL = "destiny-client/3";
 /** The client protocol that also has inquiries, and reports of the queue in its notices. */
-export const INQUIRY_PROTOCOL = "destiny-client/5";
+const INQUIRY_PROTOCOL = "destiny-client/5";
+/** The client protocol that also has signed hellos (`core/wire/signed-hello`). */
+export const SIGNING_PROTOCOL = "destiny-client/6";
+/** The protocols that have inquiries, in order of preference. */
+export const INQUIRY_PROTOCOLS: readonly string[] = [SIGNING_PROTOCOL, INQUIRY_PROTOCOL];
 /** The protocols that have notices of the epoch, in order of preference. */
-export const FOLLOWING_PROTOCOLS: readonly string[] = [INQUIRY_PROTOCOL, FOLLOWING_PROTOCOL];
+export const FOLLOWING_PROTOCOLS: readonly string[] = [...INQUIRY_PROTOCOLS, FOLLOWING_PROTOCOL];
 /** The protocols that have certified reads. */
 export const READ_PROTOCOLS: readonly unknown[] = [...FOLLOWING_PROTOCOLS, READ_PROTOCOL];
 /** The protocols that have heartbeats and notices. */

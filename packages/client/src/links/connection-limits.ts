@@ -28,8 +28,18 @@ export function refusalAtLimit(client: Digest, limit: ConnectionLimit, value: nu
  */
 export const UNLISTED_REASON = "this client may not submit: its key is not in the genesis";
 
+/** Stands in the place of the coordinator in the refusal of a hello that lacks a valid signature. */
+const UNSIGNED = 1;
+
+/** The refusal of a hello that lacks a valid signature. Libraries up to 0.5.0 read only its code. */
+export function refusalAsUnsigned(client: Digest, code: RefusalCode): Refusal {
+  return { type: "refusal", client, code, timestamp: 0, coordinator: UNSIGNED };
+}
+
 /** Says why a replica refused a hello. */
 export function describeRefusedHello({ code, timestamp: value, coordinator: limit }: Refusal): string {
+  if (code !== RefusalCode.Busy && limit === UNSIGNED)
+    return "the replica demands a hello that is signed for this connection: use a library and a gateway above version 0.5.0";
   if (code === RefusalCode.NotAdmitted) return UNLISTED_REASON;
   if (code !== RefusalCode.Busy) return describeRefusal(code);
   switch (limit) {

@@ -1,12 +1,13 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { type ClientId, clientIdOf, SESSION_BYTES } from "@destiny/core/wire/client-id";
+import { type ClientId, clientIdOf, SESSION_BYTES, SIGNING_PREFIX } from "@destiny/core/wire/client-id";
 import type { ClusterDescription } from "../cluster-description.ts";
 
 /**
  * Draws the id of a client session. Two of its bytes select the session's first coordinator
- * (`defaultCoordinatorOf`): the given replica, or the default coordinator of the given key.
+ * (`defaultCoordinatorOf`): the given replica, or the default coordinator of the given key. Its prefix tells
+ * replicas to demand a signed hello.
  */
 export function drawSession(
   first: ReplicaId | Digest,
@@ -16,6 +17,7 @@ export function drawSession(
   const selector =
     typeof first === "number" ? [first >> 8, first] : [first.charCodeAt(29), first.charCodeAt(30)];
   session.set(selector, SESSION_BYTES - 3);
+  session.set(Array.from(SIGNING_PREFIX, (byte) => byte.charCodeAt(0)));
   return session;
 }
 

@@ -2,6 +2,8 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
 import type { ReadReply } from "@destiny/core/wire/client-reads";
 import type { Reply } from "@destiny/core/wire/reply";
+import type { Channel } from "@destiny/core/wire/signed-hello";
+import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 
 /** The events that a link reports to each of its clients. */
 export interface LinkEvents {
@@ -23,7 +25,9 @@ export interface LinkEvents {
 /** A client that uses a link: a TLS connection, a relay at a gateway, or a link within one process. */
 export interface LinkUser {
   readonly client: Digest;
-  /** The client's encoded hello, the first message that the client sends on each connection. */
+  /** The client's unsigned hello, which opens a relay, and which replicas up to 0.5.0 get. */
   readonly hello: Uint8Array;
+  /** Gives the signed hello for one connection. A relay must ask its page, and so returns a promise. */
+  readonly signHello?: ((channel: Channel) => MaybePromise<Uint8Array>) | undefined;
   readonly events: LinkEvents;
 }

@@ -6,6 +6,8 @@ import {
   type SecureContext,
   type TLSSocket,
 } from "node:tls";
+import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
+import { toDigest } from "@destiny/core/wire/reader";
 import { type OpenSocket, openSocket, type Target } from "./open-socket.ts";
 
 /** Callbacks for the outcome of a connection attempt. Exactly one of them is called. */
@@ -43,6 +45,13 @@ export function clientContext(): SecureContext {
 export function fingerprintOf(socket: TLSSocket): string | undefined {
   if (socket.isSessionReused()) return undefined;
   return socket.getPeerX509Certificate()?.fingerprint256.replaceAll(":", "").toLowerCase();
+}
+
+/** The bytes that only the two ends of this TLS session derive, under its ALPN protocol (RFC 8446, 7.5). */
+export function bindingOf(socket: TLSSocket): Digest {
+  return toDigest(
+    socket.exportKeyingMaterial(DIGEST_BYTES, `EXPORTER-${socket.alpnProtocol}`, Buffer.alloc(0)),
+  );
 }
 
 /** Opens a TCP connection to the target, and performs the TLS handshake. */

@@ -26,12 +26,13 @@ import {
   FOLLOWING_PROTOCOLS,
   NOTICE_PROTOCOLS,
   READ_PROTOCOLS,
+  SIGNING_PROTOCOL,
 } from "./client-protocols.ts";
 import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
 import type { LinkUser } from "./link-user.ts";
 import type { OpenSocket } from "./open-socket.ts";
-import { fingerprintOf, openTls } from "./open-tls.ts";
+import { bindingOf, fingerprintOf, openTls } from "./open-tls.ts";
 import { RequestWriter } from "./request-writer.ts";
 
 /** Timeout from the start of a connection attempt to the replica's welcome. */
@@ -101,6 +102,8 @@ export class ReplicaLink {
   /** Ends the connection, or the attempt to open one; undefined if there is neither. */
   #disconnect: ((reason: Error) => void) | undefined;
   #takesReads = false;
+  /** What hellos are signed for; undefined if the replica knows no signed hellos. */
+  #binding: Digest | undefined;
   /**
    * Whether the replica is still in an earlier epoch than this link. The replica's messages are ignored while
    * this holds.
@@ -233,10 +236,21 @@ export class ReplicaLink {
   }
 
   #sendHello(attachment: Attachment): void {
+    const [{ user }, { fingerprint }] = [attachment, this.#options.address];
+    const [binding, writer] = [this.#binding, this.#writer];
+    const hello = (binding !== undefined && user.signHello?.({ fingerprint, binding })) || user.hello;
+    if (!(hello instanceof Promise)) return this.#writeHello(attachment, hello);
+    // A page may never answer, so its connection frees its places among the handshakes of both ends.
+    this.#leaveQueue?.();
+    writer?.write(HEARTBEAT);
+    void hello.then((signed) => writer === this.#writer && this.#writeHello(attachment, signed));
+  }
+
+  #writeHello(attachment: Attachment, hello: Uint8Array): void {
     this.#awaitingWelcome.push(attachment);
     attachment.greetedAt = performance.now();
     this.#hasSent = true;
-    this.#writer?.write(attachment.user.hello);
+    this.#writer?.write(hello);
   }
 
   #beginProtocol(socket: TLSSocket, fail: (error: Error) => void): void {
@@ -258,6 +272,7 @@ export class ReplicaLink {
       if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
     });
     this.#writer = new RequestWriter(socket);
+    this.#binding = socket.alpnProtocol === SIGNING_PROTOCOL ? bindingOf(socket) : undefined;
     this.#takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
     if (NOTICE_PROTOCOLS.includes(socket.alpnProtocol)) {
       const { heartbeatMillis = HEARTBEAT_MILLIS } = this.#options;

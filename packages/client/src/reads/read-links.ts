@@ -1,12 +1,12 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientId } from "@destiny/core/wire/client-id";
-import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeReadMessage, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { type Preamble, readRequestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { UNLISTED_REASON } from "../links/connection-limits.ts";
+import { hellosOf } from "../links/hellos.ts";
 import type { Link, LinkSource } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/link-user.ts";
 
@@ -82,9 +82,8 @@ export class ReadLinks {
   }
 
   #dial(replica: ReplicaId): Link | null {
-    const client = this.#client;
-    const hello = encodeClientMessage({ type: "hello", cluster: this.#preamble.cluster, client });
-    const link = this.#pool.open(replica, { client, hello, events: this.#createLinkEvents() });
+    const hellos = hellosOf(this.#preamble.cluster, this.#client, this.#key);
+    const link = this.#pool.open(replica, { ...hellos, events: this.#createLinkEvents() });
     if (link !== null) this.#links.set(replica, link);
     return link;
   }

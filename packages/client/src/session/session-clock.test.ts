@@ -43,6 +43,14 @@ test("a client whose clock is right waits for nobody", () => {
   expect(stage.dialled).toEqual([0]);
 });
 
+test("an idle client asks the other replicas again when its coordinator reports a higher floor", () => {
+  const stage = reset();
+  for (const from of [0, 1]) stage.notice(from, 0);
+  stage.up(0, 0);
+  stage.notice(0, in2026);
+  expect(stage.dialled).toEqual([0, 1, 2]);
+});
+
 test("a liar can neither use up a client's timestamps nor hold it back for long", () => {
   const stage = reset();
   stage.notice(0, 2 ** 48 - 1);

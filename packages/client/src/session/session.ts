@@ -169,7 +169,7 @@ export class Session {
 
   /**
    * Handles a replica's notice, which includes this client's latest used timestamp. If fewer than f + 1
-   * replicas have reported and one says that our next timestamp is used, the other replicas are asked too.
+   * replicas say that our next timestamp is used, the other replicas are asked too.
    */
   notice(replica: ReplicaId, notice: Notice, now: Micros): void {
     if (this.#closed) return;
@@ -180,7 +180,7 @@ export class Session {
     this.#signer.reservation?.pass(latest);
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
-    if (this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming)) this.#links.dialAll();
+    if (latest >= this.#signer.timestamps.upcoming) this.#links.dialAll();
     this.#advance(now);
     this.#permit.returnUnused();
   }

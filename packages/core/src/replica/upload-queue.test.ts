@@ -58,3 +58,28 @@ test("clients that are silent for 10 s lose their places", () => {
   pass(10, false);
   expect([queue.waiting.size, queue.permitted.size]).toEqual([0, 0]);
 });
+
+test.each([
+  [4, 0],
+  [0.5, 0],
+  [4, 3_000],
+])("500 keys that hold each permit for %d s and send %i bytes delay nobody after 25 s", (seconds, bytes) => {
+  const { queue, told, pass } = stageOf(500, 1e6);
+  for (let passed = 0; passed < 25; passed += seconds) {
+    pass(seconds);
+    for (const client of [...queue.permitted.keys()]) {
+      if (bytes > 0) queue.onExecuted(client, bytes);
+      else queue.ask(client, 0);
+      queue.ask(client, BYTES);
+    }
+  }
+  queue.ask("new", BYTES);
+  expect(told.get("new")).toBe(0);
+});
+
+test("a key passes the 500 waiting sessions of another key", () => {
+  const { queue, told } = stageOf(0);
+  for (let i = 0; i < 500; i += 1) queue.ask("k".repeat(32) + i, BYTES);
+  queue.ask("other", BYTES);
+  expect([told.get("other"), queue.permitted.size]).toEqual([0, 3]);
+});

@@ -22,6 +22,14 @@ const NO_SESSION = "\0".repeat(SESSION_BYTES);
 /** The session under which the client table stores the floor of an identity. No request may name it. */
 export const EVICTED_SESSIONS: string = "\xff".repeat(SESSION_BYTES);
 
+/** The first bytes of a session whose library signs its hellos. */
+export const SIGNING_PREFIX = "\xa7sig";
+
+/** Whether replicas serve this id only after a signed hello, whichever protocol a connection speaks. */
+export function needsSignedHello(client: ClientId): boolean {
+  return client.startsWith(SIGNING_PREFIX, DIGEST_BYTES);
+}
+
 /** Whether the id names a client session. */
 export function hasSession(client: ClientId): boolean {
   return client.length > DIGEST_BYTES;

@@ -51,10 +51,7 @@ export interface Inquiry {
 
 /** A message from a client to a replica. */
 export type ClientMessage =
-  /**
-   * The first message of a connection. It names the cluster, and the client whose replies go to this
-   * connection.
-   */
+  /** The first message of a client, where one end does not know signed hellos (`signed-hello.ts`). */
   | { readonly type: "hello"; readonly cluster: Digest; readonly client: ClientId }
   | { readonly type: "submit"; readonly request: Request }
   | { readonly type: "inquire"; readonly inquiry: Inquiry }

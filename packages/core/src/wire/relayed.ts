@@ -63,3 +63,9 @@ export function epochOfHeartbeat({ message }: Relayed): number {
 export function isHeartbeat({ replica }: Relayed): boolean {
   return replica === NO_REPLICA;
 }
+
+/**
+ * The recipient of the empty message by which a page announces that it answers challenges. No replica has
+ * this id, so older gateways ignore the message.
+ */
+export const SIGNS_HELLOS: ReplicaId = 0xfffe;

@@ -75,6 +75,8 @@ export const Purpose = {
   SignerApproval: 26,
   /** An external signer's signatures over its own public keys and address. */
   SignerCard: 27,
+  /** A client's signature over its hello on one connection. */
+  Hello: 28,
 } as const;
 export type Purpose = (typeof Purpose)[keyof typeof Purpose];
 
@@ -234,6 +236,11 @@ export function readStatement(preamble: Preamble, subject: Digest, answer: Diges
  */
 export function readRequestStatement(preamble: Preamble, replica: ReplicaId, request: Digest): Uint8Array {
   return writePreamble(preamble, Purpose.ReadRequest).u16(replica).digest(request).finish();
+}
+
+/** The statement that a client signs to prove its key on one connection (`signed-hello.ts`). */
+export function helloStatement(cluster: Digest, subject: Uint8Array): Uint8Array {
+  return writePreamble({ cluster, configuration: 0 }, Purpose.Hello, subject.length).raw(subject).finish();
 }
 
 /** The statement of a share of a handover. `subject` is the digest that `handoverClaim` computes. */

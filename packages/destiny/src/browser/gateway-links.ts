@@ -3,12 +3,13 @@ import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import type { Link } from "@destiny/client/links/link-pool";
 import type { LinkUser } from "@destiny/client/links/link-user";
 import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeNotice, type Notice } from "@destiny/core/wire/client-link";
 import { decodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { decodeReadReply, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
-import { decodeBroken, type Relayed } from "@destiny/core/wire/relayed";
+import { decodeBroken, type Relayed, SIGNS_HELLOS } from "@destiny/core/wire/relayed";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
+import { decodeChallenge, encodeChallenge } from "@destiny/core/wire/signed-hello";
 import { GatewayRelay, type RelayEvents } from "./gateway-relay.ts";
 
 const RETRY_MIN_MILLIS = 50;
@@ -33,6 +34,8 @@ interface Gateway {
   epoch: number;
   /** The replicas to which the relay has a link, and the coordinator that each of them named. */
   readonly welcomes: Map<ReplicaId, ReplicaId>;
+  /** The replicas that the relay was asked to reach. The gateway gets a signed hello for no other replica. */
+  readonly dialled: Map<ReplicaId, LinkUser>;
 }
 
 /**
@@ -55,6 +58,7 @@ export class GatewayLinks {
       failures: 0,
       epoch: 0,
       welcomes: new Map(),
+      dialled: new Map(),
     }));
   }
 
@@ -103,7 +107,17 @@ export class GatewayLinks {
       ended: (reason) => this.#ended(gateway, reason),
     };
     gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, this.#token);
+    if (gateway.dialled.size === 0 && path.user.signHello !== undefined)
+      gateway.relay.send(SIGNS_HELLOS, new Uint8Array(0));
+    gateway.dialled.set(replica, path.user);
     gateway.relay.send(replica, new Uint8Array(0));
+  }
+
+  async #answerChallenge({ dialled, relay }: Gateway, replica: ReplicaId, binding: Digest): Promise<void> {
+    const fingerprint = this.epochs?.cluster.replicas[replica]?.fingerprint;
+    if (fingerprint === undefined) return;
+    const signedHello = await dialled.get(replica)?.signHello?.({ fingerprint, binding });
+    if (signedHello !== undefined) relay?.send(replica, encodeChallenge(binding, signedHello));
   }
 
   #close(replica: ReplicaId): void {
@@ -113,6 +127,8 @@ export class GatewayLinks {
   }
 
   #receive(gateway: Gateway, { replica, message }: Relayed): void {
+    const challenge = decodeChallenge(message);
+    if (challenge !== null) return void this.#answerChallenge(gateway, replica, challenge.binding);
     const path = this.#paths.get(replica);
     const broken = decodeBroken(message);
     if (path === undefined) {
@@ -199,6 +215,7 @@ function forgetRelay(gateway: Gateway): void {
   gateway.relay?.close();
   gateway.relay = undefined;
   gateway.welcomes.clear();
+  gateway.dialled.clear();
 }
 
 /**

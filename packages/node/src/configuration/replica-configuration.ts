@@ -53,6 +53,8 @@ export interface ReplicaConfiguration {
   readonly hostNames: readonly string[];
   /** As {@link ReplicaSettings.tokenFile}, absolute. */
   readonly tokenFile?: string | undefined;
+  /** As {@link ReplicaSettings.refuseOldClients}. */
+  readonly refuseOldClients?: boolean | undefined;
   readonly dataDirectory: string;
   /** Present if the description marks this replica's signer as external. `signerDirectory` is then unused. */
   readonly externalSigner?: ExternalSigner | undefined;
@@ -126,6 +128,7 @@ export function configurationIn(
     listen: listenAfterMoves(settings.listen, entries),
     origins: settings.origins,
     hostNames: settings.hostNames ?? [],
+    refuseOldClients: settings.refuseOldClients,
     tokenFile: settings.tokenFile && resolve(directory, settings.tokenFile),
     dataDirectory: resolve(directory, settings.data),
     externalSigner: self.signer.external && externalSignerIn(directory, keys, settings.signerAddress),

@@ -74,6 +74,8 @@ export interface ReplicaSettings {
    * a second.
    */
   readonly tokenFile?: string | undefined;
+  /** Whether to refuse libraries and gateways up to version 0.5.0, which do not prove their keys. */
+  readonly refuseOldClients?: boolean | undefined;
   /** Folder of the store. */
   readonly data: string;
   /** Folder of the trusted signer. */
@@ -162,6 +164,7 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   origins: z.array(originShape).max(ORIGINS_MAX).default([]),
   hostNames: z.array(hostNameShape).max(HOST_NAMES_MAX).optional(),
   tokenFile: pathShape.optional(),
+  refuseOldClients: z.boolean("must be true or false").optional(),
   data: pathShape,
   signer: pathShape,
   signerAddress: hostPort.optional(),

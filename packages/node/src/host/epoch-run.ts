@@ -200,7 +200,9 @@ export class EpochRun {
     await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);
     if (this.#approvals !== undefined) this.#logAwaitedApproval();
     const exports = new ExportServer({ configuration, store: disk.store, log, share: this.links.background });
-    const clients = await openClientServer(configuration, { driver, replica, port, refusals, exports });
+    const plainReplies = plainRepliesOf(epoch, this.shared.known.all);
+    const parts = { driver, replica, port, refusals, exports, log, plainReplies };
+    const clients = await openClientServer(configuration, parts);
     this.#clients = clients;
     this.#stopList.onStop(() => clients.close());
     const stopServing = this.shared.localClients.serve({
@@ -360,4 +362,9 @@ export class EpochRun {
 function hasGainedProofs(epochs: readonly Genesis[]): boolean {
   const proves = epochs.map(provesReplies);
   return proves[0] === false && proves.at(-1) === true;
+}
+
+function plainRepliesOf(epoch: Genesis, epochs: readonly Genesis[]): "all" | "without-epochs" | undefined {
+  if (!provesReplies(epoch)) return "all";
+  return hasGainedProofs(epochs) ? "without-epochs" : undefined;
 }

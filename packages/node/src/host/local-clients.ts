@@ -7,7 +7,7 @@ import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { isTimestampRefusal } from "../transport/clients/client-server.ts";
+import { isTimestampRefusal } from "../transport/clients/client-sender.ts";
 
 /** A replica's position in one epoch. */
 export interface Seat {

@@ -127,6 +127,8 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   /** Progress of the state transfer, in pages; null if there is no transfer. */
   readonly transfer: TransferProgress | null;
   readonly clients: number;
+  /** Connected clients whose libraries do not prove their keys. Absent up to version 0.5.0. */
+  readonly oldClients?: number | undefined;
   readonly queuedBytes: number;
   readonly instances: readonly InstanceStatus[];
   /** Counts of refused input from peers and clients, keyed by `peer reason`. */
@@ -193,6 +195,7 @@ export function statusReport(
     lag,
     transfer,
     clients,
+    oldClients: status.clients.oldClients,
     queuedBytes,
     time: core.time,
     quota: core.quota,

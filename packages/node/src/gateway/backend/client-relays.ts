@@ -4,7 +4,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { type Link, LinkPool, type LinkPoolOptions } from "@destiny/client/links/link-pool";
 import type { LinkUser } from "@destiny/client/links/link-user";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import {
   decodeClientMessage,
@@ -22,7 +22,9 @@ import {
   encodeRelayed,
   HEARTBEAT_MILLIS,
   RELAYED_OVERHEAD_BYTES,
+  SIGNS_HELLOS,
 } from "@destiny/core/wire/relayed";
+import { decodeChallenge, encodeChallenge } from "@destiny/core/wire/signed-hello";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { AddressShares } from "../http/address-shares.ts";
 import { HttpError } from "../http/http-error.ts";
@@ -40,6 +42,10 @@ interface Relay {
   readonly user: Pick<LinkUser, "client" | "hello">;
   readonly links: Map<ReplicaId, Link>;
   readonly response: ServerResponse;
+  /** Whether the client answers challenges. Pages up to version 0.5.0 do not. */
+  signsHellos: boolean;
+  /** The newest challenge for each replica. */
+  readonly challenges: Map<ReplicaId, { readonly binding: Digest; resolve(signedHello: Uint8Array): void }>;
   /**
    * Heartbeats since the client's last request. Null until it acknowledges one: clients before version 0.3.0
    * never do.
@@ -97,6 +103,8 @@ export class ClientRelays {
         user: { client, hello },
         links: new Map(),
         response,
+        signsHellos: false,
+        challenges: new Map(),
         unacknowledged: null,
       };
       this.#relays.set(name, relay);
@@ -164,15 +172,26 @@ export class ClientRelays {
 
   #forwardFrame(frame: Uint8Array, relay: Relay): void {
     const { replica, message } = decodeRelayed(frame);
+    relay.signsHellos ||= replica === SIGNS_HELLOS;
     const link = relay.links.get(replica) ?? this.#dial(replica, relay);
-    if (message.length > 0) link?.send(message);
+    if (message.length === 0) return;
+    const answer = decodeChallenge(message);
+    if (answer === null) return link?.send(message);
+    const challenge = relay.challenges.get(replica);
+    if (challenge?.binding === answer.binding) challenge.resolve(answer.signedHello);
   }
 
   #dial(replica: ReplicaId, relay: Relay): Link | null {
     const answer = (from: ReplicaId, message: Uint8Array): void =>
       write(relay.response, encodeRelayed({ replica: from, message }));
+    const signHello: LinkUser["signHello"] = ({ binding }) =>
+      new Promise((resolve) => {
+        relay.challenges.set(replica, { binding, resolve });
+        answer(replica, encodeChallenge(binding));
+      });
     const link = relay.pool.open(replica, {
       ...relay.user,
+      ...(relay.signsHellos && { signHello }),
       events: {
         up: (from, coordinator) =>
           answer(from, encodeReplicaMessage({ type: "welcome", replica: from, coordinator })),

@@ -1,7 +1,8 @@
 import type { TLSSocket } from "node:tls";
+import { bindingOf } from "@destiny/client/links/open-tls";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { toHex } from "@destiny/core/wire/hex";
-import { Reader, toDigest } from "@destiny/core/wire/reader";
+import { Reader } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import {
@@ -51,6 +52,5 @@ export function openRequest(
  * protocol.
  */
 function statementOf(socket: TLSSocket, cluster: Digest): Uint8Array {
-  const session = socket.exportKeyingMaterial(32, `EXPORTER-${socket.alpnProtocol}`, Buffer.alloc(0));
-  return exportStatement({ cluster, configuration: 0 }, "request", toDigest(session));
+  return exportStatement({ cluster, configuration: 0 }, "request", bindingOf(socket));
 }

@@ -1,17 +1,30 @@
+import type { Digest } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
 import { isAdmitted } from "@destiny/core/replica/executor";
 import type { Replica } from "@destiny/core/replica/replica";
+import { toHex } from "@destiny/core/wire/hex";
+import { fromDigest } from "@destiny/core/wire/reader";
 import { andThen } from "@destiny/system/time/maybe-promise";
 import { handshakesWithin, replicaRoom } from "../../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import type { HostLog } from "../../observability/host-log.ts";
 import { ClientPort } from "../../transport/clients/client-port.ts";
 import { ClientServer } from "../../transport/clients/client-server.ts";
-import type { ClientPortOptions, ExportHandler } from "../../transport/clients/options.ts";
+
+import type {
+  ClientPortOptions,
+  ClientServerOptions,
+  ExportHandler,
+} from "../../transport/clients/options.ts";
 import { DEFAULT_CLIENT_LIMITS } from "../../transport/clients/options.ts";
+
 import { OverloadDetector } from "../driver/overload-detector.ts";
 import type { Refusals } from "../driver/refusals.ts";
 import type { ReplicaDriver } from "../driver/replica-driver.ts";
 import { clientPolicyOf } from "./from-genesis.ts";
+
+/** The most keys of old libraries that are logged in one epoch. */
+const LOGGED_KEYS_MAX = 256;
 
 type Reporter = Pick<Refusals, "report">;
 
@@ -31,12 +44,14 @@ interface ClientServerParts {
   readonly port: ClientPort;
   readonly refusals: Reporter;
   readonly exports: ExportHandler;
+  readonly log: HostLog;
+  readonly plainReplies: ClientServerOptions["plainReplies"];
 }
 
 /** Begins to serve the clients of one epoch. */
 export function openClientServer(
   configuration: ReplicaConfiguration,
-  { driver, replica, port, refusals, exports }: ClientServerParts,
+  { driver, replica, port, refusals, exports, log, plainReplies }: ClientServerParts,
 ): Promise<ClientServer> {
   const clientPolicy = clientPolicyOf(configuration.genesis);
   const overload = new OverloadDetector();
@@ -52,9 +67,14 @@ export function openClientServer(
       }),
       onInquire: (inquiry) => driver.inquire(inquiry),
       admits: (client) => isAdmitted(clientPolicy, client),
+      admitsAnyone: clientPolicy.type !== "list",
+      plainReplies,
+      refusesOldClients: configuration.refuseOldClients,
+      onOldClient: oldClientLogger(log),
       onSubmit: (request, from) =>
         andThen(driver.submit(request), (isSigned) => {
           if (isSigned) from.prove();
+          else from.reject?.();
         }),
       onAssign: async (assign, from) => {
         if (await driver.reassign(assign)) from.prove();
@@ -66,8 +86,20 @@ export function openClientServer(
   );
 }
 
+function oldClientLogger(log: HostLog): (key: Digest, address: string) => void {
+  const logged = new Set<Digest>();
+  return (key, address) => {
+    if (logged.has(key) || logged.size >= LOGGED_KEYS_MAX) return;
+    logged.add(key);
+    log("warn", "a client of version 0.5.0 or older does not prove its key: upgrade it", {
+      key: toHex(fromDigest(key)),
+      address,
+    });
+  };
+}
+
 function portOptionsOf(
-  { self, listen, limits, tlsKeyPem }: ReplicaConfiguration,
+  { genesis, self, listen, limits, tlsKeyPem }: ReplicaConfiguration,
   refusals: Reporter,
 ): ClientPortOptions {
   const room = replicaRoom(limits.clientConnectionsMax);
@@ -78,6 +110,7 @@ function portOptionsOf(
     limits: {
       connectionsMax: room.clients,
       ...handshakesWithin(room.clientHandshakes, DEFAULT_CLIENT_LIMITS),
+      rememberedRequestsMax: 4 * genesis.parameters.pipeline,
       backlogBytesMax: limits.clientBacklogBytesMax,
     },
     report: (fault) => refusals.report(undefined, `client-${fault}`),

@@ -8,14 +8,19 @@ import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { CLUSTER, FIRST_EPOCH, numberedClient } from "@destiny/testkit/client/numbered-clients";
 import { afterEach, beforeAll, expect, test, vi } from "vitest";
 import { createReplicaCertificate, type ReplicaCertificate } from "../../identity/certificates.ts";
 import { ClientServer } from "./client-server.ts";
 import type { ClientFault, ClientLimits } from "./options.ts";
 
-const CLUSTER = "c".repeat(32);
 const MEBIBYTE = 1_048_576;
-const nameOf = (number: number): string => String(number).padStart(32, "0");
+const hellos = new Map<string, ReturnType<typeof numberedClient>>();
+function nameOf(number: number): string {
+  const made = numberedClient(number);
+  hellos.set(made.client, made);
+  return made.client;
+}
 const STRANGER = nameOf(-1);
 
 let certificate: ReplicaCertificate;
@@ -39,6 +44,7 @@ async function open(limits: Partial<ClientLimits> = {}, port = 0) {
   const server = await ClientServer.open({
     ...{ replica: 0, cluster: CLUSTER, listen: { host: "127.0.0.1", port }, limits },
     ...{ certPem: certificate.certPem, keyPem: certificate.keyPem },
+    epochs: FIRST_EPOCH,
     coordinatorOf: () => 0,
     noticeFor: (client) => ({ client, latest: 0, assigns: true, crowded: false }),
     admits: (client) => client !== STRANGER,
@@ -82,7 +88,7 @@ function join(pool: LinkPool, client: string) {
       seen.replies += 1;
     },
   };
-  const link = pool.open(0, { client, hello: helloOf(client), events }) as Link;
+  const link = pool.open(0, { ...hellos.get(client)!, events }) as Link;
   closing.push(() => link.close());
   return { link, seen };
 }
@@ -174,7 +180,8 @@ test("a client that reads gets all replies of a burst above its backlog limit", 
 test("requests of a client with too many unread replies wait until it reads", async () => {
   const { server, submitted } = await open({ backlogBytesMax: MEBIBYTE });
   const socket = socketOf(server, nameOf(1));
-  await until(() => server.statistics().clients === 1);
+  socket.write(encodeFrame(submitOf(nameOf(1), 1)));
+  await until(() => submitted.pop() !== undefined);
   for (let i = 0; i < 8; i += 1) server.send(nameOf(1), replyOf(nameOf(1), 3 * MEBIBYTE));
   socket.write(encodeFrame(submitOf(nameOf(1), 1)));
   await pause(100);

@@ -1,17 +1,22 @@
 import type { TLSSocket } from "node:tls";
 import {
   FOLLOWING_PROTOCOLS,
-  INQUIRY_PROTOCOL,
+  INQUIRY_PROTOCOLS,
   NOTICE_PROTOCOLS,
   READ_PROTOCOLS,
+  SIGNING_PROTOCOL,
 } from "@destiny/client/links/client-protocols";
+import { bindingOf } from "@destiny/client/links/open-tls";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
 import type { Refusal } from "@destiny/core/wire/reply";
 import { REQUEST_BYTES_MAX } from "@destiny/core/wire/request";
+import { HELLO_SIGNATURE_BYTES } from "@destiny/core/wire/signed-hello";
+import { sourceOf } from "@destiny/system/network/source";
 import { Countdown } from "@destiny/system/time/running-time";
+import type { ClientAccess } from "./client-access.ts";
 import type { ClientFault, ClientLimits } from "./options.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { Traffic } from "./traffic.ts";
@@ -57,9 +62,18 @@ export interface ConnectionOwner {
 /** One TLS connection of a client: frames in, replies out, both bounded. */
 export class ClientConnection {
   /** The clients that share this connection, in the order of their hellos. */
-  readonly clients: Set<Digest> = new Set();
-  /** Whether the connection has carried a valid client signature. */
-  proven = false;
+  readonly clients: Map<Digest, ClientAccess> = new Map();
+  /** The IPv4 address or IPv6 network that the connection comes from. */
+  readonly source: string;
+  /**
+   * The key against whose shares the connection counts, or its source where keys are free. Undefined while the
+   * connection may be a stranger's.
+   */
+  account: string | undefined;
+  /** What hellos are signed for; undefined if the protocol has no signed hellos. */
+  readonly binding: Digest | undefined;
+  /** Frees the connection's place among the pending connections. */
+  readonly endHandshake: () => void;
   /** Whether the client knows heartbeats and notices. */
   readonly takesNotices: boolean;
   /** Whether the client knows certified reads. */
@@ -84,14 +98,18 @@ export class ClientConnection {
   /** Number of sweeps since the client last sent data. */
   #silentSweeps = 0;
 
-  constructor(socket: TLSSocket, owner: ConnectionOwner) {
+  constructor(socket: TLSSocket, owner: ConnectionOwner, endHandshake: () => void) {
+    this.endHandshake = endHandshake;
+    this.source = sourceOf(socket.remoteAddress ?? "");
+    this.binding = socket.alpnProtocol === SIGNING_PROTOCOL ? bindingOf(socket) : undefined;
     this.#socket = socket;
     this.#owner = owner;
     this.followsEpochs = FOLLOWING_PROTOCOLS.includes(socket.alpnProtocol || "");
-    this.takesReports = socket.alpnProtocol === INQUIRY_PROTOCOL;
+    this.takesReports = INQUIRY_PROTOCOLS.includes(socket.alpnProtocol || "");
     this.takesNotices = NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
     this.takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
-    this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));
+    const helloBytes = HELLO_BYTES + (this.binding === undefined ? 0 : HELLO_SIGNATURE_BYTES);
+    this.#parser = new FrameParser(helloBytes, (frame) => this.#onFrame(frame));
     this.#replies = new ReplyQueue(socket, (bytes) => this.#onBacklog(bytes));
     this.#deadline = new Countdown(owner.limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
@@ -106,9 +124,9 @@ export class ClientConnection {
   }
 
   /** Adds a client after a valid hello, stops the hello timeout and raises the frame size limit. */
-  open(client: Digest): void {
+  open(access: ClientAccess): void {
     this.#deadline.stop();
-    this.clients.add(client);
+    this.clients.set(access.client, access);
     this.#parser.frameBytesMax = MESSAGE_BYTES_MAX;
   }
 

@@ -134,7 +134,7 @@ export class ClientPort {
 
 /**
  * The ALPN protocols in the order of preference. A port without a source of epochs does not offer the first
- * three.
+ * four.
  */
 const ALL_PROTOCOLS = [
   EPOCH_PROTOCOL,
@@ -145,8 +145,8 @@ const ALL_PROTOCOLS = [
 ];
 
 /**
- * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by request signatures, not
- * by certificates.
+ * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by signatures, not by
+ * certificates.
  */
 function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOptions {
   return {
@@ -160,7 +160,7 @@ function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOption
     honorCipherOrder: true,
     secureOptions: constants.SSL_OP_NO_TICKET,
     handshakeTimeout: limits.handshakeTimeoutMillis,
-    ALPNProtocols: options.epochs === undefined ? ALL_PROTOCOLS.slice(3) : ALL_PROTOCOLS,
+    ALPNProtocols: options.epochs === undefined ? ALL_PROTOCOLS.slice(4) : ALL_PROTOCOLS,
   };
 }
 

@@ -1,106 +1,120 @@
+import { Counts } from "@destiny/core/kernel/counts";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { identityOf } from "@destiny/core/wire/client-id";
+import { type ClientId, identityOf } from "@destiny/core/wire/client-id";
+import { ClientAccess, Credential } from "./client-access.ts";
 import type { ClientConnection } from "./client-connection.ts";
 
 /** Which connections belong to which clients, and which connection is closed when a limit is reached. */
 export class ClientRegistry {
-  readonly #connectionsByClient = new Map<Digest, Set<ClientConnection>>();
+  /** The hellos of each client, whatever their credentials. */
+  readonly named: Counts<ClientId> = new Counts();
+  /** Those of them that have no signature. */
+  readonly unsigned: Counts<ClientId> = new Counts();
+  /** Those of them on connections that do not follow epochs. */
+  readonly withoutEpochs: Counts<ClientId> = new Counts();
+  /** Only accesses with a credential, so that strangers add no work to a reply. */
+  readonly #byClient = new Map<ClientId, Set<ClientAccess>>();
+  /** The same accesses, counted over all sessions of each identity. */
+  readonly #byIdentity = new Counts<Digest>();
   readonly #connections = new Set<ClientConnection>();
-  /** Connections that have said hello and have carried no valid signature, oldest first. */
-  readonly #unproven = new Set<ClientConnection>();
-  /** The number of hellos of all sessions of each identity. */
-  readonly #hellosByIdentity = new Map<Digest, number>();
-  #helloCount = 0;
+  /** Connections that have carried no valid signature, oldest first. */
+  readonly #anonymous = new Set<ClientConnection>();
+  /** Accesses without a credential, oldest first. */
+  readonly #unverified = new Set<ClientAccess>();
 
-  /** Connections with at least one client. */
   get connections(): number {
     return this.#connections.size;
   }
 
-  /** The number of pairs of a client and a connection. A client with two connections counts twice. */
-  get hellos(): number {
-    return this.#helloCount;
+  /** The number of unsigned hellos that a valid signature has followed. */
+  get oldClients(): number {
+    return this.unsigned.total - this.#unverified.size;
   }
 
-  get clients(): number {
-    return this.#connectionsByClient.size;
+  has(connection: ClientConnection): boolean {
+    return this.#connections.has(connection);
   }
 
-  /** The ids of all connected clients. */
-  names(): readonly Digest[] {
-    return [...this.#connectionsByClient.keys()];
+  /** The ids of the clients that have shown a credential. */
+  names(): IterableIterator<ClientId> {
+    return this.#byClient.keys();
   }
 
-  /** The connections of a client, oldest first. */
-  of(client: Digest): Iterable<ClientConnection> {
-    return this.#connectionsByClient.get(client) ?? [];
+  /** A client's accesses that have a credential, oldest first. */
+  of(client: ClientId): ClientAccess[] {
+    return [...(this.#byClient.get(client) ?? [])];
   }
 
-  /**
-   * Returns the connection to evict for `newcomer` when the server is full: the oldest without a valid
-   * signature.
-   */
-  oldestUnproven(newcomer: ClientConnection): ClientConnection | undefined {
-    for (const connection of this.#unproven) if (connection !== newcomer) return connection;
+  /** The connection that a full server closes for any newcomer: the oldest without a valid signature. */
+  oldestAnonymous(newcomer: ClientConnection): ClientConnection | undefined {
+    for (const connection of this.#anonymous) if (connection !== newcomer) return connection;
     return undefined;
   }
 
   /**
-   * Returns the connection to evict if the client already has `perClientMax` connections, preferably one
-   * without a valid signature.
+   * The connection that a full server closes for a client that has proved its key: one with a name for which
+   * it has signed nothing, or else the oldest of the identity with the most hellos, if that identity has over
+   * `lead` more than the client's. One identity thus cannot lock out the others.
    */
-  surplusOf(client: Digest, perClientMax: number): ClientConnection | undefined {
-    const own = [...this.of(client)];
-    return own.length < perClientMax ? undefined : (own.find(({ proven }) => !proven) ?? own[0]);
-  }
-
-  /**
-   * Returns the connection to evict for `client` when the server is full of proven connections: the oldest of
-   * the identity with the most hellos, if that identity has over `lead` more than the client's. One identity
-   * thus cannot lock out the others with its sessions.
-   */
-  beyondShare(client: Digest, newcomer: ClientConnection, lead: number): ClientConnection | undefined {
-    let largest: Digest | undefined;
-    let most = (this.#hellosByIdentity.get(identityOf(client)) ?? 0) + lead;
-    for (const [identity, hellos] of this.#hellosByIdentity)
-      if (hellos > most) [largest, most] = [identity, hellos];
+  beyondShare(client: ClientId, newcomer: ClientConnection, lead: number): ClientConnection | undefined {
+    for (const { connection } of this.#unverified) if (connection !== newcomer) return connection;
+    const largest = this.#byIdentity.largestAbove(this.#byIdentity.of(identityOf(client)) + lead);
     if (largest === undefined) return undefined;
-    for (const [id, [connection]] of this.#connectionsByClient)
-      if (id.startsWith(largest) && connection !== newcomer) return connection;
+    for (const [id, [access]] of this.#byClient)
+      if (id.startsWith(largest) && access?.connection !== newcomer) return access?.connection;
     return undefined;
   }
 
-  add(client: Digest, connection: ClientConnection): void {
-    const own = this.#connectionsByClient.get(client) ?? new Set();
-    own.add(connection);
-    this.#connectionsByClient.set(client, own);
-    this.#connections.add(connection);
-    if (!connection.proven) this.#unproven.add(connection);
-    this.#countHello(client, 1);
+  /** If the client has too many connections, returns the oldest of those with the weakest credential. */
+  surplusOf(client: ClientId, perClientMax: number): ClientConnection | undefined {
+    const own = this.of(client).sort((a, b) => a.credential - b.credential);
+    return own.length > perClientMax ? own[0]?.connection : undefined;
   }
 
-  /** Records that the connection has carried a valid client signature. */
-  prove(connection: ClientConnection): void {
-    connection.proven = true;
-    this.#unproven.delete(connection);
+  addConnection(connection: ClientConnection): void {
+    this.#connections.add(connection);
+    this.#anonymous.add(connection);
+  }
+
+  /** Adds a client without a credential to a connection of the registry. */
+  add(client: ClientId, connection: ClientConnection): ClientAccess {
+    const access = new ClientAccess(connection, client);
+    connection.open(access);
+    this.#unverified.add(access);
+    this.#count(access, 1);
+    return access;
+  }
+
+  /** Returns false, and changes nothing, if the credential is no stronger or the connection has closed. */
+  raise(access: ClientAccess, credential: Credential): boolean {
+    const { client, connection } = access;
+    if (credential <= access.credential || !this.has(connection)) return false;
+    this.#count(access, -1);
+    access.credential = credential;
+    this.#count(access, 1);
+    this.#unverified.delete(access);
+    this.#anonymous.delete(connection);
+    this.#byClient.set(client, (this.#byClient.get(client) ?? new Set<ClientAccess>()).add(access));
+    return true;
   }
 
   /** Removes a connection with all its clients. */
   remove(connection: ClientConnection): void {
     if (!this.#connections.delete(connection)) return;
-    this.#unproven.delete(connection);
-    for (const client of connection.clients) {
-      this.#countHello(client, -1);
-      const own = this.#connectionsByClient.get(client);
-      own?.delete(connection);
-      if (own?.size === 0) this.#connectionsByClient.delete(client);
+    this.#anonymous.delete(connection);
+    for (const [client, access] of connection.clients) {
+      this.#count(access, -1);
+      this.#unverified.delete(access);
+      const own = this.#byClient.get(client);
+      own?.delete(access);
+      if (own?.size === 0) this.#byClient.delete(client);
     }
   }
 
-  #countHello(client: Digest, change: 1 | -1): void {
-    const hellos = (this.#hellosByIdentity.get(identityOf(client)) ?? 0) + change;
-    if (hellos === 0) this.#hellosByIdentity.delete(identityOf(client));
-    else this.#hellosByIdentity.set(identityOf(client), hellos);
-    this.#helloCount += change;
+  #count({ client, connection, credential, isProven }: ClientAccess, change: 1 | -1): void {
+    this.named.add(client, change);
+    if (!isProven) this.unsigned.add(client, change);
+    if (!connection.followsEpochs) this.withoutEpochs.add(client, change);
+    if (credential !== Credential.None) this.#byIdentity.add(identityOf(client), change);
   }
 }

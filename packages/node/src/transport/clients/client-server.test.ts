@@ -106,6 +106,15 @@ class Guest {
     return this;
   }
 
+  /** Sends a request with timestamp 1, whose signature counts as valid. */
+  async sign({ submitted }: Bed): Promise<this> {
+    const before = submitted.length;
+    this.say({ type: "submit", request: request(1) });
+    await until(() => submitted.length > before);
+    submitted[before]?.link.prove();
+    return this;
+  }
+
   async refused(code: number): Promise<void> {
     await until(() => this.closed);
     expect(this.messages.at(-1)).toMatchObject({ type: "refusal", code });
@@ -123,9 +132,10 @@ test("a connection serves several clients, but only those that sent a hello on i
   const guest = await new Guest(bed).hello().hello(carol).welcome();
   await until(() => guest.messages.length === 2);
   guest.say({ type: "submit", request: request(1) });
-  guest.say({ type: "submit", request: request(2, 10, carol) });
+  guest.say({ type: "submit", request: request(1, 10, carol) });
   await until(() => bed.submitted.length === 2);
   expect(bed.server.statistics()).toMatchObject({ accepted: 1, clients: 2 });
+  for (const { link } of bed.submitted) link.prove();
   for (const client of [ALICE, carol]) {
     bed.server.send(client, { type: "plain", client, timestamp: 1, seq: 1, entry: 0, results: [] });
   }
@@ -155,6 +165,7 @@ test("hello, welcome, a request, an assignment and a reply", async () => {
     entry: 0,
     results: [Uint8Array.of(0, 1)],
   } as const;
+  bed.submitted[0]?.link.prove();
   bed.server.send(BOB, reply);
   bed.server.send(ALICE, reply);
   await until(() => guest.messages.length === 2);
@@ -177,27 +188,6 @@ test("a request keeps no more memory alive than its own", async () => {
   guest.socket.uncork();
   await until(() => bed.submitted.length === 20);
   for (const { request: held } of bed.submitted) expect(held.bytes.buffer.byteLength).toBeLessThan(200);
-});
-
-test("replies go to all connections of a client, and the oldest unproven one makes room for one more", async () => {
-  const bed = await open({ connectionsPerClientMax: 2 });
-  const first = await new Guest(bed).hello().welcome();
-  first.say({ type: "submit", request: request(1) });
-  await until(() => bed.submitted.length === 1);
-  bed.submitted[0]?.link.prove();
-  const second = await new Guest(bed).hello().welcome();
-  const third = await new Guest(bed).hello().welcome();
-  await until(() => second.closed);
-  expect(bed.faults).toEqual(["crowded"]);
-  expect(first.closed).toBe(false);
-  bed.server.send(ALICE, {
-    type: "refusal",
-    client: ALICE,
-    timestamp: 1,
-    code: RefusalCode.Busy,
-    coordinator: 0,
-  });
-  await until(() => first.messages.length === 2 && third.messages.length === 2);
 });
 
 test("names without proof do not fill the server", async () => {
@@ -318,10 +308,11 @@ test("the server stops reading at the limit of pending requests, and resumes whe
 test("the client with the most unread replies is dropped when too many wait in all", async () => {
   const bed = await open({ backlogBytesTotalMax: 2_000_000 });
   const guest = await new Guest(bed).hello().welcome();
+  await guest.sign(bed);
   guest.socket.pause();
   const results = [new Uint8Array(200_000)];
   for (let i = 0; i < 200 && bed.faults.length === 0; i += 1) {
-    bed.server.send(ALICE, { type: "plain", client: ALICE, timestamp: i, seq: i, entry: 0, results });
+    bed.server.send(ALICE, { type: "plain", client: ALICE, timestamp: 1, seq: i, entry: 0, results });
     await new Promise((resolve) => setImmediate(resolve));
   }
   expect(bed.faults).toEqual(["slow-reader"]);
@@ -331,10 +322,11 @@ test("the client with the most unread replies is dropped when too many wait in a
 test("stalled readers and endless frames are closed by the clock", async () => {
   const bed = await open({ stallTimeoutMillis: 200, frameTimeoutMillis: 200 });
   const deaf = await new Guest(bed).hello().welcome();
+  await deaf.sign(bed);
   deaf.socket.pause();
   const results = [new Uint8Array(3_000_000)];
   for (let i = 0; i < 4; i += 1)
-    bed.server.send(ALICE, { type: "plain", client: ALICE, timestamp: i, seq: i, entry: 0, results });
+    bed.server.send(ALICE, { type: "plain", client: ALICE, timestamp: 1, seq: i, entry: 0, results });
   const slow = await new Guest(bed).hello("s".repeat(32)).welcome();
   slow.socket.write(Uint8Array.of(100, 0, 0, 0, 1));
   await until(() => bed.faults.length === 2);

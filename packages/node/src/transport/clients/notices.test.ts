@@ -4,13 +4,14 @@ import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeClientMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { RefusalCode } from "@destiny/core/wire/reply";
+import { CLUSTER, FIRST_EPOCH, numberedClient } from "@destiny/testkit/client/numbered-clients";
 import { Cable, until } from "@destiny/testkit/node/mesh-test-bed";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createReplicaCertificate } from "../../identity/certificates.ts";
 import { ClientServer } from "./client-server.ts";
 import type { ClientFault } from "./options.ts";
 
-const [CLUSTER, ALICE] = ["c".repeat(32), "a".repeat(32)];
+const ALICE = numberedClient(1).client;
 const certificate = await createReplicaCertificate({ replica: 1, cluster: "test", hosts: [] });
 const usual: Notice = { client: ALICE, latest: 2 ** 47, assigns: true, crowded: false };
 
@@ -26,6 +27,7 @@ beforeEach(async () => {
   server = await ClientServer.open({
     ...{ replica: 1, cluster: CLUSTER, listen: { host: "127.0.0.1", port: 0 } },
     ...{ certPem: certificate.certPem, keyPem: certificate.keyPem },
+    epochs: FIRST_EPOCH,
     limits: { silentSweepsMax: 1 },
     coordinatorOf: () => 2,
     noticeFor: () => notice,
@@ -39,8 +41,7 @@ beforeEach(async () => {
   const address = { id: 1, clientHost: "127.0.0.1", clientPort: cable.port, fingerprint };
   link = new ReplicaLink({ address, context: createSecureContext(), heartbeatMillis: 100 });
   link.attach({
-    client: ALICE,
-    hello: encodeClientMessage({ type: "hello", cluster: CLUSTER, client: ALICE }),
+    ...numberedClient(1),
     events: {
       up: () => void told.push("up"),
       down: (_, reason) => void told.push(reason.message),
@@ -86,4 +87,10 @@ test("a client's link that is cut silently closes at both ends, and reopens when
   expect(faults).toEqual(["silent"]);
   cable.cut = false;
   while (told.at(-1) !== "up") await new Promise((resolve) => setTimeout(resolve, 20));
+});
+
+test("an idle client is told when its floor rises", async () => {
+  notice = { ...usual, latest: usual.latest + 1 };
+  await until(() => told.length === 3);
+  expect(told[2]).toEqual(notice);
 });

@@ -17,6 +17,8 @@ export interface ClientLimits {
   readonly clientsMax: number;
   /** Maximum number of connections of one client. */
   readonly connectionsPerClientMax: number;
+  /** A client with an unsigned hello gets the replies to this many of its last requests on a connection. */
+  readonly rememberedRequestsMax: number;
   /** Maximum number of connections that have not completed their hello. */
   readonly pendingMax: number;
   /** Like `pendingMax`, for each remote address. */
@@ -66,6 +68,7 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   connectionsMax: 16_384,
   clientsMax: 262_144,
   connectionsPerClientMax: 4,
+  rememberedRequestsMax: 64,
   pendingMax: 512,
   pendingPerAddressMax: 256,
   handshakeTimeoutMillis: 5_000,
@@ -89,13 +92,16 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
  * cannot be decoded. `impostor`: a message names a client that has not said hello on this connection.
  * `slow-frame`: a frame was not completed in time. `slow-reader`: the total reply backlog is too large, and
  * this connection has the largest. `stalled`: the client reads no replies. `silent`: the client sends
- * nothing, not even heartbeats.
+ * nothing, not even heartbeats. `hello-signature`: a hello's signature is invalid, or is missing although the
+ * session demands one. `old-library`: a hello is unsigned, and the operator refuses those.
  */
 export type ClientFault =
   | "crowded"
   | "handshake"
   | "deadline"
   | "hello"
+  | "hello-signature"
+  | "old-library"
   | "cluster"
   | "not-admitted"
   | "frame-length"
@@ -108,11 +114,10 @@ export type ClientFault =
 
 /** The connection that a message came over. */
 export interface ClientLink {
-  /**
-   * Records that a message on this connection had a valid client signature. A hello is not authenticated, so
-   * connections without a valid signature are evicted first when the server is full.
-   */
+  /** Records that the message has a valid signature. Call it before the message is answered. */
   prove(): void;
+  /** Records that a request's signature is invalid. */
+  reject?(): void;
 }
 
 /** ALPN name of the protocol in which an administrator gets an export. */
@@ -168,6 +173,14 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly noticeFor: (client: Digest) => Notice;
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
+  /** Whether anybody can draw a key that is admitted. Shares then belong to addresses instead of keys. */
+  readonly admitsAnyone?: boolean;
+  /** Which libraries need equal replies of f + 1 replicas: all, or those that do not follow epochs. */
+  readonly plainReplies?: "all" | "without-epochs" | undefined;
+  /** Whether unsigned hellos are refused. */
+  readonly refusesOldClients?: boolean | undefined;
+  /** Called when a valid signature of this key follows an unsigned hello. */
+  readonly onOldClient?: (key: Digest, source: string) => void;
   /**
    * Handles a request from a client of the connection. The signature is not verified yet. If the request
    * cannot be accepted or refused at once, returns a promise that settles when it is; until then the
@@ -188,6 +201,8 @@ export interface ClientServerOptions extends ClientPortOptions {
 export interface ClientServerStatistics {
   readonly connections: number;
   readonly clients: number;
+  /** Connected clients whose libraries sign no hello. Versions up to 0.5.0 do not report it. */
+  readonly oldClients?: number;
   /** Bytes of requests whose check is under way. */
   readonly underWayBytes: number;
   readonly accepted: number;

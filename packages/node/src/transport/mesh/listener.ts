@@ -6,6 +6,7 @@ import {
   type Server as TlsServer,
 } from "node:tls";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { Counts } from "@destiny/core/kernel/counts";
 import { sourceOf } from "@destiny/system/network/source";
 import { listen } from "../../network/listen.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
@@ -37,9 +38,9 @@ export class Listener {
   readonly #tcpServer: Server;
   readonly #tlsServer: TlsServer;
   /** Connections that have not authenticated, by both ends' addresses. */
-  readonly #pending = new Map<string, Socket>();
+  readonly #pending = new Map<string, { readonly socket: Socket; readonly address: string }>();
   /** The number of pending connections of each IPv4 address or IPv6 network. */
-  readonly #pendingPerAddress = new Map<string, number>();
+  readonly #pendingPerAddress = new Counts<string>();
   /** All connections, so that closing the listener closes them. */
   readonly #sockets = new Set<Socket>();
   #port = 0;
@@ -96,15 +97,16 @@ export class Listener {
       return;
     }
     const address = sourceOf(socket.remoteAddress);
-    const fromAddress = this.#pendingPerAddress.get(address) ?? 0;
+    const fromAddress = this.#pendingPerAddress.of(address);
+    if (this.#pending.size >= limits.pendingMax) this.#displace(fromAddress + 1);
     if (this.#pending.size >= limits.pendingMax || fromAddress >= limits.pendingPerAddressMax) {
       socket.resetAndDestroy();
       onFault("crowded");
       return;
     }
     const key = connectionKeyOf(socket);
-    this.#pending.set(key, socket);
-    this.#pendingPerAddress.set(address, fromAddress + 1);
+    this.#pending.set(key, { socket, address });
+    this.#pendingPerAddress.add(address, 1);
     this.#sockets.add(socket);
     socket.on("close", () => {
       this.#sockets.delete(socket);
@@ -113,10 +115,21 @@ export class Listener {
     this.#tlsServer.emit("connection", socket);
   }
 
+  /** Closes the oldest pending connection of the address that has the most, if it has more than `count`. */
+  #displace(count: number): void {
+    const largest = this.#pendingPerAddress.largestAbove(count);
+    for (const [key, { socket, address }] of largest === undefined ? [] : this.#pending) {
+      if (address !== largest) continue;
+      this.#release(key, socket, address);
+      socket.destroy();
+      return this.#options.onFault("crowded");
+    }
+  }
+
   #onSecure(socket: TLSSocket): void {
     const key = connectionKeyOf(socket);
     const address = sourceOf(socket.remoteAddress ?? "");
-    const raw = this.#pending.get(key);
+    const raw = this.#pending.get(key)?.socket;
     if (raw === undefined || socket.alpnProtocol === PROBE_PROTOCOL) socket.destroy();
     else this.#options.onSecure(socket, () => this.#release(key, raw, address));
   }
@@ -131,11 +144,9 @@ export class Listener {
   }
 
   #release(key: string, socket: Socket, address: string): void {
-    if (this.#pending.get(key) !== socket) return;
+    if (this.#pending.get(key)?.socket !== socket) return;
     this.#pending.delete(key);
-    const left = (this.#pendingPerAddress.get(address) ?? 0) - 1;
-    if (left > 0) this.#pendingPerAddress.set(address, left);
-    else this.#pendingPerAddress.delete(address);
+    this.#pendingPerAddress.add(address, -1);
   }
 }
 

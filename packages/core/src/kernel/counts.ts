@@ -1,0 +1,34 @@
+/** A count for each key. A key whose count is 0 takes no memory. */
+export class Counts<Key> {
+  readonly #counts = new Map<Key, number>();
+  #total = 0;
+
+  /** The sum of all counts. */
+  get total(): number {
+    return this.#total;
+  }
+
+  /** The number of keys whose count is not 0. */
+  get size(): number {
+    return this.#counts.size;
+  }
+
+  of(key: Key): number {
+    return this.#counts.get(key) ?? 0;
+  }
+
+  add(key: Key, change: number): void {
+    const count = this.of(key) + change;
+    if (count === 0) this.#counts.delete(key);
+    else this.#counts.set(key, count);
+    this.#total += change;
+  }
+
+  /** The key with the highest count, if that count is above `bound`. */
+  largestAbove(bound: number): Key | undefined {
+    let largest: Key | undefined;
+    let most = bound;
+    for (const [key, count] of this.#counts) if (count > most) [largest, most] = [key, count];
+    return largest;
+  }
+}

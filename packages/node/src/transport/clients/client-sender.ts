@@ -1,0 +1,182 @@
+import { randomInt } from "node:crypto";
+import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
+import { CLOCK_TIMESTAMP_MAX } from "@destiny/core/kernel/ids";
+import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "@destiny/core/wire/client-id";
+import { encodeNotice, type Notice } from "@destiny/core/wire/client-link";
+import { encodeReplicaMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
+import { isStale, type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
+import type { Request } from "@destiny/core/wire/request";
+import { type ClientAccess, Credential } from "./client-access.ts";
+import type { ClientRegistry } from "./client-registry.ts";
+import type { ClientLimits, ClientServerOptions } from "./options.ts";
+import { RecentReplies } from "./recent-replies.ts";
+
+/**
+ * A crowded replica notifies about one in this many clients per sweep. If all clients left at once, they
+ * would overload the next replica.
+ */
+const CLIENTS_PER_NOTICE = 20;
+/** The clients whose floors are checked in one sweep. */
+const FLOORS_PER_SWEEP = 2_048;
+/**
+ * A session whose clock is further behind continues from the replicas' clocks. Otherwise the eviction of other
+ * sessions would raise the floor above its timestamps.
+ */
+const CLOCK_LAG_MILLIS_MAX = 250;
+
+/** Stands for the client in a message that concerns none. */
+export const NO_CLIENT: ClientId = "\0".repeat(32);
+
+/** Sends replies and notices to those connections whose credentials allow it (docs/adr/signed-hello.md). */
+export class ClientSender {
+  readonly #options: ClientServerOptions;
+  readonly #limits: ClientLimits;
+  readonly #registry: ClientRegistry;
+  readonly #recent = new RecentReplies();
+  #floorsToCheck: Iterator<ClientId> | undefined;
+
+  constructor(options: ClientServerOptions, limits: ClientLimits, registry: ClientRegistry) {
+    this.#options = options;
+    this.#limits = limits;
+    this.#registry = registry;
+  }
+
+  send(client: ClientId, reply: Reply): void {
+    let encoded: Uint8Array | undefined;
+    const isLate = isTimestampRefusal(reply);
+    for (const access of this.#registry.of(client)) {
+      if (!access.mayGet(reply)) continue;
+      if (isLate) this.sendNotice(access);
+      encoded ??= encodeReplicaMessage(reply);
+      access.connection.send(encoded, client);
+    }
+    if (reply.type === "plain" && this.#options.plainReplies && this.#registry.unsigned.of(client) > 0)
+      this.#recent.add(reply);
+  }
+
+  /** Sends a notice to those connections of its client that take reports. */
+  notify(notice: Notice): void {
+    for (const access of this.#registry.of(notice.client))
+      if (this.takesReports(access)) access.connection.send(encodeNotice(notice, true), notice.client);
+  }
+
+  /**
+   * Whether the client gets reports of the queue, and may inquire and ask for permits. Until its first report,
+   * a library of 0.5.0 does neither, and sends whole requests.
+   */
+  takesReports(access: ClientAccess): boolean {
+    if (!access.connection.takesReports) return false;
+    return access.isProven || (access.credential === Credential.NewRequest && !this.#countsReplies(access));
+  }
+
+  welcome(access: ClientAccess): void {
+    const { client, connection } = access;
+    const { replica, coordinatorOf } = this.#options;
+    const notice = this.noticeFor(access);
+    const clock = Math.min((Date.now() - CLOCK_LAG_MILLIS_MAX) * TICKS_PER_MILLI, CLOCK_TIMESTAMP_MAX);
+    access.toldFloor = notice.latest;
+    this.sendNotice(
+      access,
+      hasSession(client) ? { ...notice, latest: Math.max(notice.latest, clock) } : notice,
+    );
+    connection.send(encodeReplicaMessage({ type: "welcome", replica, coordinator: coordinatorOf(client) }));
+  }
+
+  sendNotice(access: ClientAccess, notice: Notice = this.noticeFor(access)): void {
+    if (access.connection.takesNotices)
+      access.connection.send(encodeNotice(notice, this.takesReports(access)));
+  }
+
+  /** Lets a connection with an unsigned hello get the reply to a request whose signature is valid. */
+  allowReply(access: ClientAccess, request: Request): void {
+    const { client, timestamp } = request;
+    const isRepeat = access.hasSent(request);
+    access.addRequest(request, this.#limits.rememberedRequestsMax);
+    if (isRepeat || !this.#countsReplies(access)) return;
+    const recent = this.#recent.get(client, timestamp);
+    if (recent !== undefined && access.mayGet(recent))
+      return access.connection.send(encodeReplicaMessage(recent), client);
+    // The other replicas answer only if they get the request too. After this refusal, which names no absent
+    // coordinator, every released library sends it to them at once.
+    if (this.#options.coordinatorOf(client) === this.#options.replica)
+      this.refuse(access, timestamp, RefusalCode.NoHome);
+  }
+
+  /** Refuses a request on this connection alone. */
+  refuse({ client, connection }: ClientAccess, timestamp: number, code: RefusalCode): void {
+    connection.send(encodeReplicaMessage({ ...createRefusal(client, code), timestamp }), client);
+  }
+
+  /**
+   * A request that is still arriving counts as progress, so that a client on a slow link does not send it to
+   * others too.
+   */
+  reportReceiving(access: ClientAccess): void {
+    if (!this.takesReports(access)) return;
+    const notice = this.noticeFor(access);
+    const queue = { wait: 0, batchBytes: 0, ...notice.queue, isProgressing: true };
+    this.sendNotice(access, { ...notice, crowded: false, queue });
+  }
+
+  /** Called once a second. */
+  sweep(): void {
+    this.#recent.sweep();
+    this.#tellFloors();
+    if (this.#options.noticeFor(NO_CLIENT).crowded) this.#askSomeToLeave();
+  }
+
+  /** Whether the client's library needs equal replies of f + 1 replicas. */
+  #countsReplies({ connection }: ClientAccess): boolean {
+    const { plainReplies } = this.#options;
+    return plainReplies === "all" || (plainReplies === "without-epochs" && !connection.followsEpochs);
+  }
+
+  /** A session knows its own timestamps, so a connection that may be a stranger's learns only the floor. */
+  noticeFor({ client, credential }: ClientAccess): Notice {
+    const notice = this.#options.noticeFor(client);
+    const hidesLatest = credential < Credential.NewRequest && hasSession(client);
+    return hidesLatest ? { ...notice, latest: this.#floorOf(client) } : notice;
+  }
+
+  /** The timestamp above which an evicted session of the client's identity must continue. */
+  #floorOf(client: ClientId): number {
+    return this.#options.noticeFor(identityOf(client) + EVICTED_SESSIONS).latest;
+  }
+
+  /** Tells clients of a floor that has risen, because a request below it would end with an unknown outcome. */
+  #tellFloors(): void {
+    this.#floorsToCheck ??= this.#registry.names();
+    for (let left = FLOORS_PER_SWEEP; left > 0; left -= 1) {
+      const next = this.#floorsToCheck.next();
+      if (next.done === true) {
+        this.#floorsToCheck = undefined;
+        return;
+      }
+      const floor = this.#floorOf(next.value);
+      for (const access of this.#registry.of(next.value).filter(({ toldFloor }) => toldFloor < floor)) {
+        access.toldFloor = floor;
+        this.sendNotice(access, { ...this.noticeFor(access), crowded: false });
+      }
+    }
+  }
+
+  #askSomeToLeave(): void {
+    const clients = [...this.#registry.names()];
+    for (let told = 0; told < clients.length; told += CLIENTS_PER_NOTICE)
+      for (const access of this.#registry.of(clients[randomInt(clients.length)] as ClientId))
+        this.sendNotice(access);
+  }
+}
+
+/**
+ * Whether the message refuses a request whose timestamp has passed. The client then needs a notice with its
+ * latest timestamp.
+ */
+export function isTimestampRefusal(message: ReplicaMessage): boolean {
+  return message.type === "refusal" && isStale(message.code);
+}
+
+/** A refusal that concerns no request. */
+export function createRefusal(client: ClientId, code: RefusalCode = RefusalCode.Malformed): Refusal {
+  return { type: "refusal", client, timestamp: 0, code, coordinator: 0 };
+}

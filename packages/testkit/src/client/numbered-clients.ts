@@ -1,0 +1,21 @@
+import { hellosOf } from "@destiny/client/links/hellos";
+import { toDigest } from "@destiny/core/wire/reader";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import type { ClientPortOptions } from "@destiny/node/transport/clients/options";
+import { IDENTITY, REPORT } from "./scripted-epochs.ts";
+
+/** The cluster that numbered clients name in their hellos. */
+export const CLUSTER: string = "c".repeat(32);
+
+/** Lets a port for clients offer all its protocols. */
+export const FIRST_EPOCH: ClientPortOptions["epochs"] = {
+  identity: IDENTITY,
+  handovers: () => [],
+  report: () => REPORT,
+};
+
+/** The id and the hellos of the client whose key has this number. */
+export function numberedClient(number: number, session = ""): ReturnType<typeof hellosOf> {
+  const key = openEd25519().keyFromSeed(Buffer.from(String(number).padStart(32)));
+  return hellosOf(CLUSTER, toDigest(key.publicKey) + session, key);
+}
