@@ -74,14 +74,16 @@ async function startEtcd(folder: string): Promise<string> {
 }
 
 /** The commands of the manual's section on Kubernetes, with other addresses. */
-function manualCommands(etcd: string, gateway: string, http: string): string[] {
+async function manualCommands(etcd: string, gateway: string): Promise<string[]> {
   const page = readFileSync(join(ROOT, "docs/etcd.md"), "utf8");
   const [, section = ""] = /## Moving Kubernetes(.*?)\n## /s.exec(page) ?? [];
+  const local = /127\.0\.0\.1:(\d+)/g;
+  const addresses: Record<string, string> = { 2379: etcd, 2479: gateway };
+  for (const [, port = ""] of section.matchAll(local)) addresses[port] ??= await freeAddress();
   return [...section.matchAll(/```sh\n(.*?)\n```/gs)].flatMap(([, block = ""]) =>
     block
       .replaceAll(/\\\n */g, "")
-      .replaceAll(/127\.0\.0\.1:(2379|2479)/g, (_, port) => (port === "2379" ? etcd : gateway))
-      .replace("destiny gateway", `$& --listen ${http}`)
+      .replaceAll(local, (_, port) => addresses[port] ?? "")
       .split("\n"),
   );
 }
@@ -132,12 +134,12 @@ test(
     needs({ skip }, "kube-apiserver", "etcd", "etcdctl");
     const folder = mkdtempSync(join(tmpdir(), "destiny-kubernetes-"));
     const [etcd, gateway] = [await startEtcd(folder), await freeAddress()];
-    const commands = manualCommands(etcd, gateway, await freeAddress());
+    const commands = await manualCommands(etcd, gateway);
     const [program, otherFlags, ...flags] = commands.pop()?.split(" ") ?? [];
     expect([program, otherFlags]).toEqual(["kube-apiserver", "$OTHER_FLAGS"]);
     const before = await startApiServer(
       folder,
-      flags.map((flag) => flag.replace(gateway, etcd)),
+      flags.map((flag) => (flag.includes(gateway) ? `https://${etcd}` : flag)),
     );
     // With the deleted objects, etcd's revision is far above its number of keys.
     await before.createConfigMaps("gone", 100);

@@ -11,6 +11,8 @@ import { STATUS_HANDLERS } from "../gateway/status-routes.ts";
 const CONNECTIONS_MAX = 64;
 
 interface Options extends Pick<GatewayOptions, "listen" | "unexpected"> {
+  /** The file descriptors that the port may use. */
+  readonly room: number;
   readonly backend: StatusBackend;
   /** Defined if the gateway serves etcd's API. */
   readonly health: HealthService | undefined;
@@ -23,7 +25,7 @@ export function openMetricsListener(options: Options): Promise<HttpGateway> {
     setting: "--listen-metrics-urls",
     origins: [],
     limits: {
-      connectionsMax: CONNECTIONS_MAX,
+      connectionsMax: Math.min(CONNECTIONS_MAX, options.room),
       commandsMax: CONNECTIONS_MAX / 4,
       requestTimeoutMillis: REQUEST_TIMEOUT_MILLIS,
     },

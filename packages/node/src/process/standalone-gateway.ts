@@ -178,7 +178,8 @@ export class StandaloneGateway {
   }
 
   async #startMetrics({ metricsAt = [], logger }: StandaloneOptions): Promise<void> {
-    const sources = { backend: this.context.backend, health: this.#etcd?.health };
+    const room = Math.ceil(this.#room.probes / metricsAt.length);
+    const sources = { room, backend: this.context.backend, health: this.#etcd?.health };
     const unexpected = (err: unknown): void => logger.error({ err }, "unexpected");
     for (const listen of metricsAt)
       this.#metricsListeners.push(await openMetricsListener({ ...sources, listen, unexpected }));
