@@ -24,6 +24,7 @@ const MANUAL = [
     "The key-value store": "/key-value",
   }),
   group("Operate", {
+    "Founding a cluster": "/founding",
     Deployment: "/deployment",
     Security: "/security",
     Monitoring: "/monitoring",

@@ -1,11 +1,12 @@
-// Founds a cluster by the commands of docs/security.md, and uses it as an administrator whose key is not a listed client.
+// Founds clusters by the commands of docs/security.md and docs/founding.md, and uses them as an administrator whose key is not a listed client.
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { openHosts } from "../support/hosted-cluster.ts";
+import { BLOCKS } from "../support/manual-blocks.ts";
 import { ManualPage } from "../support/manual-page.ts";
 
-const QUICK_START = readFileSync(new URL("../../docs/quick-start.md", import.meta.url), "utf8");
+const LEDGER = BLOCKS.find(({ file }) => file === "ledger.ts")?.source ?? "";
 
 test("three organisations found the ledger for listed clients, and their administrators export and change it", {
   timeout: 600_000,
@@ -17,7 +18,7 @@ test("three organisations found the ledger for listed clients, and their adminis
   const page = new ManualPage("security.md", hosts);
   await page.run("Draw the keys");
   const id = readFileSync(at("client-0.id"), "utf8").trim();
-  writeFileSync(at("ledger.ts"), /```ts\n(\/\/ ledger\.ts.*?)```/s.exec(QUICK_START)?.[1] ?? "");
+  writeFileSync(at("ledger.ts"), LEDGER);
   writeFileSync(at("balances.json"), JSON.stringify({ [id]: 100 }));
   await page.run("Assemble the genesis");
   await page.run("Check, accept and start");
@@ -57,4 +58,26 @@ test("three organisations found the ledger for listed clients, and their adminis
   );
   expect(await done("change", "change.json", ...where, ...asClient)).toContain("epoch 1 is in force");
   expect(await status()).toMatch(/Epoch 1, since/);
+});
+
+test("four organisations found the ledger on dqpbft, with names and an agreed program", {
+  timeout: 600_000,
+}, async () => {
+  const hosts = openHosts();
+  const { admin } = hosts;
+  const page = new ManualPage("founding.md", hosts);
+  page.organisations = ["0", "1", "2", "3"];
+  await page.run("Draw the keys");
+  const id = readFileSync(join(admin.folder, "client.id"), "utf8").trim();
+  const { folder } = hosts.named("admin4");
+  writeFileSync(join(folder, "ledger.ts"), LEDGER);
+  writeFileSync(join(folder, "balances.json"), JSON.stringify({ [id]: 100 }));
+  for (const title of page.titles.slice(1)) await page.run(title);
+
+  expect(admin.output).toContain("org3");
+  expect(admin.output).toContain("digest of the program: none ->");
+  expect(hosts.named("admin2").output).toContain("epoch 1 is in force; cluster/client.json is updated");
+  expect(await admin.destiny("call", "balance", "--key", "client.key", "--dir", "cluster").end()).toMatch(
+    /^100$/m,
+  );
 });

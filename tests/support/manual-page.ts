@@ -5,11 +5,10 @@ import { expect } from "vitest";
 import type { Host, Hosts } from "./hosts.ts";
 import { until } from "./until.ts";
 
-/** The numbers that `{i}` in a prompt stands for. */
-const ORGANISATIONS = ["0", "1", "2"];
-
 /** Runs the `machine$ command` lines of a page of the manual on separate machines. It stands in for `scp` and `systemctl`. */
 export class ManualPage {
+  /** The numbers that `{i}` in a prompt stands for. */
+  organisations: readonly string[] = ["0", "1", "2"];
   readonly #sections: readonly string[];
   readonly #hosts: Hosts;
   readonly #startOptions: readonly string[];
@@ -38,7 +37,7 @@ export class ManualPage {
       if (!name.includes("{i}")) await this.#runLine(name, line);
       else
         await Promise.all(
-          ORGANISATIONS.map((i) => this.#runLine(name.replace("{i}", i), line.replaceAll("{i}", i))),
+          this.organisations.map((i) => this.#runLine(name.replace("{i}", i), line.replaceAll("{i}", i))),
         );
     }
     return this.#printed;
@@ -54,7 +53,7 @@ export class ManualPage {
       return;
     }
     if (program === "scp") return this.#copy(host, args);
-    if (program === "cat") return void (await host.run("sh", "-c", line).end());
+    if (program === "cat" || program === "echo") return void (await host.run("sh", "-c", line).end());
     if (program === "mv") return renameSync(join(host.folder, first), join(host.folder, second));
     expect([program, second]).toEqual(["systemctl", "destiny@replica"]);
     if (first !== "start") await host.stop("SIGTERM");
