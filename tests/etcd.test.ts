@@ -311,6 +311,9 @@ test("gRPC and HTTPS need a client certificate at a gateway with TLS, which relo
   expect((await dial().cluster.memberList({})).members[0]?.clientURLs[0]).toMatch(/^https:/);
   await expect(dial(false).put("tls").value("no").exec()).rejects.toThrow("demands TLS");
   for (const base of [url, `https://${address}`]) await expect(get(base, { ca: pems.ca })).rejects.toThrow();
+  expect(await get("/metrics")).toContain(
+    `expiry_timestamp_seconds{flag="cert-file"} ${Date.parse("2120") / 1_000}`,
+  );
   expect(await get("/")).toContain("https://ADDRESS");
   expect(JSON.parse(await get("/openapi.json")).security).toEqual([{ certificate: [] }]);
   expect(await get("/openapi.json?openapi=3.0")).not.toContain("mutualTLS");

@@ -60,13 +60,23 @@ export function createMetrics(options: MetricsOptions): Metrics {
 /** The metrics of `destiny gateway`. */
 export type GatewayMetrics = Pick<Metrics, "httpAnswered" | "text">;
 
-/** Makes the metrics of `destiny gateway`: those of its HTTP responses and streams, and of its process. */
-export function createGatewayMetrics(openStreams: () => number): GatewayMetrics {
+/** Makes the metrics of `destiny gateway`: those of its HTTP responses and streams, certificates and process. */
+export function createGatewayMetrics(
+  openStreams: () => number,
+  expiries: () => [flag: string, seconds: number][],
+): GatewayMetrics {
   const registry = new Registry();
   const help = "Open HTTP streams of events and watches, and waits for locks";
   registerSampled(registry, { name: "destiny_http_streams", help, type: "gauge", labelNames: [] }, () => [
     [openStreams()],
   ]);
+  const expiry = {
+    name: "destiny_certificate_expiry_timestamp_seconds",
+    help: "When the first certificate of a file expires",
+  };
+  registerSampled(registry, { ...expiry, type: "gauge", labelNames: ["flag"] }, () =>
+    expiries().map(([flag, seconds]) => [seconds, flag]),
+  );
   addProcessMetrics(registry);
   return { ...httpRecorder(registry), text: () => registry.metrics() };
 }

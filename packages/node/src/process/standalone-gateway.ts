@@ -57,7 +57,7 @@ export class StandaloneGateway {
   readonly #client: Client;
   readonly #watch: ClusterWatch;
   readonly #room: ReturnType<typeof gatewayRoom>;
-  readonly #metrics: GatewayMetrics = createGatewayMetrics(() => this.context.backend.streams.reserved);
+  readonly #metrics: GatewayMetrics;
   readonly #unfollowToken: (() => void) | undefined;
   readonly #unfollowTls: (() => void) | undefined;
   /** Whether all ports listen. */
@@ -68,6 +68,10 @@ export class StandaloneGateway {
 
   private constructor(client: Client, options: StandaloneOptions) {
     this.#client = client;
+    this.#metrics = createGatewayMetrics(
+      () => this.context.backend.streams.reserved,
+      () => options.tls?.expiries ?? [],
+    );
     this.#room = gatewayRoom(options.etcd !== undefined);
     this.#unfollowToken = options.token?.follow(options.logger);
     this.#unfollowTls = options.tls?.follow();

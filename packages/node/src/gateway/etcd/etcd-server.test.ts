@@ -424,6 +424,17 @@ test("the list of members names the address by which the client has come", async
   });
 });
 
+test("a connection with a watch keeps its place at the limit of connections, and the refusal is logged", async () => {
+  const refused = vi.fn();
+  await open({ room: { etcd: 1, etcdHandshakes: 4 }, refused });
+  const watches = new Call("Watch/Watch");
+  await watches.ask({ create: ALL });
+  await ask("Cluster/MemberList", {});
+  await once(dial(), "goaway");
+  expect(refused).toHaveBeenCalledWith("127.0.0.1", expect.stringContaining("reached its limit"));
+  expect(await watches.ask({ create: ALL })).toMatchObject({ watchId: 1 });
+});
+
 test("calls, streams and watches above their limits are refused, and get their room back", async () => {
   await open({ callsMax: 2 });
   const unfinished = [new Call("KV/Put"), new Call("KV/Put")];
