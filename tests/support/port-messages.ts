@@ -1,0 +1,192 @@
+/** Who may send a message. `tests/ports.test.ts` tries the rows of a replica's ports and of etcd's port as a stranger. */
+export type Sender =
+  | "anybody"
+  | "a named client, with the key's signature"
+  | "a named client"
+  | "a client that has proved its key, or has sent a new signed request"
+  | "the holder of the token, if the gateway has one"
+  | "the holder of the port's secret"
+  | "a member"
+  | "a member or a joiner"
+  | "a member or a guest"
+  | "an administrator"
+  | "the signer's replica"
+  | "the server";
+
+/** The types with spaces between them, who may send them, and who gets the answer or the server's message. */
+export type Row = readonly [types: string, sender: Sender, receiver: string];
+
+/** A list of types, and how to find the types that the code has. */
+export interface Table {
+  /** Files and folders under `packages`. */
+  readonly sources: readonly string[];
+  /** Narrows each file to the declarations. */
+  readonly within?: RegExp;
+  /** Its first group is a type. */
+  readonly pattern: RegExp;
+  readonly rows: readonly Row[];
+}
+
+export const TOKEN_HOLDER: Sender = "the holder of the token, if the gateway has one";
+const SAME = "the same connection";
+const CALLER = "connections that have proved the key, or have sent that signed request";
+const KINDS = {
+  within: /const \w*Kind = \{.*?\} as const|const \w+_KIND = \d+/gs,
+  pattern: /(\w+)(?::|_KIND =) \d+/g,
+};
+const PATH = /"(\/[a-z][a-z./-]*)"/g;
+
+export const CLIENT_FRAMES: Table = {
+  sources: [
+    "core/src/wire/client-",
+    "core/src/wire/signed-hello.ts",
+    "client/src/epochs",
+    "client/src/links",
+  ],
+  ...KINDS,
+  rows: [
+    ["Hello", "anybody", `${SAME}; refused for a session of a library that signs`],
+    ["SignedHello", "a named client, with the key's signature", SAME],
+    ["Submit", "a named client, with the key's signature", CALLER],
+    ["Assign Read", "a named client, with the key's signature", SAME],
+    ["Inquire", "a client that has proved its key, or has sent a new signed request", CALLER],
+    ["Cancel", "a named client", "nobody; it ends only a read of the same connection"],
+    ["Heartbeat", "anybody", SAME],
+    ["Proven Plain", "the server", CALLER],
+    ["Refusal Notice", "the server", "the connection that caused it, and those that may inquire"],
+    ["Welcome Answer", "the server", "the connection that asked"],
+    ["EPOCH_NOTICE", "the server", "every connection"],
+    ["Challenge", "the server", "a relay's page, which answers it; no replica takes it"],
+  ],
+};
+
+export const HTTP_PATHS: Table = {
+  sources: ["node/src/gateway", "node/src/process"],
+  pattern: PATH,
+  rows: [
+    [
+      "/kv /kv/ /txn /watch /leases /leases/ /locks/ /call/ /events /receipts /proof/ /epochs",
+      TOKEN_HOLDER,
+      SAME,
+    ],
+    ["/relay", TOKEN_HOLDER, "the response that opened the relay, as a connection to the client port"],
+    ["/livez /readyz /status /metrics /health /version /live /batches/ /call /openapi.json", "anybody", SAME],
+    ["/index.html /page.css /page.html /page.js /page.svg", "anybody", SAME],
+  ],
+};
+
+export const ETCD_METHODS: Table = {
+  sources: ["node/src/gateway/etcd"],
+  pattern: /"([A-Z]\w+\/[A-Z]\w+)"/g,
+  rows: [
+    [
+      "KV/Range KV/Put KV/DeleteRange KV/Txn KV/Compact Watch/Watch Lock/Lock Lock/Unlock",
+      TOKEN_HOLDER,
+      SAME,
+    ],
+    [
+      "Lease/LeaseGrant Lease/LeaseRevoke Lease/LeaseKeepAlive Lease/LeaseTimeToLive Lease/LeaseLeases",
+      TOKEN_HOLDER,
+      SAME,
+    ],
+    [
+      "Election/Campaign Election/Proclaim Election/Resign Election/Leader Election/Observe",
+      TOKEN_HOLDER,
+      SAME,
+    ],
+    ["Maintenance/Status Maintenance/Alarm Auth/AuthStatus", TOKEN_HOLDER, SAME],
+    ["Auth/Authenticate Cluster/MemberList Health/Check Health/Watch", "anybody", SAME],
+  ],
+};
+
+export const TLS_PROTOCOLS: Table = {
+  sources: ["node/src", "client/src"],
+  pattern: /"(destiny[-a-z]*\/\d+)"/g,
+  rows: [
+    [
+      "destiny-client/1 destiny-client/2 destiny-client/3 destiny-client/4 destiny-client/5 destiny-client/6",
+      "anybody",
+      "see the client's frames",
+    ],
+    ["destiny-epochs/1 destiny-probe/1", "anybody", SAME],
+    ["destiny-export/1", "an administrator", "the connection for which the request is signed"],
+    ["destiny-backfill/1", "a member", "the connection for which the request is signed"],
+    [
+      "destiny/1 destiny/2 destiny/3",
+      "a member or a guest",
+      `${SAME}, for the hello, heartbeats and flow control`,
+    ],
+  ],
+};
+
+/** The messages between replicas. The TLS certificate names their sender. */
+export const MESH_ROWS: readonly Row[] = [
+  ["FetchAnchor", "a member or a guest", "the sender"],
+  ["FetchNodes", "a member or a joiner", "the sender"],
+  ["Forward", "a member or a joiner", CALLER],
+  [
+    "StatePages StateDigests",
+    "a member or a guest",
+    "nobody; only a learner takes them from a former member",
+  ],
+  ...[
+    "Anchor FetchState HandoverShare ExecSig ExecProof CheckpointSig CheckpointProof Status Milestones",
+    "ReadAsk ReadShare Poll PollAnswer AssignRequest Complaint Contradiction Roster",
+    "HeaderRelay Need Rejoin Challenge Health Reinstate Pull FetchBodies Body FetchNewView",
+    "Prepare CommitSig Commit ViewChange NewView NewViewAck ViewState HybsterCommit HybsterCertificate",
+    "PrePrepare PbftPrepare PbftCommit PbftViewChange PbftViewChangeAck PbftNewView PbftViewChangeForward",
+    "CommitStatement PbftViewState PbftStatus PbftDecided PbftEvidence PbftPrepared FetchStatement",
+    "SbftShare SbftPrepare SbftCommitShare SbftFast SbftSlow SbftViewChange SbftViewChangeForward SbftViewState",
+    "HotStuffBlock HotStuffVote HotStuffTimeout HotStuffSync HotStuffWish HotStuffFetch HotStuffBlocks HotStuffState",
+    "MirEcho MirReady PrimeBatch PrimeAcks PrimeSummary PrimePull PrimeProbe PrimePace",
+    "DispelBatch DispelVotes DispelDecided DispelPull",
+  ].map((types): Row => [types, "a member", "members"]),
+];
+
+export const TABLES: Readonly<Record<string, Table>> = {
+  "protocols of the mesh and the client port": TLS_PROTOCOLS,
+  "frames of the client port and of relays": CLIENT_FRAMES,
+  "paths of gateways, status ports and probes": HTTP_PATHS,
+  "methods of etcd's port": ETCD_METHODS,
+  "frames of an external signer": {
+    sources: ["signer/src/connection"],
+    ...KINDS,
+    rows: [
+      ["Certify Attest Keep Recall Advance", "the signer's replica", SAME],
+      ["Hello Certified Attested Kept Recalled Advanced", "the server", "the signer's replica"],
+    ],
+  },
+  "questions of the data port": {
+    sources: ["node/src/data"],
+    within: /const DATA_VIEWS\b.*?;/gs,
+    pattern: /"([\w-]+)"/g,
+    rows: [["state calls scheduled events", "the holder of the port's secret", SAME]],
+  },
+  "paths of the page of destiny up": {
+    sources: ["cli/src/up/page-server.ts"],
+    pattern: /(?:(?:first|path|url) === "\/?|\^\\\/)(\w+)/g,
+    rows: [
+      ["live batches", "anybody", `${SAME}, on this machine only`],
+      ["kv data replicas members traffic", "the holder of the port's secret", SAME],
+    ],
+  },
+};
+
+/** The files that create a server, and what it serves. */
+export const SERVERS: Readonly<Record<string, string>> = {
+  "cli/src/up/page-server.ts": "the page of destiny up",
+  "cli/src/view/viewer-server.ts": "one recorded simulation, to anybody on this machine",
+  "cli/src/wan/relay.ts": "the delayed bytes of another port",
+  "node/src/configuration/addresses.ts": "nothing: it tests whether a port is free",
+  "node/src/data/data-port.ts": "the data port",
+  "node/src/gateway/http/acceptor.ts": "gateways and etcd's port",
+  "node/src/gateway/http/http-server.ts": "gateways, status ports and probes",
+  "node/src/transport/mesh/listener.ts": "the mesh and the client port",
+  "signer/src/connection/tls-server.ts": "an external signer",
+  "signer/src/folder/folder-lock.ts": "nothing: it locks a folder",
+};
+
+/** The types of these rows, or of those with one sender. */
+export function typesOf(rows: readonly Row[], only?: Sender): string[] {
+  return rows.flatMap(([types, sender]) => (sender === (only ?? sender) ? types.split(" ") : [])).sort();
+}
