@@ -1,9 +1,10 @@
-import protobuf from "protobufjs";
+import type protobuf from "protobufjs";
 import protojson from "protobufjs/ext/protojson.js";
 import { etcdError, GrpcError, Status } from "../errors.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { LongList } from "../long-response.ts";
 import { ObjectSplitter } from "./object-splitter.ts";
+import { readMessage } from "./read-message.ts";
 
 /** An error about a request may quote a long value. */
 const REASON_LENGTH_MAX = 200;
@@ -14,11 +15,13 @@ export function requestsOf(type: protobuf.Type, body: string, countMax: number):
   try {
     for (const text of objectsOf(body)) {
       if (requests.length === countMax) throw new Error(`the body may have at most ${countMax} of them`);
-      const message = protojson.fromJson(type, knownPartOf(type, JSON.parse(text)));
+      const message = readMessage(type, text);
       // Decoding gives nested messages their defaults, so a method gets the same request as over gRPC.
       const bytes = type.encode(message).finish();
       if (bytes.length > GRPC_LIMITS.messageBytesMax) throw etcdError("too large");
       requests.push(type.decode(bytes));
+      // etcd does not read beyond the request of a unary call.
+      if (countMax === 1) break;
     }
   } catch (error) {
     if (error instanceof GrpcError) throw error;
@@ -85,25 +88,14 @@ function hasLongList(value: unknown): boolean {
   return value instanceof LongList || Object.values(value).some(hasLongList);
 }
 
+/** As in etcd, other text after an object ends the body. */
 function* objectsOf(body: string): Generator<string> {
   const splitter = new ObjectSplitter();
-  yield* splitter.split(body);
-  if (splitter.rest !== "") yield splitter.rest;
-}
-
-/**
- * Drops unknown fields and an empty `range_end`, as etcd does. The library's option for unknown fields would
- * also drop a mistyped name of an enum's value, and so change what a transaction compares.
- */
-function knownPartOf(type: unknown, json: unknown): unknown {
-  if (!(type instanceof protobuf.Type) || typeof json !== "object" || json === null) return json;
-  if (Array.isArray(json)) return json.map((item) => knownPartOf(type, item));
-  const given = json as Record<string, unknown>;
-  const known: Record<string, unknown> = {};
-  for (const { name, jsonName, protoName, resolvedType } of type.fieldsArray) {
-    const value = given[jsonName] ?? given[protoName];
-    if (value !== undefined && (name !== "rangeEnd" || value !== ""))
-      known[name] = knownPartOf(resolvedType, value);
+  let isFirst = true;
+  for (const text of splitter.split(body)) {
+    if (!isFirst && !/^\s*\{/.test(text)) return;
+    yield text;
+    isFirst = false;
   }
-  return known;
+  if (isFirst ? splitter.rest !== "" : splitter.rest.startsWith("{")) yield splitter.rest;
 }
