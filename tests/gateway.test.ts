@@ -119,7 +119,7 @@ test("both kinds of gateway survive SIGHUP, take a second token, and end its str
       expect((await post(`${url}/call/all`)).status).toBe(200);
     }
   };
-  await save(`${TOKEN}\nTOKEN="second-${TOKEN}"\n`, 200);
+  await save(`TOKEN=${TOKEN}\nTOKEN="second-${TOKEN}"\n`, 200);
   const streams = await Promise.all(urls.map((url) => fetch(`${url}/events`, { headers })));
   await save(TOKEN, 401);
   for (const stream of streams) await expect(stream.text()).rejects.toThrow();

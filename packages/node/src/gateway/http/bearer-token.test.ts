@@ -51,6 +51,48 @@ test.each([
   }
 });
 
+const HEX = "5f".repeat(32);
+
+test.each([
+  "reporting-service",
+  "ReportingServiceV2:",
+  '"k8s-prod-eu-west-1"',
+  "alice@example.org",
+  "2026-01-31T10:00:00Z",
+  "[reporting-service]",
+  "--------------------",
+  "===production===",
+  `TOKEN=${HEX},${HEX}`,
+  `${HEX},alice,1001`,
+])("the line %s beside a token is no password", (line) => {
+  expect(() => read(`${TOKEN}\n${line}`)).toThrow(/line 2, (may be a label|has a heading|has a list)/);
+});
+
+test("generated and declared tokens are read side by side, and the log names their lines", () => {
+  const tokens = [
+    HEX,
+    "3b241101-e2bb-4255-8caf-4136c566a962",
+    "//Qp2vX9mL4zR8wTk7Qp2w==",
+    "k7Q!p2vX9mL4zR8w",
+  ];
+  const token = read(["// ours", ...tokens, "", "TOKEN=correct-horse-battery"].join("\n"));
+  expect([...tokens, "correct-horse-battery"].filter((each) => !token.matches(each))).toEqual([]);
+  const log = { info: vi.fn(), warn: vi.fn() };
+  token.follow(log)();
+  expect(log.info.mock.calls).toEqual([[{ tokens: 5, lines: [2, 3, 4, 5, 7] }, "the token file is read"]]);
+});
+
+test.each(["#", "# ", "//", ";", "--"])("%j before a token revokes it, also if it is the last", (mark) => {
+  for (const others of ["", TOKEN]) {
+    const token = read(`${mark}${HEX}\n${others}`);
+    expect([HEX, mark + HEX, TOKEN].map((each) => token.matches(each))).toEqual([
+      false,
+      false,
+      others !== "",
+    ]);
+  }
+});
+
 test("an invalid file keeps the earlier tokens, and a changed file replaces them without a signal", async () => {
   const [token, fresh] = [read(TOKEN), "f".repeat(32)];
   const [log, end] = [{ info: vi.fn(), warn: vi.fn() }, vi.fn()];

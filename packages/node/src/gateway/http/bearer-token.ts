@@ -3,7 +3,7 @@ import { bareToken } from "@destiny/client/token-text";
 import type { Logger } from "pino";
 import { followFiles } from "./follow-files.ts";
 import { HttpError } from "./http-error.ts";
-import { readTokenFile } from "./token-file.ts";
+import { type ListedToken, readTokenFile } from "./token-file.ts";
 
 const SCHEME = /^bearer +/i;
 
@@ -14,6 +14,8 @@ export class BearerToken {
   /** Digests are compared, so the time taken tells nothing about a token or its length. */
   #digests: ReadonlySet<string>;
   readonly #path: string | undefined;
+  /** The lines of the file that were read as tokens. */
+  #lines: readonly number[] = [];
   #isFileRefused = false;
   readonly #streams = new Set<{ readonly given: string; readonly end: () => void }>();
 
@@ -24,16 +26,19 @@ export class BearerToken {
 
   /** Reads a token file. Throws as {@link readTokenFile}. */
   static read(path: string): BearerToken {
-    return new BearerToken(readTokenFile(path), path);
+    const read = new BearerToken([], path);
+    read.#take(readTokenFile(path));
+    return read;
   }
 
   /** Reads the file again when it changes, and at SIGHUP. Returns the function that stops this. */
   follow(log: TokenLog): () => void {
     const path = this.#path;
     if (path === undefined) return () => undefined;
+    this.#report(log, "the token file is read");
     return followFiles(
       [path],
-      () => this.#replace(new Set(readTokenFile(path).map(digestOf)), log),
+      () => this.#replace(readTokenFile(path), log),
       (cause) => {
         this.#isFileRefused = true;
         log.warn(`the earlier tokens stay in force, because ${cause}`);
@@ -73,10 +78,20 @@ export class BearerToken {
     return () => void this.#streams.delete(stream);
   }
 
-  #replace(digests: ReadonlySet<string>, log: TokenLog): void {
-    if (this.#isFileRefused || [...digests].join() !== [...this.#digests].join())
-      log.info({ tokens: digests.size }, "the token file has changed");
-    this.#digests = digests;
+  #take(listed: readonly ListedToken[]): void {
+    this.#digests = new Set(listed.map(({ token }) => digestOf(token)));
+    this.#lines = listed.map(({ line }) => line);
+  }
+
+  #report(log: TokenLog, message: string): void {
+    log.info({ tokens: this.#digests.size, lines: this.#lines }, message);
+  }
+
+  #replace(listed: readonly ListedToken[], log: TokenLog): void {
+    const before = [...this.#digests].join();
+    this.#take(listed);
+    if (this.#isFileRefused || before !== [...this.#digests].join())
+      this.#report(log, "the token file has changed");
     this.#isFileRefused = false;
     for (const stream of this.#streams) {
       if (this.matches(stream.given)) continue;

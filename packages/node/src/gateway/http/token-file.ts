@@ -12,27 +12,69 @@ const PLACEHOLDER = /^\$(\{.*\}|\(.*\)|[A-Z_]+)$|^\{\{.*\}\}$/;
  * password.
  */
 const MISQUOTED = /^[[{]".*"[\]}]$|^["'`][\w.~+/=-]+$|^["'`]?[\w.~+/=-]+["'`][,;]?$/;
+const HEX_OR_UUID = /[0-9a-f]{16}|[0-9a-f]{8}(-[0-9a-f]{4}){4}/i;
+const COMMENTED_TOKEN = /^(#+|\/\/|;+|--)\s*(\w*token\w*=\S{16,}|[0-9a-f][0-9a-f-]{31,})$/i;
+/** A section's heading, or a rule between sections. */
+const DECORATION = /^\[+[\w.:/-]+\]+$|^[-=*_~+#/.]+$/;
+const LIST = /^[\w.+/=-]{16,}(["']?[,;|]["']?[\w.+/=-]{16,})+$|[0-9a-f]{32}[,;|]|[,;|][0-9a-f]{32}/i;
+/** Names such as `billingEuV2` have fewer groups of letters that are no words. */
+const NON_WORDS_MIN = 3;
+
+/** A token, and the number of its line. */
+export interface ListedToken {
+  readonly token: string;
+  readonly line: number;
+}
 
 /**
- * Reads a file with one token on each line, and # comments. Throws {@link ConfigurationError}, whose message
+ * Reads a file with one token on each line, and comments. Throws {@link ConfigurationError}, whose message
  * never shows the content.
  */
-export function readTokenFile(path: string): string[] {
-  const text = readText(path, REMEDY, 1);
-  const whole = text.trim().replace(/^bearer +/i, "");
-  if (isSoleToken(whole)) return [whole];
-  const tokens = linesOf(text).flatMap((line, index) => {
-    const content = line.replace(/(^|\s)#.*/, "").trim();
+export function readTokenFile(path: string): ListedToken[] {
+  const lines = linesOf(readText(path, REMEDY, 1)).map((line) => line.trim());
+  const whole = lines
+    .join("\n")
+    .trim()
+    .replace(/^bearer +/i, "");
+  if (isSoleToken(whole)) return [{ token: whole, line: lines.findIndex((line) => line !== "") + 1 }];
+  const contents = lines.map(withoutComment);
+  const count = contents.filter((content) => content !== "").length;
+  // To comment out the last token revokes it. A refusal would keep it in force.
+  if (count === 0 && !lines.some((line) => COMMENTED_TOKEN.test(line)))
+    throw new ConfigurationError(`${path} has no token outside # comments: ${REMEDY}`);
+  if (count > TOKENS_MAX)
+    throw new ConfigurationError(`${path} has ${count} tokens, and may have ${TOKENS_MAX}`);
+  return contents.flatMap((content, index) => {
     if (content === "") return [];
     const token = bareToken(content);
-    const fault = faultOf(token, token === content);
-    if (fault === undefined) return [token];
+    const fault = faultOf(token, token === content) ?? (count > 1 ? doubtAbout(token, content) : undefined);
+    if (fault === undefined) return [{ token, line: index + 1 }];
     throw new ConfigurationError(`${path}, line ${index + 1}, ${fault}`);
   });
-  if (tokens.length === 0) throw new ConfigurationError(`${path} has no token outside # comments: ${REMEDY}`);
-  if (tokens.length > TOKENS_MAX)
-    throw new ConfigurationError(`${path} has ${tokens.length} tokens, and may have ${TOKENS_MAX}`);
-  return tokens;
+}
+
+function withoutComment(line: string): string {
+  const content = line.replace(/(^|\s)#.*|\s\/\/\s.*/, "").trim();
+  // A token in base64 may begin with two slashes.
+  const isBase64 = content.length % 4 === 0 && /^[a-z\d+/]+=*$/i.test(content);
+  return COMMENTED_TOKEN.test(content) || (/^(\/\/|;\s)/.test(content) && !isBase64) ? "" : content;
+}
+
+/** Among several lines, one may be the label of another. */
+function doubtAbout(token: string, content: string): string | undefined {
+  const isDeclared = /^\W?[a-z]/i.test(content.slice(0, content.lastIndexOf(token)));
+  if (isDeclared || looksGenerated(token)) return undefined;
+  return "may be a label or a token: begin a label with #, and a token that is not random with TOKEN=";
+}
+
+function looksGenerated(token: string): boolean {
+  if (HEX_OR_UUID.test(token) || /(\d[a-z]+\d*){4}/i.test(token)) return true;
+  const groups = token
+    .split(/[-_.:/@]/)
+    .filter((part) => part.length > 4)
+    .flatMap((part) => part.match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])/g) ?? []);
+  const nonWords = groups.flatMap((group) => group.match(/^..?$|^[^aeiouy]{3}$|[^aeiouy]{4}/gi) ?? []);
+  return nonWords.length >= NON_WORDS_MIN;
 }
 
 /**
@@ -40,7 +82,8 @@ export function readTokenFile(path: string): string[] {
  * variable.
  */
 function isSoleToken(text: string): boolean {
-  return bareToken(text) === text && !MISQUOTED.test(text) && faultOfValue(text) === undefined;
+  if (MISQUOTED.test(text) || COMMENTED_TOKEN.test(text)) return false;
+  return bareToken(text) === text && faultOfValue(text) === undefined;
 }
 
 function faultOf(token: string, isWholeLine: boolean): string | undefined {
@@ -54,6 +97,8 @@ function faultOf(token: string, isWholeLine: boolean): string | undefined {
 
 function faultOfValue(token: string): string | undefined {
   if (PLACEHOLDER.test(token)) return `has a placeholder: ${REMEDY}`;
+  if (DECORATION.test(token)) return "has a heading or a rule: begin the line with # and a space";
+  if (LIST.test(token)) return "has a list: write each token alone on its line";
   if (!hasTokenCharacters(token)) return `must have one token of ASCII without spaces: ${REMEDY}`;
   if (token.length >= TOKEN_LENGTH_MIN && token.length <= TOKEN_LENGTH_MAX) return undefined;
   const length = token.length === 1 ? "1 character" : `${token.length} characters`;
