@@ -58,7 +58,7 @@ test("after a key is replaced, the new key, the old key's scheduled command, an 
   expect(changes.map(({ isExecuted }) => isExecuted)).toEqual([true]);
 
   writeFileSync(pathOf("list"), `${list}birch ${BOB}\n`);
-  await run(
+  const printed = await run(
     [
       "init",
       "-n",
@@ -80,5 +80,6 @@ test("after a key is replaced, the new key, the old key's scheduled command, an 
     [CAROL]: "acme",
     [cluster.db.id]: "acme",
   });
+  expect(printed).toContain(`${BOB} "birch"`);
   expect(admission.clients).not.toContain(ALICE);
 });

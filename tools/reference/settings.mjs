@@ -44,6 +44,7 @@ export async function settingsPage() {
   return [
     "# Settings",
     "A file holds plain numbers: sizes in bytes, and times in the unit that each section names.",
+    "Flags and the `limits` of `replica.json` also take sizes with a unit, such as `500MB`, `1.5G`, `2GiB` or `8Gi`. As in Kubernetes, `G` is 1,000³ bytes and `Gi` is 1,024³.",
     "## replica.json",
     "Each replica has its own file, which it reads when it starts. Paths are relative to the file's folder.",
     settingsTable(fieldsOf(SETTINGS, "ReplicaSettings"), replica),

@@ -41,7 +41,7 @@ export function accessCommand(): Command {
 function access(file: string | undefined, options: AccessOptions): Promise<void> {
   if (file === undefined && !options.none) return show(options);
   if (file !== undefined && options.none) throw new UsageError("--none drops all rules, and takes no file");
-  const read = file === undefined ? undefined : readAccessFile(file);
+  const read = file === undefined ? undefined : readAccessFile(file, note);
   return runChange(options, (survey) => {
     checkIsStore(survey);
     const rules = read && resolveAccessRules(read, survey.current, () => defaultClientOf(survey));

@@ -5,6 +5,7 @@ import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/surviv
 import { initCluster } from "@destiny/node/operator/init/init-cluster";
 import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
+import { describeGrants } from "../founding/describe-genesis.ts";
 import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
@@ -141,6 +142,8 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   const survives = describeSurvival(genesis);
   if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });
   printCluster(genesis, directory, dir, hostTemplate !== undefined);
+  const grants = describeGrants(genesis, options);
+  if (grants !== "") printLine(`\n${grants}`);
 }
 
 /**

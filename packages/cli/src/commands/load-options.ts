@@ -2,7 +2,7 @@ import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
-import { decimal, jsonOption, whole } from "./options.ts";
+import { decimal, jsonOption, orSize, whole } from "./options.ts";
 
 /** The options of the load in `bench` and `load`. Times are in seconds. */
 export interface LoadOptions {
@@ -26,7 +26,7 @@ export function withLoadOptions(command: Command): Command {
   };
   add("-c, --clients <n>", "clients, each with a key and one request under way", whole(1, 10_000), 64);
   add("-b, --bundle <n>", "commands that one signature covers", whole(1, LIMITS.requestCommandsMax), 1);
-  add("--payload <bytes>", "size of each value written", whole(0, VALUE_BYTES_MAX), 512);
+  add("--payload <bytes>", "size of each value written", orSize(whole(0, VALUE_BYTES_MAX)), 512);
   add("--keys <n>", "how many different keys are written", whole(1, 100_000_000), 10_000);
   add("-d, --duration <seconds>", "how long to measure", decimal(0.1, 7 * DAY_SECONDS), 10);
   add(

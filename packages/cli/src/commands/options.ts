@@ -1,6 +1,7 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { originOf } from "@destiny/node/configuration/replica-settings";
+import { readSize } from "@destiny/system/files/read-size";
 import { InvalidArgumentError, Option } from "commander";
 
 const PORT_MIN = 16;
@@ -21,6 +22,18 @@ export function decimal(min: number, max: number): (text: string) => number {
     const value = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
     if (value >= min && value <= max) return value;
     throw new InvalidArgumentError(`Give a number from ${min} to ${max}.`);
+  };
+}
+
+/**
+ * Extends the parser of a number of units, each of `unitBytes`, to sizes with a unit of their own, such as
+ * `4Ki`.
+ */
+export function orSize(parse: (text: string) => number, unitBytes = 1): (text: string) => number {
+  return (text) => {
+    const { bytes, hasUnit, doubt } = readSize(text);
+    if (doubt !== undefined) throw new InvalidArgumentError(doubt);
+    return parse(Number.isNaN(bytes) ? text : `${hasUnit ? bytes / unitBytes : bytes}`);
   };
 }
 

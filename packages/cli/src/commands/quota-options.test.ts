@@ -1,10 +1,32 @@
 import { expect, test } from "vitest";
+import { orSize, whole } from "./options.ts";
 import { size } from "./quota-options.ts";
 
 test("sizes are read in decimal and binary units", () => {
   expect(["7B", "500MB", "1.5 kib", "2GiB"].map(size)).toEqual([7, 500_000_000, 1_536, 2 ** 31]);
 });
 
-test.each(["", "2", "2G", "0MB", "-1MB", "1,5GB", "1iB", "256TiB"])('the size "%s" is refused', (text) => {
-  expect(() => size(text)).toThrow("with its unit");
+test.each(["", "2", "2048", "1000000.5", "0MB", "-1MB", "1Gbit", "1iB", "256TiB"])(
+  'the size "%s" is refused',
+  (text) => {
+    expect(() => size(text)).toThrow("with its unit");
+  },
+);
+
+test.each([
+  [2 ** 31, ["2Gi", " 2\u00a0GiB\r", "2048Mi", "2 048 MiB", "2147483648", "2,147,483,648", "2 gibibytes"]],
+  [1.5e9, ["1.5G", "1,5 GB", "1500M", "1.5e+09", "1_500_000k", "1.5 Gigabytes", ".0015T"]],
+])("%d bytes may be written as people and Kubernetes do", (bytes, texts) => {
+  expect(texts.map(size)).toEqual(texts.map(() => bytes));
+});
+
+test("an ambiguous size is refused with its cause", () => {
+  expect(() => size("1,500MB")).toThrow("thousands or decimals");
+  expect(() => size("500m")).toThrow("write M or Mi");
+});
+
+test("an option that counts MiB takes other units too, within its bounds", () => {
+  const parse = orSize(whole(1, 2_048), 2 ** 20);
+  expect(["64", "2Gi"].map(parse)).toEqual([64, 2_048]);
+  expect(() => parse("3Gi")).toThrow("from 1 to 2048");
 });

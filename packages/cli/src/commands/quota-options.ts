@@ -1,18 +1,17 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { readSize } from "@destiny/system/files/read-size";
 import { InvalidArgumentError, Option } from "commander";
 
-const PREFIXES = "kmgt";
+/** A smaller number probably lacks its unit, and would make a cluster read-only. */
+const PLAIN_BYTES_MIN = 1_000_000;
 
-/**
- * Parses a size such as `2GiB` or `500MB`. The unit is required, because a forgotten one would make a cluster
- * read-only.
- */
+/** Parses a limit such as `2GiB`, `500M` or `8589934592`. */
 export function size(text: string): number {
-  const [, number, prefix, binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b$/.exec(text.toLowerCase()) ?? [];
-  const power = prefix === undefined ? 0 : PREFIXES.indexOf(prefix) + 1;
-  const bytes = Math.round(Number(number) * (binary === undefined ? 1_000 : 1_024) ** power);
-  if (bytes >= 1 && bytes <= COUNTER_MAX) return bytes;
-  throw new InvalidArgumentError("Give a size with its unit, such as 500MB or 2GiB, from 1B to 255TiB.");
+  const { bytes, hasUnit, doubt } = readSize(text);
+  if (bytes >= (hasUnit ? 1 : PLAIN_BYTES_MIN) && bytes <= COUNTER_MAX) return bytes;
+  throw new InvalidArgumentError(
+    doubt ?? "Give a size with its unit, such as 500MB or 2GiB, from 1B to 255TiB.",
+  );
 }
 
 /** `--quota`: the limit of a new cluster's state. */

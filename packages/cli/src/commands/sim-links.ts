@@ -9,7 +9,7 @@ import { LIST_REPLICAS_MAX } from "@destiny/node/operator/init/init-cluster";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { printLine } from "../output/print.ts";
-import { decimal, replicasOption, whole } from "./options.ts";
+import { decimal, orSize, replicasOption, whole } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -42,7 +42,7 @@ export function simLinksCommand(): Command {
     .option("--rtt <ms>", "the round trip between any two machines", decimal(0, 2_000), 0.2)
     .option("-c, --clients <n>", "connections", whole(1, 1_000), 14)
     .option("--calls <n>", "puts that each client has under way", whole(1, 10_000), 8)
-    .option("--bytes <n>", "size of each value", whole(1, VALUE_BYTES_MAX), 4_096)
+    .option("--bytes <n>", "size of each value", orSize(whole(1, VALUE_BYTES_MAX)), 4_096)
     .option("--warmup <seconds>", "virtual time before the measurement", whole(0, 600), 15)
     .option("--seconds <n>", "virtual time of the measurement", whole(1, 600), 20)
     .option("-s, --seed <n>", "the seed of all random choices", whole(0, 0xffff_ffff), 1)
@@ -52,7 +52,11 @@ export function simLinksCommand(): Command {
     .option("--cut <a-b,c-d>", "pairs of replicas that lose all messages after the warm-up", readPairs)
     .option("--kill <id>", "a replica that crashes after the warm-up", readReplica)
     .option("--away <id>", "a replica that is down during the warm-up", readReplica)
-    .option("--burst <megabytes>", "what one more client puts at once after the warm-up", decimal(0.1, 1_000))
+    .option(
+      "--burst <megabytes>",
+      "what one more client puts at once after the warm-up",
+      orSize(decimal(0.1, 1_000), 1_000_000),
+    )
     .option(
       "--offer <puts>",
       "after the warm-up, begin this many puts a second without waiting",

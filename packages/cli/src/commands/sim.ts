@@ -12,7 +12,7 @@ import { note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { describeSimulation, simulationReport } from "../output/simulation-report.ts";
 import { addFaultOptions, type FaultOptions, faultEvents } from "./fault-options.ts";
-import { decimal, jsonOption, replicasOption, slowOption, whole } from "./options.ts";
+import { decimal, jsonOption, orSize, replicasOption, slowOption, whole } from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 import {
   addTraceOptions,
@@ -121,7 +121,7 @@ function addNumericOptions(command: Command): void {
     "commands that one client signs at once (default: a whole batch)",
     whole(1, 1_000_000),
   );
-  numeric("--payload <bytes>", "size of each command", whole(0, 1_000_000), 512);
+  numeric("--payload <bytes>", "size of each command", orSize(whole(0, 1_000_000)), 512);
   numeric(
     "--order-delay <ms>",
     "how long the replica that orders collects batches for one proposal (default: 50)",

@@ -5,8 +5,9 @@ import { readAccessFile } from "@destiny/node/operator/init/access-file";
 import type { ClusterTerms } from "@destiny/node/operator/init/init-cluster";
 import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
+import { note } from "../output/print.ts";
 import { clientsPlan, type FoundingOptions, foundingPlan } from "./founding-options.ts";
-import { whole } from "./options.ts";
+import { decimal, orSize, whole } from "./options.ts";
 
 const MIB = 1_048_576;
 
@@ -64,7 +65,7 @@ export function keepEventsOption(): Option {
 /** `--keep-events-mib`: the size of the event log. */
 export function keepEventsMibOption(): Option {
   return new Option("--keep-events-mib <size>", "how many MiB of the newest events are kept at most")
-    .argParser(whole(1, MIB))
+    .argParser(orSize(decimal(1, MIB), MIB))
     .default(DEFAULT_RETENTION.eventBytesKept / MIB);
 }
 
@@ -83,9 +84,12 @@ export async function termsOf(options: TermsOptions, command: Command): Promise<
   checkOrigin(options);
   const quota = quotaOf({ quotaBytes: options.quota, shareBytes: options.share });
   const parameters = { slowReplicas: options.slow, replies: options.replies, ...quota };
-  const access = options.access === undefined ? undefined : readAccessFile(options.access);
+  const access = options.access === undefined ? undefined : readAccessFile(options.access, note);
   if (from === undefined) {
-    const retention = { eventsKept: options.keepEvents, eventBytesKept: options.keepEventsMib * MIB };
+    const retention = {
+      eventsKept: options.keepEvents,
+      eventBytesKept: Math.round(options.keepEventsMib * MIB),
+    };
     return {
       name,
       program,

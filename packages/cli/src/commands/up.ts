@@ -22,6 +22,7 @@ import { Command, type Option } from "commander";
 import { fetchStatuses } from "../cluster/statuses.ts";
 import { startAll } from "../cluster/throwaway-cluster.ts";
 import { viewOf } from "../cluster/view-of.ts";
+import { describeGrants } from "../founding/describe-genesis.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
@@ -186,8 +187,9 @@ async function prepare(directory: string, options: UpOptions, signal: AbortSigna
   const { service = KEY_VALUE, ...founded } = await foundingPlan(options);
   const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins };
-  const access = options.access === undefined ? undefined : readAccessFile(options.access);
-  await initCluster({ ...plan, ...founded, access }, note, signal);
+  const access = options.access === undefined ? undefined : readAccessFile(options.access, note);
+  const { genesis } = await initCluster({ ...plan, ...founded, access }, note, signal);
+  for (const line of describeGrants(genesis, options).split("\n")) if (line !== "") note(line);
 }
 
 /** Throws if the options ask for settings that differ from those of the existing cluster. */

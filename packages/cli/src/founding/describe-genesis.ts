@@ -4,6 +4,7 @@ import { encodeJson } from "@destiny/core/service/canonical-json";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
+import { formatBytes } from "@destiny/node/gateway/live/wording";
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
 import { keyWithName, mistakeInNames } from "@destiny/node/genesis/client-names";
 import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
@@ -87,6 +88,23 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
   printLine(`\n${formatPairs(rows.map(([label, text]) => [label, printable(text)]))}`);
   const sentences = [describeSurvival(genesis), intruderAdviceOf(genesis)];
   printLine(`\n${sentences.filter((sentence) => sentence !== null).join("\n")}`);
+}
+
+/** What a new cluster has taken from the options that grant rights or room; empty if none was given. */
+export function describeGrants(
+  genesis: Genesis,
+  given: Partial<Record<"admins" | "clients" | "access" | "quota" | "share", unknown>>,
+): string {
+  const { quotaBytes = 0, shareBytes = 0 } = genesis.parameters;
+  const rows: Row[] = [
+    ...(given.admins ? under("administrators", administratorLines(genesis)) : []),
+    ...(given.clients ? under("clients", clientLines(genesis)) : []),
+    ...(genesis.admission.names ? under("names", nameLines(genesis)) : []),
+    ...(given.access ? under("access rules", accessLines(genesis)) : []),
+    ...(given.quota ? under("quota", [formatBytes(quotaBytes)]) : []),
+    ...(given.share ? under("share", [formatBytes(shareBytes)]) : []),
+  ];
+  return formatPairs(rows.map(([label, text]) => [label, printable(text)]));
 }
 
 /** Writes the warnings to standard error. */
@@ -183,7 +201,7 @@ function nameClients({ replicas }: Genesis, clients: readonly string[]): string[
   return [
     ...(named.length === replicas.length ? ["all gateways"] : named),
     ...others.slice(0, CLIENTS_SHOWN_MAX),
-    ...(hidden > 0 ? [`and ${hidden} more, which --json lists`] : []),
+    ...(hidden > 0 ? [`and ${hidden} more, which genesis.json lists`] : []),
   ];
 }
 

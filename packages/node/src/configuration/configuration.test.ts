@@ -219,6 +219,15 @@ test.each([
   expect(() => loadReplicaConfiguration(folder)).toThrow(says);
 });
 
+test("a limit of bytes may have a unit", () => {
+  const folder = copied();
+  edit(join(folder, "replica.json"), (content) => (content["limits"] = { auditBytesMax: "2Gi" }));
+  expect(loadReplicaConfiguration(folder).limits).toMatchObject({
+    auditBytesMax: 2 ** 31,
+    historyBytesMax: 2 ** 29,
+  });
+});
+
 test("limits that are not given have defaults", () => {
   const folder = copied();
   edit(join(folder, "replica.json"), (content) => (content["limits"] = { httpCommandsMax: 7 }));

@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { readSize } from "@destiny/system/files/read-size";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import type { HostPort } from "../genesis/genesis.ts";
@@ -106,8 +107,14 @@ const REMEDY = "correct it, or restore the file as `destiny init` wrote it";
 const pathShape = z.string().min(1, "must be a path").max(4_096);
 
 function limitShape(name: keyof ReplicaLimits, min: number, max: number): z.ZodType<number> {
-  const says = `must be a whole number from ${min} to ${max}`;
-  return z.int(says).min(min, says).max(max, says).default(DEFAULT_REPLICA_LIMITS[name]);
+  const isSize = name.includes("Bytes");
+  const says = `must be a whole number from ${min} to ${max}${isSize ? ', or a size such as "64Mi"' : ""}`;
+  const number = z.int(says).min(min, says).max(max, says).default(DEFAULT_REPLICA_LIMITS[name]);
+  return isSize ? z.preprocess(bytesOf, number) : number;
+}
+
+function bytesOf(value: unknown): unknown {
+  return typeof value === "string" ? readSize(value).bytes : value;
 }
 
 const limitsShape = z.strictObject({

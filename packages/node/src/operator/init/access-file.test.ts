@@ -10,10 +10,10 @@ import { initCluster } from "./init-cluster.ts";
 const folder = mkdtempSync(join(tmpdir(), "destiny-access-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-function read(rules: unknown): ReturnType<typeof readAccessFile> {
+function read(rules: unknown, note?: (line: string) => void): ReturnType<typeof readAccessFile> {
   const path = join(folder, "access.json");
   writeFileSync(path, Buffer.from(`\ufeff${JSON.stringify({ rules })}\r\n`, "utf16le"));
-  return readAccessFile(path);
+  return readAccessFile(path, note);
 }
 
 test.each([
@@ -54,4 +54,10 @@ test.each([
   const access = read([{ clients: ["anyone"], read: [""] }]);
   const made = initCluster({ replicas: 3, directory: join(folder, "b"), access, ...plan }, () => undefined);
   await expect(made).rejects.toThrow(text);
+});
+
+test("a prefix that looks like a pattern gets a warning", () => {
+  const notes: string[] = [];
+  read([{ clients: ["anyone"], read: ["a/", "b/*"] }], (line) => notes.push(line));
+  expect(notes).toEqual([expect.stringContaining('warning: "b/*"')]);
 });

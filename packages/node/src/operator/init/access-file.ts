@@ -30,10 +30,17 @@ const clientShape = z
 
 /**
  * Reads the file of `init --access` and of `destiny access`. Throws a `ConfigurationError` that names the
- * invalid place.
+ * invalid place. `note` is told of prefixes that look like patterns or lists.
  */
-export function readAccessFile(path: string): readonly GenesisAccessRule[] {
-  return readJsonFile(path, z.strictObject({ rules: accessShape(clientShape) }), REMEDY).rules;
+export function readAccessFile(path: string, note?: (line: string) => void): readonly GenesisAccessRule[] {
+  const { rules } = readJsonFile(path, z.strictObject({ rules: accessShape(clientShape) }), REMEDY);
+  for (const prefix of new Set(rules.flatMap(({ read, write }) => [...read, ...write]))) {
+    if (/\*|, |^[\s^]|\s$/.test(prefix))
+      note?.(
+        `warning: ${JSON.stringify(prefix)} in ${path} covers only keys that begin with exactly these characters`,
+      );
+  }
+  return rules;
 }
 
 /** Adds the access rules to the genesis of a new cluster, with keys in place of the clients' names. */

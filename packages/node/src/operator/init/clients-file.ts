@@ -3,8 +3,9 @@ import { fromHex } from "@destiny/core/wire/hex";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { parseJson } from "@destiny/system/files/read-json";
 import { linesOf, readText } from "@destiny/system/files/read-text";
-import { collectNames, readName } from "../../genesis/client-names.ts";
+import { collectNames } from "../../genesis/client-names.ts";
 import type { ClientNames } from "../../genesis/genesis.ts";
+import { checkEqualStanding, type Detail, type Entry, namesOf } from "./listed-clients.ts";
 
 const REMEDY = "destiny key show FILE prints the id of a key";
 /** Matches a word that is probably meant as a client's id, even if digits are missing or wrong. */
@@ -23,12 +24,12 @@ const ID_MEMBER = /^(id|key|public_?key|clients|ids|keys)$/i;
 /** Matches a cell of a line: a text in quotes, or one between separators. */
 const CELL = /"[^"]*"|“[^”]*”|[^\s,;:=|][^\t,;:=|]*/g;
 
-/** An id in a file, with the texts that the file has beside it. */
-interface Entry {
-  readonly id: string;
-  readonly labels: readonly string[];
-  readonly place: string;
-}
+/** A dash or an arrow between a name and its id, which a tab has replaced; or the bullet of a list. */
+const CONNECTOR = /(?:[-=]?>|[-–—→]{1,3}) *\t|\t *(?:[-=]?>|[-–—→]{1,3})|^\s*[-*•]\s|[(<[`]\t[)>\]`]/g;
+const ITEM_NUMBER = /^\s*(\d+)[.)]?\s+/;
+
+/** What a file says beside an id. */
+type Beside = Pick<Entry, "labels" | "details">;
 
 /** Keys, and the names that some of them have. */
 export interface NamedClients {
@@ -51,14 +52,7 @@ export function readClientsFile(path: string, note: (line: string) => void, onLa
 /** Reads a file like {@link readClientsFile}, and takes the label of each id as that key's name. */
 export function readNamedClients(path: string, note: (line: string) => void): NamedClients {
   const entries = readEntries(path, note);
-  const names = collectNames(
-    entries.flatMap(({ id, labels, place }) => {
-      if (labels.length <= 1) return labels.map((label) => [id, readName(label, place)] as const);
-      throw new ConfigurationError(
-        `${place} has several texts that could be the name: keep one, and put a name with a comma in quotes`,
-      );
-    }),
-  );
+  const names = collectNames(namesOf(entries));
   if (Object.keys(names).length === 0)
     throw new ConfigurationError(`${path} has no names: write a name beside each id`);
   for (const { id, place } of entries) if (names[id] === undefined) note(`${place} gives its key no name`);
@@ -70,9 +64,10 @@ function readEntries(path: string, note: (line: string) => void): Entry[] {
   if (/seed"\s*:/i.test(text))
     throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${REMEDY}`);
   const entries = /^\s*[[{]/.test(text)
-    ? entriesInJson(parseJson(text, path), path, "", [])
+    ? entriesInJson(parseJson(text, path), path, "", { labels: [], details: [] })
     : entriesInLines(text, path);
   if (entries.length === 0) throw new ConfigurationError(`${path} lists no client: ${REMEDY}`);
+  checkEqualStanding(entries);
   const listed = new Set(entries.map(({ id }) => id));
   noteSkipped(text, listed, path, note);
   return entries;
@@ -85,34 +80,56 @@ function entriesInLines(text: string, path: string): Entry[] {
       return { content: withoutComment(line.trim(), place), line, place };
     })
     .filter(({ content }) => /[^\s,;]/.test(content));
-  const namePartOf = nameColumnOf(lines[0]?.line ?? "");
+  const cellsOf = tableOf(lines[0]?.line ?? "");
+  const rows = lines.filter(({ content }) => content.search(ID_LIKE) >= 0);
+  const isNumbered =
+    rows.length > 1 && rows.every(({ line }, at) => Number(ITEM_NUMBER.exec(line)?.[1]) === at + 1);
   return lines.flatMap(({ content, line, place }, index) => {
     const words = content.match(ID_LIKE);
     // In "till #2" the mark may belong to the name. Without the number, all tills would get one name.
-    const labels = labelsIn(namePartOf?.(line) ?? (/^[^#]*\s#\d/.test(line) ? line : content));
-    if (words !== null) return words.map((word) => ({ id: checkId(word, place), labels, place }));
+    const whole = /^[^#]*\s#\d/.test(line) ? line : content;
+    // Outside a counted list, "1." may be a number or a part of the name, so it is a label of its own.
+    const item = isNumbered
+      ? whole.replace(ITEM_NUMBER, "")
+      : whole.replace(/^\d+[.)](?= [^\t,;]*$)/, "$&\t");
+    const beside = besideInRow(cellsOf(line), item);
+    if (words !== null) return words.map((word) => ({ id: checkId(word, place), ...beside, place }));
     if (index === 0 && HEADING_LINE_PATTERN.test(content) && !/[0-9a-f]{8}/i.test(content)) return [];
     throw invalidIdError(place);
   });
 }
 
-/** For a heading with more columns than name and id, a function that cuts the column "name" out of a row. */
-function nameColumnOf(heading: string): ((row: string) => string | undefined) | undefined {
+/** A function that gives the cells of a row with their titles, if the row fits the heading. */
+function tableOf(heading: string): (row: string) => Detail[] {
   const separator = heading.match(/[\t,;]/)?.[0];
-  if (separator === undefined || heading.search(ID_LIKE) >= 0) return undefined;
+  if (separator === undefined || heading.search(ID_LIKE) >= 0) return () => [];
   const cell = new RegExp(`(?<=^|${separator})(?:"[^"]*"|[^${separator}])*`, "g");
-  const titles = heading.match(cell) ?? [];
-  const column = titles.findIndex((title) => /^"?name"?$/i.test(title.trim()));
-  if (column < 0 || titles.length <= 2) return undefined;
+  const titles = (heading.match(cell) ?? []).map(unquoted);
   return (row) => {
     const cells = row.match(cell);
-    return cells?.length === titles.length ? cells[column] : undefined;
+    return cells?.length === titles.length ? titles.map((title, at) => [title, cells[at] ?? ""]) : [];
   };
 }
 
+/** In a table with more columns than name and id, only the column "name" has labels. */
+function besideInRow(cells: readonly Detail[], line: string): Beside {
+  const name = cells.length > 2 ? cells.find(([title]) => /^name$/i.test(title)) : undefined;
+  const others = cells.filter((cell) => cell !== name && cell[1].search(ID_LIKE) < 0);
+  const labels = labelsIn(name?.[1] ?? line);
+  return { labels, details: others.map(([title, value]) => [title, unquoted(value)]) };
+}
+
 function labelsIn(line: string): string[] {
-  const cells = line.replaceAll(ID_LIKE, "\t").match(CELL) ?? [];
-  return cells.map((cell) => cell.replace(/^["“](.*)["”]$/, "$1")).filter((cell) => /[^\s,;']/.test(cell));
+  const cells = line.replaceAll(ID_LIKE, "\t").replaceAll(CONNECTOR, "\t").match(CELL) ?? [];
+  return cells.map(unquoted).filter((cell) => /[^\s,;']/.test(cell));
+}
+
+function unquoted(cell: string): string {
+  return cell
+    .trim()
+    .replace(/^["“](.*)["”]$/, "$1")
+    .normalize("NFC")
+    .replaceAll(/\s+/g, " ");
 }
 
 /** Throws if a mark before the line's first id may begin either a comment or a name, as in `#1,ID`. */
@@ -147,23 +164,51 @@ function noteSkipped(
   }
 }
 
-function entriesInJson(value: unknown, path: string, member: string, labels: readonly string[]): Entry[] {
+function entriesInJson(value: unknown, path: string, member: string, beside: Beside): Entry[] {
   const place = `${path}, at ${JSON.stringify(member)},`;
-  if (typeof value === "string") return [{ id: checkId(value.trim(), place), labels, place }];
+  if (typeof value === "string") return [{ id: checkId(value.trim(), place), ...beside, place }];
   if (typeof value !== "object" || value === null) throw invalidIdError(place);
-  if (Array.isArray(value)) {
-    // The property that holds a list of records, such as "members", is not the name of those records.
-    return value.flatMap((item, index) =>
-      entriesInJson(item, path, `${member}[${index}]`, typeof item === "string" ? labels : []),
-    );
-  }
+  if (Array.isArray(value))
+    return value.flatMap((item, index) => entriesInJson(item, path, `${member}[${index}]`, beside));
   const all = Object.entries(value);
   const inner = (name: string): string => `${member}${member === "" ? "" : "."}${name.slice(0, 40)}`;
   const holders = all.filter(([name, each]) => ID_MEMBER.test(name) && typeof each !== "number");
-  if (holders.length === 0)
-    return all.flatMap(([name, each]) => entriesInJson(each, path, inner(name), [...labels, name]));
-  const own = all.flatMap(([name, each]) => (/^name$/i.test(name) && typeof each === "string" ? [each] : []));
-  return holders.flatMap(([name, each]) => entriesInJson(each, path, inner(name), [...labels, ...own]));
+  if (holders.length === 0) {
+    return all.flatMap(([name, each]) => {
+      // The file's only property, such as "members", is not the name of the records in it.
+      const isWrapper = member === "" && all.length === 1 && isListOfRecords(each);
+      return entriesInJson(
+        each,
+        path,
+        inner(name),
+        isWrapper ? beside : { ...beside, labels: [...beside.labels, name] },
+      );
+    });
+  }
+  // Nor is the name of the whole file the name of its clients.
+  const isFile =
+    member === "" && holders.every(([name, each]) => /^clients$/i.test(name) && isListOfRecords(each));
+  const within = isFile
+    ? beside
+    : besideInRecord(
+        all.filter((each) => !holders.includes(each)),
+        beside,
+      );
+  return holders.flatMap(([name, each]) => entriesInJson(each, path, inner(name), within));
+}
+
+function isListOfRecords(value: unknown): boolean {
+  return Array.isArray(value) && value.some((item) => typeof item !== "string");
+}
+
+function besideInRecord(properties: readonly [string, unknown][], outer: Beside): Beside {
+  const [labels, details] = [[...outer.labels], [...outer.details]];
+  for (const [title, value] of properties) {
+    if (typeof value !== "string") details.push([title, JSON.stringify(value)]);
+    else if (/^name$/i.test(title)) labels.push(value);
+    else details.push([title, value]);
+  }
+  return { labels, details };
 }
 
 /**

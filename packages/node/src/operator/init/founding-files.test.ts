@@ -45,6 +45,16 @@ test.each([
   ["line 1, has # or // before its id", `client #ops ${A}\n${B}`],
   ["line 1, has no client id", `client ${A.slice(0, 30)}\n${B}`],
   ['has the name "alice" twice', `{"alice":"${A}","alice":"${B}"}`],
+  ["line 2, marks its key as revoked", `alice ${A}\nbob ${B} (revoked)`],
+  ["line 3, marks its key as revoked", `name,id,active\nalice,${A},yes\nbob,${B},no`],
+  ['"revoked[0]", marks its key', JSON.stringify({ active: [A], revoked: [B] })],
+  [
+    '"[1].id", marks its key',
+    JSON.stringify([
+      { id: A, disabled: false },
+      { id: B, disabled: true },
+    ]),
+  ],
   ["lists no client", "# nobody\n"],
   ["line 2, has no client id", `${A}\n${B.slice(1)}\n`],
   ["line 2, has no client id", `${A}\nbob\n`],

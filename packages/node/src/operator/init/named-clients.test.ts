@@ -8,6 +8,7 @@ const folder = mkdtempSync(join(tmpdir(), "named-clients-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 const [A, B] = ["a1".repeat(32), "b2".repeat(32)];
 const NAME = "Müller AG";
+const prod = (id: string): object => ({ name: "prod", id });
 const ignore = (): void => undefined;
 
 function fileWith(content: string | Buffer): string {
@@ -21,6 +22,10 @@ test.each<[string, string | Buffer]>([
   ["other Unicode forms and spaces", `${NAME.normalize("NFD")} ${A}\nMüller\u00a0 AG\t${B}`],
   ["a spreadsheet", Buffer.from(`\ufeffName;Key\r\n"${NAME}";"${A}"\r\n${NAME};${B};\r\n;\r\n`, "utf16le")],
   ["a table with more columns", `Note,Name,Id\n"old, lost",${NAME},${A}\n,${NAME},${B}`],
+  ["lines with dashes", `${NAME} - ${A}\n${B} – ${NAME}`],
+  ["bullets", `- ${NAME} -> ${A}\n* ${NAME} (${B})`],
+  ["a numbered list", `1. ${NAME} ${A}\n2) ${NAME} ${B}`],
+  ["an owner with records of keys", JSON.stringify([{ name: NAME, keys: [{ id: A }, { id: B }] }])],
   ["JSON by name", JSON.stringify({ clients: { [NAME]: [A, B] } })],
   [
     "JSON records",
@@ -49,6 +54,26 @@ test.each([
   ["two names of one key", `one ${A}\nother ${A} ${B}`, 'the names "one" and "other"'],
   ["a further column", `acme,Berlin,${A}\n${B}`, "line 1, has several texts"],
   ["nested names", JSON.stringify({ one: { old: A }, other: { old: B } }), "several texts"],
+  [
+    "owners with named keys",
+    JSON.stringify([
+      { name: "acme", keys: [prod(A)] },
+      { name: "bank", keys: [prod(B)] },
+    ]),
+    "several texts",
+  ],
+  ["named keys by owner", JSON.stringify({ acme: [prod(A)], bank: [prod(B)] }), "several texts"],
+  [
+    "owners in a property",
+    JSON.stringify([
+      { org: "acme", ...prod(A) },
+      { org: "bank", ...prod(B) },
+    ]),
+    'differ in "org"',
+  ],
+  ["owners in a column", `Firma;Name;Id\nacme;prod;${A}\nbank;prod;${B}`, 'differ in "Firma"'],
+  ["a title as the name", `key: ${A} # acme\nkey: ${B} # bank`, "one caller"],
+  ["a number that may belong to the name", `1. FC Köln ${A}\nbank ${B}`, "line 1, has several texts"],
   ["records without names", JSON.stringify({ members: [{ id: A }, { id: B }] }), "has no names"],
 ])("a list with %s is refused as a named list, and read as a plain one", (_, content, text) => {
   expect(() => readNamedClients(fileWith(content), ignore)).toThrow(text);
