@@ -6,15 +6,18 @@ import { join } from "node:path";
 import { text as readAll } from "node:stream/consumers";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { openEtcdServer } from "@destiny/node/gateway/etcd/etcd-server";
+import { EtcdStore } from "@destiny/node/gateway/etcd/etcd-store";
+import { KvService } from "@destiny/node/gateway/etcd/kv-service";
 import { BearerToken } from "@destiny/node/gateway/http/bearer-token";
+import { GatewayTls } from "@destiny/node/gateway/http/gateway-tls";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { destiny } from "./support/command.ts";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { Command, destiny } from "./support/command.ts";
 import { DEPLOY, readDeployed } from "./support/deployment-files.ts";
 import { EtcdHistory } from "./support/etcd-history.ts";
 import { jsonTranscript } from "./support/etcd-json.ts";
@@ -383,20 +386,63 @@ test("the systemd unit's example serves etcd's API with both gateways' URLs, pro
   expect(await command.interrupt()).toMatchObject({ code: 0 });
 });
 
-test("destiny import-etcd --replace leaves the source's keys, with leases that the gateway may use", async () => {
+/** Serves one leased key, with a certificate of an intermediate authority. Returns the import's arguments. */
+async function serveSource(lease: bigint): Promise<string[]> {
+  const { directory } = cluster.local;
+  const issuer = await issueCertificate("issuer", await issueCertificate("root"));
+  const { cert, key } = await issueCertificate("source", issuer);
+  const [caFile, certFile] = [join(directory, "issuer.pem"), join(directory, "source.pem")];
+  writeFileSync(caFile, issuer.cert);
+  writeFileSync(certFile, cert + key);
+  const tls = new GatewayTls({ certFile, keyFile: certFile }, { info: vi.fn(), warn: vi.fn() });
   const bed = await GatewayBed.open(new StoreInMemory(), { featureLevel: 5 });
   const options = { listen: { host: "127.0.0.1", port: 0 }, token: new BearerToken(TOKEN), callsMax: 16 };
-  const server = await openEtcdServer({ ...bed.context, ...options, unexpected: () => undefined });
+  const server = await openEtcdServer({ ...bed.context, ...options, tls, unexpected: () => undefined });
   onTestFinished(async () => void (await Promise.all([server.close(), bed.close()])));
-  const url = `http://127.0.0.1:${server.port}`;
-  const source = new Etcd3({ hosts: url, auth: { username: "any", password: TOKEN } });
-  onTestFinished(() => source.close());
-  const { ID } = await source.leaseClient.leaseGrant({ TTL: 600, ID: "7587869753155541507" });
-  await source.put("imported").value("yes").lease(ID);
+  const store = new EtcdStore(bed.context);
+  await store.ask({ type: "lease", request: { type: "grant", ttlMillis: 600_000 }, chosen: lease }, "lease");
+  await store.runAlone({
+    type: "put",
+    key: Buffer.from("imported"),
+    value: Buffer.from("yes"),
+    lease,
+    withPrevious: false,
+  });
+  return [
+    ...["import-etcd", `https://127.0.0.1:${server.port}`, `--etcd-cafile=${caFile}`, "--replace"],
+    ...[`--dir=${directory}`, `--key=${directory}/org.key`, `--etcd-user=any:${TOKEN}`],
+  ];
+}
 
-  const { directory } = cluster.local;
-  const flags = [`--dir=${directory}`, `--key=${directory}/org.key`, `--etcd-user=any:${TOKEN}`, "--replace"];
-  expect(await destiny("import-etcd", url, ...flags)).toMatchObject({
+test("an interrupted import closes the store, and a repeated one leaves the source's keys and leases", async () => {
+  const ID = "7587869753155541507";
+  const db = await connect(cluster.local.directory);
+  onTestFinished(() => db.close());
+  const isClosed = async (): Promise<boolean> =>
+    (await db.get("imported").catch(String))?.includes("import is unfinished") === true;
+  const { range } = KvService.prototype;
+  const spy = vi.spyOn(KvService.prototype, "range").mockImplementation(async function (
+    this: KvService,
+    ...given
+  ) {
+    if (await isClosed()) await interrupted.interrupt();
+    return range.apply(this, given);
+  });
+  const args = await serveSource(BigInt(ID));
+  const interrupted = new Command(args);
+  await once(interrupted.child, "close");
+  expect(interrupted.stderr).toContain("interrupted. The import is unfinished");
+  expect(await isClosed()).toBe(true);
+  expect((await destiny("status", "--dir", cluster.local.directory)).stdout).toContain(
+    "import is unfinished",
+  );
+  await until(
+    "the gateway is unhealthy",
+    async () => (await fetch(`http://${endpoint}/health`)).status === 503,
+  );
+
+  spy.mockImplementation(range);
+  expect(await destiny(...args)).toMatchObject({
     code: 0,
     stdout: expect.stringContaining("keys copied: 1, leases: 1"),
   });

@@ -79,7 +79,10 @@ export type ErrorCode =
   | "ACCESS_DENIED"
   /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
   | "LEASE_NOT_FOUND"
-  /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
+  /**
+   * A range, a transaction or a lease would exceed a limit, which the message names, or an import is
+   * unfinished. Nothing has changed.
+   */
   | "LIMIT_EXCEEDED"
   /**
    * The write would exceed the state's quota or this client's share, or the disks are nearly full. Nothing

@@ -5,6 +5,7 @@ import { failuresOf } from "@destiny/node/gateway/live/cluster-view";
 import { conversionRemarksOf } from "@destiny/node/gateway/live/conversion-remarks";
 import { divergences } from "@destiny/node/gateway/live/divergences";
 import { epochNumberOf, isGuest } from "@destiny/node/gateway/live/epoch-of-status";
+import { importWarningsOf } from "@destiny/node/gateway/live/import-warnings";
 import { obstaclesOf } from "@destiny/node/gateway/live/obstacles";
 import { quotaWarningsOf } from "@destiny/node/gateway/live/quota-warnings";
 import { timeWarningsOf } from "@destiny/node/gateway/live/time-warnings";
@@ -128,6 +129,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     printLine(`${tableOf(found, options)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
     const reports = statuses.filter((each) => each !== null);
     for (const line of [
+      ...importWarningsOf(reports),
       ...conversionRemarksOf(reports),
       ...clientWarningsOf(reports),
       ...timeWarningsOf(reports),

@@ -2,6 +2,8 @@ import type { Configuration } from "../kernel/configurations.ts";
 import type { Digest, SequenceNumber } from "../kernel/ids.ts";
 import type { InstanceStatus } from "../ordering/orderer.ts";
 import type { CollectionProgress } from "../service/background-work.ts";
+import { KeyValue } from "../service/key-value.ts";
+import type { Service } from "../service/service.ts";
 import type { EpochStatus } from "./epochs/epochs.ts";
 import type { ExecutionState } from "./execution-state.ts";
 import type { KeyUsage } from "./idempotency/key-table.ts";
@@ -44,6 +46,8 @@ export interface ReplicaStatus {
   readonly conversions?: readonly CollectionProgress[] | undefined;
   /** Undefined below feature level 5. */
   readonly quota?: QuotaStatus | undefined;
+  /** Whether an unfinished import has closed the store. */
+  readonly importing?: boolean;
   readonly epoch: EpochStatus;
   readonly instances: readonly InstanceStatus[];
 }
@@ -51,9 +55,17 @@ export interface ReplicaStatus {
 /** The members of a status that describe the replicated state. */
 export function statusOfState(
   state: ExecutionState,
+  service: Service,
 ): Pick<
   ReplicaStatus,
-  "commands" | "clients" | "configuration" | "admittedWith" | "conversions" | "idempotency" | "quota"
+  | "commands"
+  | "clients"
+  | "configuration"
+  | "admittedWith"
+  | "conversions"
+  | "idempotency"
+  | "quota"
+  | "importing"
 > {
   const { executed, ownSince } = state.roster;
   return {
@@ -63,6 +75,7 @@ export function statusOfState(
     configuration: executed,
     admittedWith: Number.isFinite(ownSince) ? ownSince : null,
     quota: state.quota?.status,
+    importing: state.quota !== undefined && service instanceof KeyValue && service.isImporting,
     conversions: state.background()?.progress(),
   };
 }

@@ -304,7 +304,7 @@ export class Replica {
   status(): ReplicaStatus {
     return {
       executed: this.#orderer.executed,
-      ...statusOfState(this.#state),
+      ...statusOfState(this.#state, this.#options.service),
       stable: this.#checkpointer.settled,
       checkpoint: this.#checkpointer.checkpoint,
       queuedBytes: this.#handler.queuedBytes,

@@ -1,11 +1,12 @@
 import type { Digest } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
-import { rulesOf } from "../kernel/rules.ts";
+import { type Rules, rulesOf } from "../kernel/rules.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import { type AccessRule, AccessRules, ALL_RIGHTS, type Rights } from "./key-value/access.ts";
+import { decodeImportStep, IMPORT_KEY, isImportStep, runImportStep } from "./key-value/etcd/import-step.ts";
 import { decodeEtcdRequest, isEtcdRequest } from "./key-value/etcd/requests.ts";
 import { encodeEtcdResult } from "./key-value/etcd/results.ts";
 import { runEtcdRequest } from "./key-value/etcd/run-request.ts";
@@ -13,7 +14,7 @@ import { runDeletionStep } from "./key-value/large-deletions.ts";
 import { DELETION_LIMITS } from "./key-value/limits.ts";
 import { DELETION_KEY, DELETION_STEP_TAG, DeletionPending } from "./key-value/pending-deletion.ts";
 import { decodePlain, encodeExisted, encodeValue, PlainTag } from "./key-value/plain-operations.ts";
-import { ownRequestRefusal, StoreRefusal } from "./key-value/refusal.ts";
+import { importRefusal, ownRequestRefusal, StoreRefusal } from "./key-value/refusal.ts";
 import { decodeRequest, isStoreRequest } from "./key-value/requests.ts";
 import { atomically, runRequest } from "./key-value/run-request.ts";
 import { StoreDraft } from "./key-value/store-draft.ts";
@@ -68,6 +69,8 @@ export class KeyValue implements Service {
   #plainGeneration = -1;
   /** The same for a store without a pending deletion, a plain read and `DELETION_KEY`. */
   #settledGeneration = -1;
+  /** The same for a store without an unfinished import, any operation and `IMPORT_KEY`. */
+  #openGeneration = -1;
 
   constructor(options: { readonly pageCount?: number } = {}) {
     this.state = new PagedMap(options);
@@ -95,9 +98,20 @@ export class KeyValue implements Service {
     return this.#access === null ? ALL_RIGHTS : this.#access.of(client);
   }
 
+  /** Whether an import has begun and not ended. */
+  get isImporting(): boolean {
+    const { entries } = this.state;
+    if (entries?.tree === undefined || entries.tree.generation() === this.#openGeneration) return false;
+    if (entries.get(IMPORT_KEY) !== undefined) return true;
+    this.#openGeneration = entries.tree.generation();
+    return false;
+  }
+
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
     if (operation[0] === DELETION_STEP_TAG && invocation?.isScheduled === true)
       return runDeletionStep(present(this.state.entries, "a tree for a deletion"), invocation);
+    if (this.isImporting && invocation?.isScheduled !== true && !isImportStep(operation))
+      throw importRefusal();
     if (isStoreRequest(operation)) return this.#request(operation, invocation, false);
     const plain = decoded(decodePlain, operation);
     if (plain.tag === PlainTag.Get) throw new MalformedOperation("a question, not a command");
@@ -115,6 +129,7 @@ export class KeyValue implements Service {
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
+    if (this.isImporting && !isImportStep(question)) throw importRefusal();
     if (isStoreRequest(question)) return this.#request(question, invocation, true);
     const { tag, key } = decoded(decodePlain, question);
     if (tag !== PlainTag.Get) throw new MalformedOperation("a question that would change the state");
@@ -134,10 +149,7 @@ export class KeyValue implements Service {
     // Long values need no decoding, so only the beginning of a request counts.
     if (invocation.work !== undefined)
       invocation.work.units += Math.min(operation.length, DECODED_BYTES_MAX) / WORK.decodedBytesPerUnit;
-    const isOfEtcd = isEtcdRequest(operation) && rulesOf(invocation).etcdRequests;
-    const request = isOfEtcd
-      ? { etcd: decoded((bytes) => decodeEtcdRequest(bytes, rulesOf(invocation)), operation) }
-      : decoded(decodeRequest, operation);
+    const request = decoded((bytes) => decodeAnyRequest(bytes, rulesOf(invocation)), operation);
     if ("etcd" in request && request.etcd.type === "size" && !rulesOf(invocation).stateQuota)
       throw new MalformedOperation("an operation of feature level 5");
     const { entries } = this.state;
@@ -149,9 +161,11 @@ export class KeyValue implements Service {
     this.#settledGeneration = -1;
     const { caller } = invocation;
     const context = { caller, rights: this.rightsOf(caller), isQuery, invocation };
-    if (!("etcd" in request)) return runRequest(entries, request, context);
+    if ("type" in request) return runRequest(entries, request, context);
     try {
-      return runEtcdRequest(entries, request.etcd, context);
+      if ("etcd" in request) return runEtcdRequest(entries, request.etcd, context);
+      this.#openGeneration = -1;
+      return runImportStep(entries, request, context);
     } catch (error) {
       return repeatLater(error, entries, invocation);
     }
@@ -186,6 +200,12 @@ function repeatLater(error: unknown, entries: Entries, invocation: Invocation): 
   const { history } = new StoreDraft(entries, 0, invocation);
   if (history === null) throw error;
   return encodeEtcdResult({ revision: history.revision, answer: { type: "deleting" } });
+}
+
+function decodeAnyRequest(operation: Uint8Array, rules: Rules) {
+  if (!(isEtcdRequest(operation) && rules.etcdRequests)) return decodeRequest(operation);
+  if (rules.closedImports && isImportStep(operation)) return decodeImportStep(operation, rules);
+  return { etcd: decodeEtcdRequest(operation, rules) };
 }
 
 function callerOf(invocation: Invocation | undefined): Digest {

@@ -143,6 +143,8 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly conversions?: readonly ConversionReport[];
   /** The size of the state and its limits. Absent below feature level 5. */
   readonly quota?: QuotaStatus | undefined;
+  /** Whether an unfinished import has closed the store. Absent up to version 0.5.0. */
+  readonly importing?: boolean | undefined;
   /** The disk of the data folder; null while unknown. Absent before version 0.5.0. */
   readonly disk?: DiskSpace | null;
   /** Whether the native addon is in use. Absent before version 0.3.0. */
@@ -199,6 +201,7 @@ export function statusReport(
     queuedBytes,
     time: core.time,
     quota: core.quota,
+    importing: core.importing,
     disk: status.disk ?? null,
     conversions: (core.conversions ?? []).map(({ failures: _, ...counts }) => counts),
     instances,

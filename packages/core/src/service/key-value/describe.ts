@@ -2,6 +2,7 @@ import { toHex } from "../../wire/hex.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { Json } from "../canonical-json.ts";
+import { decodeImportStep, isImportStep } from "./etcd/import-step.ts";
 import { decodeEtcdRequest, isEtcdRequest } from "./etcd/requests.ts";
 import { decodeEtcdResult } from "./etcd/results.ts";
 import { decodeExisted, decodePlain, decodeValue, PlainTag } from "./plain-operations.ts";
@@ -22,6 +23,7 @@ export interface DescribedOperation {
  * Throws `DecodeError`.
  */
 export function describeOperation(operation: Uint8Array): DescribedOperation {
+  if (isImportStep(operation)) return { name: "import", args: dataToJson(decodeImportStep(operation)) };
   if (isEtcdRequest(operation)) return { name: "etcd", args: dataToJson(decodeEtcdRequest(operation)) };
   if (!isStoreRequest(operation)) {
     const plain = decodePlain(operation);

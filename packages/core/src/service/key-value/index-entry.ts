@@ -8,7 +8,7 @@ import { type Revisions, readRevisions, writeRevisions } from "./results.ts";
  * The index has a copy of each value up to this size. The state tree places keys by their digests, so without
  * the copy a range would read one page for each key, from the disk if the state is larger than the cache.
  */
-const COPIED_BYTES_MAX = 128;
+export const COPIED_BYTES_MAX = 128;
 const HAS_REVISIONS = 1;
 const HAS_VALUE = 2;
 const HAS_ETCD_REVISIONS = 4;

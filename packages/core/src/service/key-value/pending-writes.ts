@@ -12,6 +12,7 @@ export const RecordKind = {
   FirstRevision: 5,
   Deletion: 6,
   ChosenLeaseId: 12,
+  Import: 13,
   HistoryChunk: 16,
   ListedLeasesNode: 17,
   VersionNode: 24,

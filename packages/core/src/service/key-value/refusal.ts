@@ -40,6 +40,15 @@ export function needsOwnRequest(text = ""): boolean {
   return readRefusal(text)?.reason === OWN_REQUEST_REASON;
 }
 
+/** Why a store that an import has closed refuses an operation. */
+export const IMPORT_REASON =
+  "an import is unfinished, so the store serves no calls: wait for destiny import-etcd, or repeat it with --replace";
+
+/** The refusal during an import. All versions of clients take its code for a state that can pass. */
+export function importRefusal(): StoreRefusal {
+  return new StoreRefusal("LIMIT_EXCEEDED", IMPORT_REASON);
+}
+
 /** A key in quotes for a message: shortened, and with control characters escaped. */
 export function quoted(key: string): string {
   const characters = [...key];

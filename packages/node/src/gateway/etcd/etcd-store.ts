@@ -38,6 +38,8 @@ export interface EtcdContext extends Pick<RouteContext, "deadlineMillis"> {
   readonly backend: Pick<GatewayBackend, "execute" | "reads" | "events" | "service">;
   /** Returns a promise while the gateway is about to learn the cluster's service. */
   readonly learning?: () => Promise<unknown> | undefined;
+  /** Makes the operation for an encoded request. */
+  readonly wrap?: (request: Uint8Array) => Uint8Array;
 }
 
 /**
@@ -63,6 +65,11 @@ export class EtcdStore {
     this.#context = context;
     this.events = context.backend.events;
     this.id = Buffer.from(this.events.cluster, "latin1").readUIntBE(0, 6) || 1;
+  }
+
+  /** The same store, with each request wrapped. */
+  wrapped(wrap: (request: Uint8Array) => Uint8Array): EtcdStore {
+    return new EtcdStore({ ...this.#context, wrap });
   }
 
   header(revision: number): Header {
@@ -126,7 +133,7 @@ export class EtcdStore {
       throw etcdError("not capable", "the cluster does not run the key-value store");
     const body = encodeEtcdRequest(request);
     if (body.length >= LIMITS.largeBytesMax) throw etcdError("too large");
-    return body;
+    return this.#context.wrap?.(body) ?? body;
   }
 
   #resultOf(request: EtcdRequest, { outcome }: GatewayReply): EtcdResult {

@@ -141,6 +141,8 @@ export type GatewayErrorCode =
    * A limit is reached, which the message names. The command had no effect: come back after `Retry-After`.
    */
   | "busy"
+  /** `destiny import-etcd` is running or was interrupted. The call had no effect. */
+  | "importing"
   /**
    * The replica is starting, or `destiny gateway` has not reached the cluster yet. Come back after
    * `Retry-After`.

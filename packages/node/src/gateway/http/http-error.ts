@@ -10,7 +10,7 @@ import {
 } from "@destiny/client/client-errors";
 import { RestrictedProofError } from "@destiny/core/replica/events/restricted-reads";
 import type { FailureDetails } from "@destiny/core/service/failure-details";
-import { readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
+import { IMPORT_REASON, readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { type Outcome, OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
@@ -116,6 +116,8 @@ function httpErrorOfRefusal(error: RefusedError): HttpError {
 /** The HTTP error for a command that was executed and failed deterministically at every replica. */
 export function httpErrorOfOutcome({ code, text = "" }: Outcome & { readonly ok: false }): HttpError {
   const refusal = readRefusal(text);
+  if (refusal?.reason === IMPORT_REASON)
+    return new HttpError(503, "importing", toSentence(IMPORT_REASON), RETRY_HEADERS);
   if (refusal !== null) return httpErrorOfStoreRefusal(refusal.code, toSentence(refusal.reason));
   switch (code) {
     case OutcomeCode.Malformed:

@@ -4,6 +4,7 @@ import type { StatusReport } from "../../observability/status-report.ts";
 import { conversionRemarksOf } from "./conversion-remarks.ts";
 import { divergences } from "./divergences.ts";
 import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
+import { importWarningsOf } from "./import-warnings.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
 import { type Obstacle, obstaclesOf, SILENT_SECONDS } from "./obstacles.ts";
 import { quotaWarningsOf } from "./quota-warnings.ts";
@@ -220,6 +221,7 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
     ...hindered.map(({ member, state }) =>
       noticeRemark(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
     ),
+    ...importWarningsOf(statuses).map(noticeRemark),
     ...timeWarningsOf(statuses).map(noticeRemark),
     ...quotaWarningsOf(statuses).map(noticeRemark),
     ...conversionRemarksOf(statuses).map(noticeRemark),

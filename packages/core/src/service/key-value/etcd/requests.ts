@@ -16,7 +16,7 @@ import {
 import { checkStoredKey } from "./stored-key.ts";
 
 /** The first byte of every request of etcd's API. The tags below it are for the store's own requests. */
-const ETCD_TAG = 32;
+export const ETCD_TAG = 32;
 const REQUESTS = [
   "transaction",
   "lease",

@@ -1,45 +1,70 @@
+import { encodeGet, encodePut } from "@destiny/core/service/key-value";
+import { encodeImportStep } from "@destiny/core/service/key-value/etcd/import-step";
+import { encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { BearerToken } from "../../http/bearer-token.ts";
 import { openEtcdServer } from "../etcd-server.ts";
 import { EtcdStore } from "../etcd-store.ts";
-import { EtcdImport } from "./etcd-import.ts";
+import { abandonImport, EtcdImport } from "./etcd-import.ts";
 import { EtcdSource } from "./etcd-source.ts";
+import { ImportTarget } from "./import-target.ts";
 
 // A second store stands in for etcd. tests/programs/kubernetes.test.ts imports from a real one.
 
 const ALL = { key: btoa("\0"), range_end: btoa("\0") };
 const ID = "7587869753155541507";
+const A = { key: btoa("a") };
+const LEASED = { key: btoa("\xff"), value: btoa("leased"), lease: ID };
+const int64 = (value: number) => ({ toNumber: () => value, toString: () => `${value}` });
 
-async function openStore() {
+async function openStore(token?: BearerToken) {
   const memory = new StoreInMemory();
   const bed = await GatewayBed.open(memory, { featureLevel: 5 });
   const context = { ...bed.context, deadlineMillis: 60_000 };
   const listen = { host: "127.0.0.1", port: 0 };
-  const server = await openEtcdServer({ ...context, listen, callsMax: 16, unexpected: () => undefined });
+  const server = await openEtcdServer({
+    ...context,
+    listen,
+    token,
+    callsMax: 16,
+    unexpected: () => undefined,
+  });
   onTestFinished(async () => void (await Promise.all([server.close(), bed.close()])));
   const url = `http://127.0.0.1:${server.port}`;
   const ask = async (path: string, body: object) => {
     const request = { method: "POST", headers: { Connection: "close" }, body: JSON.stringify(body) };
     return JSON.parse(await (await fetch(`${url}/v3/${path}`, request)).text());
   };
-  return { memory, url, ask, store: new EtcdStore(context) };
+  return { memory, url, ask, context };
 }
 
-/** `during` runs once, when the import has read its first page. */
-async function prepare(during?: readonly [string, object]) {
+/** Both stores have data. */
+async function prepare() {
   const [from, to] = [await openStore(), await openStore()];
-  await from.store.ask({ type: "skip", revision: 9_000 }, "done");
+  const backend = {
+    ...to.context.backend,
+    events: { ...to.context.backend.events, cluster: "d".repeat(32) },
+  };
+  const store = new EtcdStore({ ...to.context, backend });
+  await new EtcdStore(from.context).ask({ type: "skip", revision: 9_000 }, "done");
   await from.ask("lease/grant", { ID, TTL: 600 });
-  await from.ask("kv/put", { key: btoa("\xff"), value: btoa("leased"), lease: ID });
-  await from.ask("kv/put", { key: btoa("a") });
+  await from.ask("kv/put", LEASED);
+  await from.ask("kv/put", A);
+  await to.ask("kv/put", { key: btoa("kept") });
   const source = new EtcdSource(from.url, 60_000);
   onTestFinished(() => source.close());
-  if (during !== undefined)
-    vi.spyOn(source, "grantedTtl").mockImplementationOnce((id) =>
-      from.ask(...during).then(() => source.grantedTtl(id)),
-    );
-  return { from, to, run: (replaces = false) => new EtcdImport(source, to.store).run(replaces) };
+  const options = { replaces: true, shareBytes: 1_000_000, signal: new AbortController().signal };
+  const run = async () => new EtcdImport(source, await ImportTarget.open(store), options).run();
+  /** Acts when the next import has checked the source, and read its first page for the copy. */
+  const duringCopy = (act: () => unknown): void => {
+    const real = source.grantedTtl.bind(source);
+    vi.spyOn(source, "grantedTtl")
+      .mockImplementationOnce(real)
+      .mockImplementationOnce((id) => Promise.resolve(act()).then(() => real(id)));
+  };
+  return { from, to, backend, store, source, options, run, duringCopy };
 }
 
 test("an import copies several pages with binary keys and leases, above the source's revision, and compacts", async () => {
@@ -49,7 +74,7 @@ test("an import copies several pages with binary keys and leases, above the sour
     await from.ask("kv/txn", { success: keys.map((key) => ({ request_put: { key, value: key } })) });
   }
   const { revision, ...counts } = await run();
-  expect(counts).toEqual({ keys: 302, leases: 1, expired: 0 });
+  expect(counts).toEqual({ keys: 302, leases: 1, expired: 0, deleted: 1, shortenedLeases: 0 });
   const { header, kvs } = await from.ask("kv/range", ALL);
   const higher = expect.toSatisfy((text: string) => Number(text) > Number(header.revision));
   expect((await to.ask("kv/range", ALL)).kvs).toEqual(
@@ -59,29 +84,141 @@ test("an import copies several pages with binary keys and leases, above the sour
   expect((await to.ask("kv/range", { ...ALL, revision: revision - 1 })).error).toContain("compacted");
 });
 
+type Prepared = Awaited<ReturnType<typeof prepare>>;
+
+const withEntry =
+  (keyBytes: number, valueBytes: number) =>
+  ({ source }: Prepared) =>
+    vi.spyOn(source, "entries").mockImplementation(async function* () {
+      yield {
+        key: Buffer.alloc(keyBytes, "k"),
+        value: Buffer.alloc(valueBytes),
+        lease: int64(0),
+        modRevision: int64(1),
+      };
+    });
+const GRANT = encodeEtcdRequest({
+  type: "lease",
+  request: { type: "grant", ttlMillis: 9_000 },
+  chosen: BigInt(ID),
+});
+
+test.each<[string, (prepared: Prepared) => unknown]>([
+  ["this same store", ({ backend, from }) => Object.assign(backend, { events: from.context.backend.events })],
+  ["the store is not empty", ({ options }) => Object.assign(options, { replaces: false })],
+  ["a key may have 1024 bytes", withEntry(1_025, 0)],
+  ['the key "k": etcdserver: request is too large', withEntry(1, 2_000_000)],
+  ["the quota is", ({ to }) => Object.assign(to.memory.size, { quotaBytes: 50 })],
+  ["the share of --key is", ({ options }) => Object.assign(options, { shareBytes: 5 })],
+  ["enlarge the disks", ({ to }) => Object.assign(to.memory.size, { storedBytes: 9, diskRoomBytes: 9 })],
+  ["another key has the lease", ({ to }) => to.memory.apply(GRANT, "o".repeat(32))],
+  [
+    "may not write all keys",
+    ({ to }) => to.memory.service.restrict([{ clients: "anyone", read: [""], write: ["a"] }]),
+  ],
+  ["needs feature level 5", ({ to }) => Object.assign(to.memory, { featureLevel: 4 })],
+  [
+    "was written",
+    ({ from, source }) => vi.spyOn(source, "grantedTtl").mockImplementation(() => from.ask("kv/put", A)),
+  ],
+])("an import is refused before any change: %s", async (cause, arrange) => {
+  const prepared = await prepare();
+  arrange(prepared);
+  const before = prepared.to.memory.dump();
+  await expect(prepared.run()).rejects.toThrow(cause);
+  expect(prepared.to.memory.dump()).toEqual(before);
+});
+
 test.each([
-  ["kv/put", 'the key "a" was written', 2],
-  ["kv/deleterange", "keys were deleted", 1],
+  ["kv/put", A, 'the key "a" was written', 2],
+  ["kv/deleterange", A, "keys were deleted", 1],
+  ["kv/deleterange", LEASED, "keys were deleted", 1],
 ])(
-  "%s during an import fails it, and only an import that replaces may follow",
-  async (path, message, keys) => {
-    const { to, run } = await prepare([path, { key: btoa("a") }]);
-    await expect(run()).rejects.toThrow(message);
-    await expect(run()).rejects.toThrow("the store is not empty");
-    expect(await run(true)).toMatchObject({ keys, leases: 1 });
+  "%s of %j during the copy leaves the store closed until an import ends",
+  async (path, body, cause, keys) => {
+    const { from, to, run, duringCopy } = await prepare();
+    duringCopy(() => from.ask(path, body));
+    await expect(run()).rejects.toThrow(new RegExp(`${cause}.* serves no calls`));
+    for (const call of ["kv/range", "kv/put", "maintenance/status"])
+      expect(await to.ask(call, A)).toMatchObject({
+        code: 14,
+        error: expect.stringContaining("import is unfinished"),
+      });
+    expect(() => to.memory.query(encodeGet("a"))).toThrow("import is unfinished");
+    expect(() => to.memory.apply(encodePut("a", Uint8Array.of()))).toThrow("import is unfinished");
+    expect(await run()).toMatchObject({ keys });
     expect((await to.ask("kv/range", ALL)).kvs).toHaveLength(keys);
   },
 );
 
-test("an import leaves out the keys of a lease that ends meanwhile", async () => {
-  const { run } = await prepare(["lease/revoke", { ID }]);
+test("an abandoned import cannot go on, and a store that serves cannot be abandoned", async () => {
+  const { to, store, run, duringCopy } = await prepare();
+  await expect(abandonImport(store)).rejects.toThrow("Nothing was changed");
+  duringCopy(() => abandonImport(store));
+  await expect(run()).rejects.toThrow("has taken the place");
+  expect(Object.keys(await to.ask("kv/range", ALL))).toEqual(["header"]);
+});
+
+test("only a command of a client that may write all keys closes the store", () => {
+  const memory = new StoreInMemory();
+  const begin = encodeImportStep("begin", 1, encodeEtcdRequest({ type: "size" }));
+  expect(() => memory.query(begin)).toThrow("would change the state");
+  memory.service.restrict([{ clients: "anyone", read: [""], write: ["a"] }]);
+  expect(() => memory.apply(begin)).toThrow("ACCESS_DENIED");
+  expect(memory.service.isImporting).toBe(false);
+});
+
+test("at feature level 5 the store stays open, and a failed import says so", async () => {
+  const { from, to, run, duringCopy } = await prepare();
+  to.memory.featureLevel = 5;
+  duringCopy(() => from.ask("kv/put", A));
+  await expect(run()).rejects.toThrow("serves only a part");
+  expect(to.memory.service.isImporting).toBe(false);
+  expect(await run()).toMatchObject({ keys: 2, leases: 1 });
+});
+
+test("an import leaves out the keys of a lease that ends in etcd meanwhile", async () => {
+  const { from, run, duringCopy } = await prepare();
+  duringCopy(() => from.ask("lease/revoke", { ID }));
   expect(await run()).toMatchObject({ keys: 1, leases: 0, expired: 1 });
 });
 
-test("an import at feature level 4 is refused before it deletes a key", async () => {
+test("keys that expire in the store before the import ends do not count as copied", async () => {
+  const { to, source, run } = await prepare();
+  const head = await source.head();
+  vi.spyOn(source, "head").mockImplementation(() =>
+    Promise.resolve(head).finally(() => to.memory.advance(601_000)),
+  );
+  expect(await run()).toMatchObject({ keys: 1, leases: 0, expired: 1 });
+});
+
+test("a lease of two years is shortened, and reported", async () => {
+  const { to, source, run } = await prepare();
+  vi.spyOn(source, "grantedTtl").mockResolvedValue(int64(63_072_000));
+  expect(await run()).toMatchObject({ keys: 2, shortenedLeases: 1 });
+  expect(await to.ask("lease/timetolive", { ID })).toMatchObject({ grantedTTL: "31536000" });
+});
+
+test("more keys than one range visits are counted and replaced", async () => {
   const { to, run } = await prepare();
-  to.memory.featureLevel = 4;
-  await to.ask("kv/put", { key: btoa("kept") });
-  await expect(run(true)).rejects.toThrow("feature level 5");
-  expect((await to.ask("kv/range", ALL)).kvs).toMatchObject([{ key: btoa("kept") }]);
+  for (let page = 0; page < 101; page += 1) {
+    const keys = Array.from({ length: 100 }, (_, index) => Buffer.from(`${page}/${index}`));
+    to.memory.apply(
+      encodeEtcdRequest({ type: "puts", puts: keys.map((key) => ({ key, value: key, lease: 0 })) }),
+    );
+  }
+  expect(await run()).toMatchObject({ keys: 2, deleted: 10_101 });
+  expect((await to.ask("kv/range", ALL)).count).toBe("2");
+});
+
+test("the source logs in again when its token has expired", async () => {
+  const token = new BearerToken("secret");
+  const source = new EtcdSource((await openStore(token)).url, 60_000, {
+    user: { name: "root", password: "secret" },
+  });
+  onTestFinished(() => source.close());
+  const head = await source.head();
+  const matches = vi.spyOn(token, "matches").mockReturnValueOnce(false);
+  expect(await source.head()).toEqual(head);
+  expect(matches).toHaveBeenCalledTimes(3);
 });

@@ -1,68 +1,106 @@
 import { errorText } from "@destiny/core/kernel/thrown";
-import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
+import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import { grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { KvService } from "../kv-service.ts";
-import { LeaseService } from "../lease-service.ts";
+import { LeaseService, requestAbout } from "../lease-service.ts";
 import type { Int64 } from "../messages.ts";
 import type { EtcdSource, SourceEntry } from "./etcd-source.ts";
+import { ImportTarget } from "./import-target.ts";
+import { copyError, putRequestOf, SourceSurvey } from "./source-survey.ts";
 
-/** The puts that are under way together. */
+/** The requests that are under way together. */
 const GROUP = { keysMax: 256, bytesMax: 2_097_152 };
-const SHOWN_KEY_BYTES = 200;
+const TTL_SECONDS_MAX = STORE_LIMITS.ttlMillisMax / 1_000;
 const AGAIN = "run the command again with --replace";
 
+/** What the store holds after an import. */
 export interface ImportReport {
-  keys: number;
-  leases: number;
+  readonly keys: number;
+  readonly leases: number;
   /** The keys that are left out, because their leases ended during the import. */
-  expired: number;
+  readonly expired: number;
   /** The store's etcd revision afterwards. */
-  revision: number;
+  readonly revision: number;
+  /** The keys that the store had before. */
+  readonly deleted: number;
+  /** The leases that were longer in etcd than the store allows. */
+  readonly shortenedLeases: number;
+}
+
+interface ImportOptions {
+  readonly replaces: boolean;
+  /** The share of the importing client, if it has one. */
+  readonly shareBytes?: number | undefined;
+  readonly signal: AbortSignal;
 }
 
 /** Copies the keys of one revision of etcd, with their leases, into the store (docs/adr/etcd-api.md). */
 export class EtcdImport {
   readonly #source: EtcdSource;
-  readonly #store: EtcdStore;
+  readonly #target: ImportTarget;
+  readonly #options: ImportOptions;
   readonly #kv: KvService;
   readonly #leases: LeaseService;
   /** Whether each lease was alive in etcd, by its id. */
   readonly #grants = new Map<string, Promise<boolean>>();
-  readonly #report: ImportReport = { keys: 0, leases: 0, expired: 0, revision: 0 };
-  #keysWithoutLease = 0;
+  #shortenedLeases = 0;
 
-  constructor(source: EtcdSource, store: EtcdStore) {
+  constructor(source: EtcdSource, target: ImportTarget, options: ImportOptions) {
     this.#source = source;
-    this.#store = store;
-    this.#kv = new KvService(store);
-    this.#leases = new LeaseService(store);
+    this.#target = target;
+    this.#options = options;
+    this.#kv = new KvService(target.store);
+    this.#leases = new LeaseService(target.store);
   }
 
-  /** Rejects if the store has keys and `replaces` is false, and if a client of etcd writes meanwhile. */
-  async run(replaces: boolean): Promise<ImportReport> {
-    const revision = await this.#source.revision();
-    const keys = intervalOfPrefix(NO_BYTES);
-    const { count } = await this.#store.runAlone({
-      type: "range",
-      keys,
-      revision: 0,
-      take: 0,
-      withValues: false,
-    });
-    if (count > 0 && !replaces)
-      throw new Error(`the store is not empty: to delete all its keys (${count}), ${AGAIN}`);
-    await this.#skipPast(revision);
-    if (count > 0) await this.#store.runAlone({ type: "delete", keys, withPrevious: false });
-    await this.#copyAll(revision);
-    const newest = await this.#source.revision();
-    if (newest > revision) await this.#checkOnlyExpiries(revision, newest);
-    // This also compacts the revisions at which only some keys were copied.
-    return { ...this.#report, revision: await this.#skipPast(newest) };
+  /** The message of a rejection says in which state the store is. */
+  async run(): Promise<ImportReport> {
+    const target = this.#target;
+    let state = `Nothing was changed${target.wasClosed ? ", and an earlier import is still unfinished" : ""}`;
+    try {
+      const { survey, deleted } = await this.#check();
+      const served = target.canClose ? "no calls" : "only a part of the data";
+      state = `The import is unfinished, and the store serves ${served} until you ${AGAIN}`;
+      await target.begin(survey.revision);
+      await this.#copyAll(survey.revision);
+      const newest = await survey.checkUnchanged(this.#source);
+      const counts = await this.#count(survey);
+      state = `All keys are copied, but the end of the import is not confirmed: if the store refuses calls, ${AGAIN}`;
+      return {
+        ...counts,
+        revision: await target.end(newest),
+        deleted,
+        shortenedLeases: this.#shortenedLeases,
+      };
+    } catch (cause) {
+      const why = errorText(this.#options.signal.reason ?? cause).replace(/\.$/, "");
+      throw new Error(`${why}. ${state}.`, { cause });
+    }
   }
 
-  async #skipPast(revision: number): Promise<number> {
-    return (await this.#store.ask({ type: "skip", revision }, "done")).revision;
+  async #check(): Promise<{ survey: SourceSurvey; deleted: number }> {
+    const { revision, clusterId } = await this.#source.head();
+    if (clusterId === `${this.#target.store.id}`)
+      throw new Error("the URL leads to a gateway of this same store: give the URL of etcd");
+    const deleted = await this.#target.countKeys();
+    if (deleted > 0 && !this.#options.replaces)
+      throw new Error(`the store is not empty: to delete all its keys (${deleted}), ${AGAIN}`);
+    const survey = await SourceSurvey.take(this.#source, revision);
+    await this.#target.checkRoom(survey, this.#options.shareBytes);
+    await this.#forLeases(survey, (id) =>
+      Promise.all([this.#source.grantedTtl(id), this.#target.checkLease(id)]),
+    );
+    await survey.checkUnchanged(this.#source);
+    this.#options.signal.throwIfAborted();
+    return { survey, deleted };
+  }
+
+  async #forLeases({ leases }: SourceSurvey, use: (id: Int64) => Promise<unknown>): Promise<void> {
+    for (const left = [...leases.values()]; left.length > 0; ) {
+      this.#options.signal.throwIfAborted();
+      await Promise.all(left.splice(-GROUP.keysMax).map(({ id }) => use(id)));
+    }
   }
 
   async #copyAll(revision: number): Promise<void> {
@@ -70,53 +108,63 @@ export class EtcdImport {
     const copyGroup = (): Promise<unknown> => Promise.all(group.splice(0).map((entry) => this.#copy(entry)));
     let bytes = 0;
     for await (const entry of this.#source.entries(revision)) {
+      this.#options.signal.throwIfAborted();
       bytes = (group.length === 0 ? 0 : bytes) + entry.value.length;
       if (group.push(entry) >= GROUP.keysMax || bytes >= GROUP.bytesMax) await copyGroup();
     }
     await copyGroup();
   }
 
-  async #copy({ key, value, lease }: SourceEntry): Promise<void> {
-    const id = lease.toString();
-    if (id === "0") this.#keysWithoutLease += 1;
-    else if (!this.#grants.has(id)) this.#grants.set(id, this.#grant(lease));
+  async #copy(entry: SourceEntry): Promise<void> {
+    const id = entry.lease.toString();
+    if (id !== "0" && !this.#grants.has(id)) this.#grants.set(id, this.#grant(entry.lease));
     try {
-      const isAlive = (await this.#grants.get(id)) ?? true;
-      if (isAlive)
-        await this.#kv.put({ key, value, lease, prevKv: false, ignoreValue: false, ignoreLease: false });
-      this.#report[isAlive ? "keys" : "expired"] += 1;
+      if ((await this.#grants.get(id)) ?? true) await findsLease(this.#kv.put(putRequestOf(entry)));
     } catch (cause) {
-      if (grpcErrorOf(cause)?.status !== Status.NotFound)
-        throw new Error(`cannot copy ${nameOf(key)}: ${errorText(cause)}`, { cause });
-      this.#report.expired += 1;
+      throw copyError(entry.key, cause);
     }
   }
 
   async #grant(id: Int64): Promise<boolean> {
-    const ttl = await this.#source.grantedTtl(id);
-    if (ttl.toNumber() <= 0) return false;
+    const seconds = (await this.#source.grantedTtl(id)).toNumber();
+    if (seconds <= 0) return false;
+    this.#shortenedLeases += Number(seconds > TTL_SECONDS_MAX);
+    const ttl = { toNumber: () => Math.min(seconds, TTL_SECONDS_MAX) };
     await this.#leases.grant({ id, ttl }).catch(async (error: unknown) => {
       if (grpcErrorOf(error)?.status !== Status.FailedPrecondition) throw error;
       // An earlier import has left this lease, with less time.
-      await this.#leases.revoke({ id, keys: false });
+      await findsLease(this.#leases.revoke({ id, keys: false }));
       await this.#leases.grant({ id, ttl });
     });
-    this.#report.leases += 1;
     return true;
   }
 
-  /** The leases of stopped clients run out, so a higher revision alone does not show a writer. */
-  async #checkOnlyExpiries(copied: number, newest: number): Promise<void> {
-    const advice = `in etcd during the import: stop etcd's clients, and ${AGAIN}`;
-    let keysWithoutLease = 0;
-    for await (const { key, lease, modRevision } of this.#source.entries(newest, true)) {
-      if (modRevision.toNumber() > copied) throw new Error(`${nameOf(key)} was written ${advice}`);
-      keysWithoutLease += Number(lease.toNumber() === 0);
-    }
-    if (keysWithoutLease < this.#keysWithoutLease) throw new Error(`keys were deleted ${advice}`);
+  /** Renews the leases, and counts in the store: a short lease may have ended after its keys were copied. */
+  async #count(survey: SourceSurvey): Promise<Pick<ImportReport, "keys" | "leases" | "expired">> {
+    let leases = 0;
+    await this.#forLeases(survey, async (id) => {
+      if (!(await this.#grants.get(`${id}`))) return;
+      if (await findsLease(this.#target.store.ask(requestAbout(id, "keepAlive"), "lease"))) leases += 1;
+    });
+    const keys = Math.min(survey.keys, await this.#target.countKeys());
+    if (keys < survey.keysWithoutLease) throw new Error("a client of the store has deleted imported keys");
+    return { keys, leases, expired: survey.keys - keys };
   }
 }
 
-function nameOf(key: Uint8Array): string {
-  return `the key ${JSON.stringify(Buffer.from(key).toString("utf8", 0, SHOWN_KEY_BYTES))}`;
+/** Ends an unfinished import, and leaves the store empty. Resolves with the number of deleted keys. */
+export async function abandonImport(store: EtcdStore): Promise<number> {
+  const target = await ImportTarget.open(store);
+  if (!target.wasClosed) throw new Error("no import has closed the store. Nothing was changed.");
+  const deleted = await target.countKeys();
+  await target.begin(0);
+  await target.end(0);
+  return deleted;
+}
+
+function findsLease(answer: Promise<unknown>): Promise<boolean> {
+  return answer.then(
+    () => true,
+    (error: unknown) => grpcErrorOf(error)?.status !== Status.NotFound && Promise.reject(error),
+  );
 }

@@ -13,6 +13,8 @@ import { messageType } from "../schema.ts";
 const PAGE_KEYS = 256;
 const FRAME_HEAD_BYTES = 5;
 const ZERO = Uint8Array.of(0);
+const STALE_TOKEN = /invalid auth token|revision (of auth store|in header) is old/;
+const LOGINS_MAX = 5;
 const METHODS = {
   "KV/Range": ["RangeRequest", "RangeResponse"],
   "Lease/LeaseTimeToLive": ["LeaseRequest", "LeaseResponse"],
@@ -26,8 +28,18 @@ export interface SourceEntry {
   readonly modRevision: Int64;
 }
 
+interface SourceOptions {
+  readonly tls?: SecureClientSessionOptions;
+  readonly user?: { readonly name: string; readonly password: string } | undefined;
+}
+
+/** The headers that a login adds to each call. */
+interface Login {
+  readonly token?: string;
+}
+
 interface Page {
-  readonly header: { readonly revision: Int64 };
+  readonly header: { readonly revision: Int64; readonly clusterId: Int64 };
   readonly kvs: readonly SourceEntry[];
   readonly more: boolean;
 }
@@ -35,24 +47,22 @@ interface Page {
 /** Reads a running etcd by gRPC. Errors name its URL. */
 export class EtcdSource {
   readonly #url: string;
-  readonly #session: ClientHttp2Session;
   readonly #deadlineMillis: number;
-  #headers: { readonly token?: string } = {};
+  readonly #options: SourceOptions;
+  #session: ClientHttp2Session | undefined;
+  #login: Promise<Login> | undefined;
+  #isClosed = false;
 
-  constructor(url: string, deadlineMillis: number, tls: SecureClientSessionOptions = {}) {
+  constructor(url: string, deadlineMillis: number, options: SourceOptions = {}) {
     this.#url = url;
     this.#deadlineMillis = deadlineMillis;
-    // The calls get the connection's errors too.
-    this.#session = connect(url, tls).on("error", () => undefined);
+    this.#options = options;
   }
 
-  async logIn(name: string, password: string): Promise<void> {
-    const { token } = await this.#call<{ token: string }>("Auth/Authenticate", { name, password });
-    this.#headers = { token };
-  }
-
-  async revision(): Promise<number> {
-    return (await this.#call<Page>("KV/Range", { key: ZERO })).header.revision.toNumber();
+  /** The newest revision, and the id of etcd's cluster. */
+  async head(): Promise<{ revision: number; clusterId: string }> {
+    const { header } = await this.#call<Page>("KV/Range", { key: ZERO });
+    return { revision: header.revision.toNumber(), clusterId: header.clusterId.toString() };
   }
 
   /** All entries at a revision, in the order of their keys. */
@@ -77,15 +87,52 @@ export class EtcdSource {
     return (await this.#call<{ grantedTtl: Int64 }>("Lease/LeaseTimeToLive", { id })).grantedTtl;
   }
 
+  /** Fails the calls that are under way, and all later ones. */
   close(): void {
-    this.#session.destroy();
+    this.#isClosed = true;
+    this.#session?.destroy();
   }
 
+  /** Logs in again when the token has expired. Simultaneous calls share one login. */
   async #call<Response>(method: keyof typeof METHODS, request: object): Promise<Response> {
+    for (let attempt = 1; ; attempt += 1) {
+      this.#login ??= this.#logIn();
+      const login = this.#login;
+      try {
+        return await this.#callWith<Response>(await login, method, request);
+      } catch (error) {
+        if (attempt === LOGINS_MAX || !STALE_TOKEN.test(errorText(error))) throw error;
+        if (this.#login === login) this.#login = undefined;
+      }
+    }
+  }
+
+  async #logIn(): Promise<Login> {
+    const { user } = this.#options;
+    if (user === undefined) return {};
+    try {
+      return { token: (await this.#callWith<{ token: string }>({}, "Auth/Authenticate", user)).token };
+    } catch (error) {
+      if (errorText(error).includes("authentication is not enabled")) return {};
+      throw error;
+    }
+  }
+
+  /** A proxy may close a connection that is idle or old. */
+  #connected(): ClientHttp2Session {
+    if (this.#isClosed) throw new Error("the connection is closed");
+    // The calls get the connection's errors too.
+    if (this.#session === undefined || this.#session.closed || this.#session.destroyed)
+      this.#session = connect(this.#url, this.#options.tls).on("error", () => undefined);
+    return this.#session;
+  }
+
+  async #callWith<Response>(login: Login, method: keyof typeof METHODS, request: object): Promise<Response> {
     const [requestType, responseType] = METHODS[method];
     const signal = AbortSignal.timeout(this.#deadlineMillis);
     try {
       const response = await this.#exchange(
+        login,
         method,
         messageType(requestType).encode(request).finish(),
         signal,
@@ -97,7 +144,12 @@ export class EtcdSource {
     }
   }
 
-  async #exchange(method: string, message: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  async #exchange(
+    login: Login,
+    method: string,
+    message: Uint8Array,
+    signal: AbortSignal,
+  ): Promise<Uint8Array> {
     const frame = Buffer.concat([Buffer.alloc(FRAME_HEAD_BYTES), message]);
     frame.writeUInt32BE(message.length, 1);
     const headers = {
@@ -106,7 +158,7 @@ export class EtcdSource {
       "content-type": "application/grpc",
       te: "trailers",
     };
-    const stream = this.#session.request({ ...headers, ...this.#headers }, { signal });
+    const stream = this.#connected().request({ ...headers, ...login }, { signal });
     const received: IncomingHttpHeaders = {};
     for (const event of ["response", "trailers"])
       stream.on(event, (fields: object) => Object.assign(received, fields));
