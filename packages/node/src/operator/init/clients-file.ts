@@ -63,7 +63,9 @@ function readEntries(path: string, note: (line: string) => void): Entry[] {
   const text = readText(path, "name a file with one client id on each line");
   if (/seed"\s*:/i.test(text))
     throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${REMEDY}`);
-  const entries = /^\s*[[{]/.test(text)
+  // JSON below a comment must not be read as lines, which would list the ids of all its properties.
+  const isJson = /^\s*[[{]/.test(text) || /^[ \t]*\[?\{\s*"/m.test(text);
+  const entries = isJson
     ? entriesInJson(parseJson(text, path), path, "", { labels: [], details: [] })
     : entriesInLines(text, path);
   if (entries.length === 0) throw new ConfigurationError(`${path} lists no client: ${REMEDY}`);
@@ -79,7 +81,7 @@ function entriesInLines(text: string, path: string): Entry[] {
       const place = `${path}, line ${index + 1},`;
       return { content: withoutComment(line.trim(), place), line, place };
     })
-    .filter(({ content }) => /[^\s,;]/.test(content));
+    .filter(({ content }) => /[^\s,;]/.test(content) && !/^sep=.?$/.test(content));
   const cellsOf = tableOf(lines[0]?.line ?? "");
   const rows = lines.filter(({ content }) => content.search(ID_LIKE) >= 0);
   const isNumbered =

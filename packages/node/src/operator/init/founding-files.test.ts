@@ -55,6 +55,7 @@ test.each([
       { id: B, disabled: true },
     ]),
   ],
+  ["line 1 has a comment", `// ours\n${JSON.stringify({ clients: [A], former: [B] })}`],
   ["lists no client", "# nobody\n"],
   ["line 2, has no client id", `${A}\n${B.slice(1)}\n`],
   ["line 2, has no client id", `${A}\nbob\n`],

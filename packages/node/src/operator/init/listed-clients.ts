@@ -57,7 +57,8 @@ export function namesOf(entries: readonly Entry[]): (readonly [string, string])[
 
 function checkSameOwner(name: string, first: Entry, { details, place }: Entry): void {
   const shares = `${place} shares the name ${quoteName(name)} with an earlier key, so both would be one caller`;
-  if (TITLE.test(name))
+  const isNote = details.some(([title, value]) => value === name && /^(note|comment|remark)s?$/i.test(title));
+  if (isNote || TITLE.test(name))
     throw new ConfigurationError(`${shares}: write each owner's name in place of that word`);
   const earlier = new Map(first.details);
   const [title] =

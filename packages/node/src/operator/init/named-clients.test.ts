@@ -72,6 +72,7 @@ test.each([
     'differ in "org"',
   ],
   ["owners in a column", `Firma;Name;Id\nacme;prod;${A}\nbank;prod;${B}`, 'differ in "Firma"'],
+  ["a note as the name", `sep=;\nid;note\n${A};new\n${B};new`, "one caller"],
   ["a title as the name", `key: ${A} # acme\nkey: ${B} # bank`, "one caller"],
   ["a number that may belong to the name", `1. FC Köln ${A}\nbank ${B}`, "line 1, has several texts"],
   ["records without names", JSON.stringify({ members: [{ id: A }, { id: B }] }), "has no names"],
