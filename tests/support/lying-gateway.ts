@@ -8,6 +8,7 @@ import {
 } from "@destiny/core/wire/client-protocol";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { decodeBroken, decodeRelayed, encodeRelayed, type Relayed } from "@destiny/core/wire/relayed";
+import { decodeChallenge } from "@destiny/core/wire/signed-hello";
 
 /** Passes everything on to a true gateway, and changes the last byte of every result on its way back. */
 export function openLyingGateway(
@@ -43,6 +44,7 @@ export function openLyingGateway(
 
 function falsified({ replica, message }: Relayed): Relayed {
   if (decodeBroken(message) !== undefined || decodeNotice(message) !== null) return { replica, message };
+  if (decodeChallenge(message) !== null) return { replica, message };
   const reply = decodeReplicaMessage(message);
   if (reply.type !== "proven") return { replica, message };
   const results = reply.results.map((result) =>

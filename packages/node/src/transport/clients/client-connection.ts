@@ -16,7 +16,6 @@ import { REQUEST_BYTES_MAX } from "@destiny/core/wire/request";
 import { HELLO_SIGNATURE_BYTES } from "@destiny/core/wire/signed-hello";
 import { sourceOf } from "@destiny/system/network/source";
 import { Countdown } from "@destiny/system/time/running-time";
-import type { ClientAccess } from "./client-access.ts";
 import type { ClientFault, ClientLimits } from "./options.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { Traffic } from "./traffic.ts";
@@ -62,7 +61,7 @@ export interface ConnectionOwner {
 /** One TLS connection of a client: frames in, replies out, both bounded. */
 export class ClientConnection {
   /** The clients that share this connection, in the order of their hellos. */
-  readonly clients: Map<Digest, ClientAccess> = new Map();
+  readonly clients: Set<Digest> = new Set();
   /** The IPv4 address or IPv6 network that the connection comes from. */
   readonly source: string;
   /**
@@ -124,9 +123,9 @@ export class ClientConnection {
   }
 
   /** Adds a client after a valid hello, stops the hello timeout and raises the frame size limit. */
-  open(access: ClientAccess): void {
+  open(client: Digest): void {
     this.#deadline.stop();
-    this.clients.set(access.client, access);
+    this.clients.add(client);
     this.#parser.frameBytesMax = MESSAGE_BYTES_MAX;
   }
 

@@ -47,7 +47,7 @@ export class ClientHellos {
     if (signature === undefined && options.refusesOldClients === true)
       return this.#refuse(connection, refusalAsUnsigned(client, RefusalCode.NotAdmitted), "old-library");
     // A client that left a shared connection and comes back says hello a second time.
-    const known = connection.clients.get(client);
+    const known = registry.on(connection).get(client);
     const refusal = known === undefined ? this.#makeRoom(connection, hello) : null;
     if (refusal !== null) return this.#refuse(connection, refusal, "crowded");
 

@@ -16,7 +16,7 @@ export class ClientRegistry {
   readonly #byClient = new Map<ClientId, Set<ClientAccess>>();
   /** The same accesses, counted over all sessions of each identity. */
   readonly #byIdentity = new Counts<Digest>();
-  readonly #connections = new Set<ClientConnection>();
+  readonly #connections = new Map<ClientConnection, Map<ClientId, ClientAccess>>();
   /** Connections that have carried no valid signature, oldest first. */
   readonly #anonymous = new Set<ClientConnection>();
   /** Accesses without a credential, oldest first. */
@@ -33,6 +33,11 @@ export class ClientRegistry {
 
   has(connection: ClientConnection): boolean {
     return this.#connections.has(connection);
+  }
+
+  /** The accesses of the clients that have said hello on a connection. */
+  on(connection: ClientConnection): ReadonlyMap<ClientId, ClientAccess> {
+    return this.#connections.get(connection) ?? new Map();
   }
 
   /** The ids of the clients that have shown a credential. */
@@ -72,14 +77,15 @@ export class ClientRegistry {
   }
 
   addConnection(connection: ClientConnection): void {
-    this.#connections.add(connection);
+    this.#connections.set(connection, new Map());
     this.#anonymous.add(connection);
   }
 
   /** Adds a client without a credential to a connection of the registry. */
   add(client: ClientId, connection: ClientConnection): ClientAccess {
     const access = new ClientAccess(connection, client);
-    connection.open(access);
+    connection.open(client);
+    this.#connections.get(connection)?.set(client, access);
     this.#unverified.add(access);
     this.#count(access, 1);
     return access;
@@ -100,9 +106,10 @@ export class ClientRegistry {
 
   /** Removes a connection with all its clients. */
   remove(connection: ClientConnection): void {
-    if (!this.#connections.delete(connection)) return;
+    const accesses = this.on(connection);
+    this.#connections.delete(connection);
     this.#anonymous.delete(connection);
-    for (const [client, access] of connection.clients) {
+    for (const [client, access] of accesses) {
       this.#count(access, -1);
       this.#unverified.delete(access);
       const own = this.#byClient.get(client);

@@ -177,7 +177,7 @@ export class ClientServer {
     if (message?.type === "hello") return this.#hellos.onHello(connection, message);
     if (connection.clients.size === 0) return refuse(connection, "hello");
     if (message === null) return refuse(connection, "malformed");
-    const access = connection.clients.get(senderOf(message));
+    const access = this.#registry.on(connection).get(senderOf(message));
     if (access === undefined) return refuse(connection, "impostor");
 
     const done = this.#deliver(access, message);
@@ -273,7 +273,7 @@ export class ClientServer {
     this.#budgets.forget(connection);
     this.#reads.forget(connection);
     this.#registry.remove(connection);
-    const [first] = connection.clients.keys();
+    const [first] = connection.clients;
     if (fault !== undefined && !this.#closed) this.#options.report(fault, first);
   }
 
@@ -286,7 +286,7 @@ export class ClientServer {
       if (fault === undefined) connection.beatIfPaused();
       else connection.close(fault);
       if (connection.isReceiving)
-        for (const access of connection.clients.values()) this.#sender.reportReceiving(access);
+        for (const access of this.#registry.on(connection).values()) this.#sender.reportReceiving(access);
     }
   }
 }
@@ -298,6 +298,6 @@ function senderOf(message: LaterMessage): Digest {
 }
 
 function refuse(connection: ClientConnection, fault: ClientFault): void {
-  const [first = NO_CLIENT] = connection.clients.keys();
+  const [first = NO_CLIENT] = connection.clients;
   connection.refuse(createRefusal(first), fault);
 }
