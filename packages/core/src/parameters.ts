@@ -2,6 +2,12 @@ import type { Micros, SequenceNumber } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "./kernel/rules.ts";
 
+/** The kinds of stored bytes that the parameter `retention` limits. */
+export const RETAINED_KINDS = ["compacted", "events", "replies", "idempotency", "log", "audit"] as const;
+
+/** A size for each kind of stored bytes that does not have its default. */
+export type Retentions = { readonly [Kind in (typeof RETAINED_KINDS)[number]]?: number | undefined };
+
 /**
  * The settings of a cluster. They must be equal at all replicas, because some of them determine which values
  * are valid.
@@ -109,6 +115,11 @@ export interface Parameters {
    * that the data leave in the quota and on the disks.
    */
   readonly historyBytesKept?: number | undefined;
+  /**
+   * The most bytes that are kept of `events` (in place of `eventBytesKept`), `compacted` history, `replies`,
+   * `idempotency` records, the `log` for peers and the `audit` log. Needs feature level 6.
+   */
+  readonly retention?: Retentions | undefined;
   /**
    * The share of each identity that `shares` does not name: the most that the entries which it created or
    * enlarged last may take. Unlimited if absent.

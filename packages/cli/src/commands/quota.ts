@@ -1,12 +1,16 @@
+import { RETAINED_KINDS, type Retentions } from "@destiny/core/parameters";
+import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
+import { KEPT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { newestQuotaOf, quotaWarningsOf } from "@destiny/node/gateway/live/quota-warnings";
 import { formatBytes } from "@destiny/node/gateway/live/wording";
 import { type Quota, quotaOf } from "@destiny/node/genesis/quota";
-import { Command } from "commander";
+import { Command, InvalidArgumentError } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
 import { readClientIds } from "../change/client-ids.ts";
 import { runChange } from "../change/run-change.ts";
 import { descriptionPath } from "../cluster/find-cluster.ts";
 import { remoteEpoch } from "../cluster/remote-epoch.ts";
+import { storageOf, storageTable } from "../cluster/storage-table.ts";
 import { UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";
 import { size } from "./quota-options.ts";
@@ -18,6 +22,7 @@ Examples:
   destiny quota --share 100MiB --dir cluster                 for each client
   destiny quota --share 2GiB --client app.key --dir cluster
   destiny quota --history 4GiB --dir cluster                 for etcd's old revisions
+  destiny quota --events 64MiB --audit 0 --dir cluster       deletes what exceeds these sizes
   destiny quota none --dir cluster
 
 A change needs the administrators' approvals, and the cluster serves meanwhile. A limit below the present size deletes no key.
@@ -25,12 +30,16 @@ A change needs the administrators' approvals, and the cluster serves meanwhile. 
 By default, the store compacts etcd's history to 1 GiB, or to half of the room that the data leave. With --history SIZE it compacts
 only above that size, so the history can fill the quota until a client compacts it.
 
+The options from --compacted to --audit need feature level 6, and take a size or the word default. Nearly full disks lower every
+retention. --idempotency deletes no record: new keys are refused until old ones expire. --log and --audit cannot exceed replica.json.
+
 Shares apply to the store and to collections. An entry counts for the client that created or enlarged it last, if that client had a
-share then. All users of a gateway are one client. A client whose own share is set to none gets the share for each client.`;
+share then. All users of a gateway are one client. A client whose own share is set to none gets the share for each client.
+A share also limits the client's replies, and its idempotency records.`;
 
 type Limit = number | "none";
 
-interface QuotaOptions extends ChangeOptions {
+interface QuotaOptions extends ChangeOptions, Partial<Record<keyof Retentions, number | "default">> {
   readonly history?: number | "default";
   readonly share?: Limit;
   readonly client?: readonly string[];
@@ -40,28 +49,54 @@ interface QuotaOptions extends ChangeOptions {
 export function quotaCommand(): Command {
   const limit = (text: string): Limit => (text === "none" ? text : size(text));
   const command = new Command("quota")
-    .description("set the quota of the state and the clients' shares, or print them")
+    .description("set the quota of the state, the clients' shares and the retentions, or print them")
     .argument("[size]", "the new quota, such as 2GiB, or none", limit)
-    .option("--history <size>", "the size above which etcd's history is compacted, or default", (text) =>
-      text === "default" ? text : size(text),
+    .option("--history <size>", "the size above which etcd's history is compacted, or default", retained())
+    .option("--compacted <size>", "the compacted history that stays for watches under way", retained())
+    .option("--events <size>", "the newest events that are kept", retained())
+    .option(
+      "--replies <size>",
+      "the replies that are kept for repeated requests",
+      retained(0, KEPT_BYTES_MAX),
     )
+    .option(
+      "--idempotency <size>",
+      "the room for idempotency records, of which one client gets half",
+      retained(1, 2 * KEY_LIMITS.shareBytesMax),
+    )
+    .option("--log <size>", "the log that each replica keeps for peers that lag", retained())
+    .option("--audit <size>", "the audit log that each replica keeps for followers", retained())
     .option("--share <size>", "the most that each client may keep, or none", limit)
     .option("--client <clients...>", "with --share: only for these ids, key files or files of ids");
   return withDraftOptions(command).addHelpText("after", EXAMPLES).action(quota);
+}
+
+/** Returns a parser of `default`, or of a size within these bounds. Only 0 needs no unit. */
+function retained(min = 0, max = Number.POSITIVE_INFINITY): (text: string) => number | "default" {
+  return (text) => {
+    if (text.toLowerCase() === "default") return "default";
+    const bytes = /^0 ?([kmgt]i?)?b?$/i.test(text) ? 0 : size(text);
+    if (bytes >= min && bytes <= max) return bytes;
+    throw new InvalidArgumentError(`Give a size from ${min}B to ${formatBytes(max)}, or default.`);
+  };
 }
 
 function quota(total: Limit | undefined, options: QuotaOptions): Promise<void> {
   const { share, client, history } = options;
   if (client !== undefined && share === undefined)
     throw new UsageError("--client needs --share SIZE, or --share none");
-  if (total === undefined && share === undefined && history === undefined) return show(options);
+  const kinds = RETAINED_KINDS.filter((kind) => options[kind] !== undefined);
+  if ((total ?? share ?? history) === undefined && kinds.length === 0) return show(options);
+  const changed = kinds.map((kind) => [kind, options[kind] === "default" ? undefined : options[kind]]);
   const clients = client && readClientIds(client);
   return runChange(options, ({ current }) => ({
     type: "quota",
     quota: {
       ...quotaOf(current.parameters),
       ...(total !== undefined && { quotaBytes: total === "none" ? undefined : total }),
-      ...(history !== undefined && { historyBytesKept: history === "default" ? undefined : history }),
+      // The parameter is at least 1, which keeps no change either.
+      ...(history !== undefined && { historyBytesKept: history === "default" ? undefined : history || 1 }),
+      retention: { ...current.parameters.retention, ...Object.fromEntries(changed) },
       ...(share !== undefined && changedShares(current.parameters, share, clients)),
     },
   }));
@@ -82,18 +117,26 @@ async function show(options: QuotaOptions): Promise<void> {
   const bytes = usage?.bytes ?? null;
   const shares = Object.entries(named).map(([id, limit]) => ({
     id,
-    bytes: usage?.shares.find((each) => each.id === id)?.bytes ?? null,
+    bytes: null,
+    ...usage?.shares.find((each) => each.id === id),
     shareBytes: limit,
   }));
-  if (options.json) return printJson({ bytes, quotaBytes, shareBytes, shares, historyBytesKept });
+  const stored = { retention: genesis.parameters.retention, storage: storageOf(reports) };
+  if (options.json) return printJson({ bytes, quotaBytes, shareBytes, shares, historyBytesKept, ...stored });
   const text = (value: number | null, absent: string): string =>
     value === null ? absent : formatBytes(value);
   const rows = [
     ["the state", text(bytes, "unknown"), text(quotaBytes, "none")],
     ...(historyBytesKept === undefined ? [] : [["etcd's history", "-", formatBytes(historyBytesKept)]]),
-    ...shares.map((each) => [each.id, text(each.bytes, "unknown"), formatBytes(each.shareBytes)]),
+    ...shares.flatMap((each) => [
+      [each.id, text(each.bytes, "unknown"), formatBytes(each.shareBytes)],
+      ...(each.replyBytes ? [["  its replies", formatBytes(each.replyBytes), ""]] : []),
+      ...(each.idempotencyBytes
+        ? [["  its idempotency records", formatBytes(each.idempotencyBytes), ""]]
+        : []),
+    ]),
     [shares.length === 0 ? "each client" : "each other client", "-", text(shareBytes, "none")],
   ];
-  printLine(formatTable(["for", "used", "limit"], rows));
+  printLine(`${formatTable(["for", "used", "limit"], rows)}\n\n${storageTable(reports)}`.trimEnd());
   for (const line of quotaWarningsOf(reports)) printLine(line);
 }

@@ -25,6 +25,7 @@ import { linkTable } from "../cluster/link-table.ts";
 import { type PresentEpoch, presentEpoch } from "../cluster/present-epoch.ts";
 import { remoteEpoch } from "../cluster/remote-epoch.ts";
 import { trustFactsOf, trustText } from "../cluster/signer-facts.ts";
+import { storageTable } from "../cluster/storage-table.ts";
 import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -68,7 +69,10 @@ and names what limits the throughput now:
   rate        what the peers have recently acknowledged
   queue       the unacknowledged bytes, and the age of the oldest
 
-With external signers, a fourth table has a line for each signer:
+The fourth table shows what the disks hold, and the limits in force, which destiny quota
+changes. Its last four lines are files, each of the replica that has the most.
+
+With external signers, a fifth table has a line for each signer:
   boot epoch  that of the admitted signer, for destiny signer approve --replaces
   tier        T0 is embedded, T1 a child process of a version before 0.4.0, T2 external,
               T3 has its keys in memory only. The signer reports its own tier, which is no proof
@@ -160,7 +164,7 @@ function throwCause({ genesis, statuses, answeredAt }: PresentEpoch, dir: string
   );
 }
 
-/** The tables of replicas, instances and links. */
+/** The tables of replicas, instances, links and stored bytes. */
 function tableOf({ genesis, statuses, answeredAt }: PresentEpoch, { links }: StatusOptions): string {
   const isPresent = (report: StatusReport): boolean =>
     epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report);
@@ -175,7 +179,7 @@ function tableOf({ genesis, statuses, answeredAt }: PresentEpoch, { links }: Sta
     return row(port === "client" ? "no status" : absenceOf(replica.id, present));
   });
   const instances = instanceTable(present.filter(({ role }) => role !== "fetching"));
-  return [formatTable(HEADINGS, rows), instances, linkTable(present, links === true)]
+  return [formatTable(HEADINGS, rows), instances, linkTable(present, links === true), storageTable(present)]
     .filter((table) => table !== "")
     .join("\n\n");
 }

@@ -219,6 +219,11 @@ const FIRST_LEVEL = {
   keyedPositions: 6,
   /** From the first change of an import to its last, the store refuses all other operations. */
   closedImports: 6,
+  /**
+   * Replies, events, history and idempotency records have limits that follow the quota, the shares, the disks
+   * and the parameter `retention`.
+   */
+  storageAccount: 6,
 } as const;
 
 /**

@@ -44,6 +44,8 @@ export class LogIndex {
   epoch = 0;
   epochStart = 0;
   liveBytes = 0;
+  /** The oldest segment that a recovery reads. */
+  replayFrom = 0;
   readonly #keptKinds: ReadonlySet<number>;
   /** By instance and kind, then by sequence number. */
   readonly #live = new Map<number, Map<SequenceNumber, Entry>>();
@@ -134,7 +136,8 @@ export class LogIndex {
     this.#watermarks.clear();
   }
 
-  #applyHead({ epoch, epochStart, watermarks }: SegmentHead): void {
+  #applyHead({ epoch, epochStart, watermarks, replayFrom }: SegmentHead): void {
+    this.replayFrom = replayFrom;
     this.epoch = epoch;
     this.epochStart = epochStart;
     this.#retire(watermarks);

@@ -35,12 +35,15 @@ export interface LogReaderOptions extends SaltedDevice {
  * except in {@link range}.
  */
 export class LogReader {
+  /** The present limit, which `WriteAheadLog.limitHistory` changes. */
+  historyBytesMax: number;
   readonly #log: LogReaderOptions;
   readonly #index: LogIndex;
   readonly #tables = new BoundedMap<number, Table>(CACHED_SEGMENTS);
 
   constructor(log: LogReaderOptions, index: LogIndex) {
     this.#log = log;
+    this.historyBytesMax = log.historyBytesMax;
     this.#index = index;
   }
 
@@ -49,7 +52,7 @@ export class LogReader {
    */
   get historyStart(): number {
     const { segments, end, epochStart, liveBytes } = this.#index;
-    return Math.max(segments[0]?.name ?? 0, epochStart, end - liveBytes - this.#log.historyBytesMax);
+    return Math.max(segments[0]?.name ?? 0, epochStart, end - liveBytes - this.historyBytesMax);
   }
 
   get historyBytes(): number {

@@ -111,6 +111,12 @@ export class WriteAheadLog {
     this.append({ instance: 0, kind: RecordKind.Retirement, seq: 0 }, value, false);
   }
 
+  /** Sets the space that retired records may take, and deletes the segments beyond it. */
+  limitHistory(bytesMax: number): void {
+    this.reader.historyBytesMax = bytesMax;
+    this.#removeSegmentsBefore(Math.min(this.#index.replayFrom, this.reader.historyStart));
+  }
+
   /** Drops all earlier records and watermarks. */
   beginEpoch(epoch: number): void {
     this.append({ instance: 0, kind: RecordKind.Epoch, seq: epoch }, new Uint8Array(0), true);

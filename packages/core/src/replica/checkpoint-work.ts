@@ -13,6 +13,12 @@ const STEP_BYTES = 4_194_304;
 /** A requested checkpoint comes at least this many slots after the previous checkpoint, whoever asks. */
 const REQUESTED_SLOTS_MIN = 16;
 
+/** What the disks demand of checkpoints. */
+interface DiskDemand {
+  hasDiskRefusal: boolean;
+  readonly account?: { readonly checkpointBytes: number } | undefined;
+}
+
 /**
  * Measures the work that has executed since the last checkpoint, so that a busy cluster takes the next
  * checkpoint before the period ends. This bounds the batches that replicas hold in memory and execute again
@@ -21,19 +27,21 @@ const REQUESTED_SLOTS_MIN = 16;
  */
 export class CheckpointWork {
   readonly #bytesMax: number;
-  readonly #quota: { hasDiskRefusal: boolean } | undefined;
+  readonly #quota: DiskDemand | undefined;
   #bytes = 0;
+  #batchBytes = 0;
   #slots = 0;
   #lastSlot: SequenceNumber = 0;
   #isRequested = false;
 
-  /** Without `bytesMax`, no amount of work makes a checkpoint due. */
-  constructor(bytesMax: number = Number.POSITIVE_INFINITY, quota?: { hasDiskRefusal: boolean }) {
+  /** Without `bytesMax`, only requests and small disks make a checkpoint due. */
+  constructor(bytesMax: number = Number.POSITIVE_INFINITY, quota?: DiskDemand) {
     this.#quota = quota;
     this.#bytesMax = bytesMax;
   }
 
   get isCheckpointDue(): boolean {
+    if (this.#batchBytes >= (this.#quota?.account?.checkpointBytes ?? Number.POSITIVE_INFINITY)) return true;
     return this.#bytes >= this.#bytesMax || (this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN);
   }
 
@@ -49,6 +57,7 @@ export class CheckpointWork {
   add(batchBytes: number, commands: number, steps: number, slot: SequenceNumber): void {
     if (slot !== this.#lastSlot) this.#slots += 1;
     this.#lastSlot = slot;
+    this.#batchBytes += batchBytes;
     this.#bytes += Math.max(batchBytes, commands * COMMAND_BYTES_MIN) + steps * STEP_BYTES;
     if (this.#quota?.hasDiskRefusal !== true) return;
     // Only checkpoints free deleted state, so an entry with a write that full disks have refused counts like a step.
@@ -59,6 +68,7 @@ export class CheckpointWork {
   /** Called when this replica takes a checkpoint, or installs the state of one. */
   reset(): void {
     this.#bytes = 0;
+    this.#batchBytes = 0;
     this.#slots = 0;
     this.#isRequested = false;
   }

@@ -10,6 +10,7 @@ import { RefusalCode } from "../wire/reply.ts";
 import { Request } from "../wire/request.ts";
 import { ClientTable, defaultCoordinatorOf } from "./client-table.ts";
 import { Executor } from "./executor.ts";
+import { KeptReplies } from "./kept-replies.ts";
 import { Membership } from "./membership.ts";
 import { ClientPart, findPart } from "./tree-parts.ts";
 
@@ -143,7 +144,7 @@ test.each(["pages", "tree"])("a table loaded from %s has the floor, and evicts t
 });
 
 test("a client's latest request has expired when its reply is dropped, so that the client does not sign it again", () => {
-  const table = new ClientTable(N, 4, 1);
+  const table = new ClientTable(N, 4, new KeptReplies(1));
   const reply = {
     timestamp: 5,
     request: keyOf(0),

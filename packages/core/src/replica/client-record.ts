@@ -33,6 +33,7 @@ export interface IdentityRecords {
   evicted: ClientRecord | null;
   /** The estimated memory of the sessions' kept replies. */
   keptBytes: number;
+  readonly keptBytesMax: number;
 }
 
 /** Encodes a record with its client. */

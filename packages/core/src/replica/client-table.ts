@@ -8,7 +8,6 @@ import { chooseEviction, type Eviction, sessionsMaxOf } from "./client-eviction.
 import { type ClientRecord, type IdentityRecords, readRecord, writeRecord } from "./client-record.ts";
 import {
   CLIENT_BYTES_MAX,
-  IDENTITY_BYTES_MAX,
   inOrderOfExecution,
   KeptReplies,
   type KeptReply,
@@ -55,22 +54,33 @@ export class ClientTable implements PagedState {
    */
   #advisedTimestamp = 0;
 
-  /** `keptBytesMax` limits the replies of all clients together. It must be the same at every replica. */
   constructor(
     n: number,
     repliesMax: number,
-    keptBytesMax?: number,
+    keptReplies: KeptReplies = new KeptReplies(),
     clientsMax: number = Number.POSITIVE_INFINITY,
   ) {
     this.#clientsMax = clientsMax;
     this.#n = n;
     this.#repliesMax = repliesMax;
-    this.#keptReplies = new KeptReplies(keptBytesMax);
+    this.#keptReplies = keptReplies;
   }
 
   /** Number of clients in the table. */
   get size(): number {
     return this.#records.size;
+  }
+
+  get replyBytes(): number {
+    return this.#keptReplies.bytes;
+  }
+
+  replyBytesOf(identity: Digest): number {
+    return (this.#identities.get(identity)?.keptBytes ?? 0) + (this.#records.get(identity)?.bytes ?? 0);
+  }
+
+  hasRepliesAbove(bytesMax: number): boolean {
+    return this.#keptReplies.excess(bytesMax) !== null;
   }
 
   has(client: ClientId): boolean {
@@ -207,21 +217,23 @@ export class ClientTable implements PagedState {
       (record.bytes > CLIENT_BYTES_MAX && record.replies.length > 1)
     )
       this.#forgetOldest(record);
-    if (identity !== null && identity.keptBytes > IDENTITY_BYTES_MAX) this.#trimReplies(identity);
-    for (let excess = this.#keptReplies.excess; excess !== null; excess = this.#keptReplies.excess) {
-      const owner = this.#recordFor(excess.client);
-      invariant(owner.replies[0] === excess, "the oldest of all replies is its client's oldest");
-      this.#forgetOldest(owner);
-    }
+    if (identity !== null && identity.keptBytes > identity.keptBytesMax) this.#trimRepliesOf(identity);
+    this.trimReplies();
+  }
+
+  /** Forgets replies beyond a limit for all clients. A client always loses its oldest reply first. */
+  trimReplies(bytesMax?: number): void {
+    for (let excess = this.#keptReplies.excess(bytesMax); excess; excess = this.#keptReplies.excess(bytesMax))
+      this.#forgetOldest(this.#recordFor(excess.client));
   }
 
   /**
    * Forgets an identity's oldest replies, down to three quarters of its limit so that they are rarely sorted.
    */
-  #trimReplies(identity: IdentityRecords): void {
+  #trimRepliesOf(identity: IdentityRecords): void {
     const replies = [...identity.sessions.values()].flatMap((record) => record.replies);
     for (const { client } of replies.sort(inOrderOfExecution)) {
-      if (identity.keptBytes <= (IDENTITY_BYTES_MAX / 4) * 3) return;
+      if (identity.keptBytes <= (identity.keptBytesMax / 4) * 3) return;
       this.#forgetOldest(this.#recordFor(client));
     }
   }
@@ -343,6 +355,7 @@ export class ClientTable implements PagedState {
       sessions: new Map(),
       evicted: null,
       keptBytes: 0,
+      keptBytesMax: this.#keptReplies.bytesMaxOf(identityOf(client)),
     };
     this.#identities.set(identityOf(client), identity);
     record.identity = identity;

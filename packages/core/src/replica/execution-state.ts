@@ -15,7 +15,9 @@ import { restrictHistory } from "./events/restricted-reads.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
 import { KeyTable } from "./idempotency/key-table.ts";
 import { KeyedRunner } from "./idempotency/keyed-runner.ts";
+import { KeptReplies } from "./kept-replies.ts";
 import { type Identities, Membership } from "./membership.ts";
+import { Shares } from "./quota/shares.ts";
 import { StateQuota } from "./quota/state-quota.ts";
 import type { ReadSource } from "./reads/read-source.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
@@ -97,7 +99,7 @@ export interface ExecutionState extends StateParts {
  */
 export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
   const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
-  const clients = new ClientTable(faults.n, parameters.pipeline, options.keptBytesMax, parameters.clientsMax);
+  const { clients, keys, events, shares } = retainedPartsOf(options, () => quota);
   const administrators = options.epoch?.administrators;
   const members = new Membership({ self, hash, identities, administrators, push });
   const convert = (change: Change): boolean => options.convert?.(change, time.pendingCommands) ?? true;
@@ -106,21 +108,19 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   // After the end of an epoch, the service's state may be that of the next version.
   const background = (): BackgroundWork | undefined =>
     epoch.hasEnded ? undefined : service.state.background;
-  const keys = new KeyTable(options.keyShareBytes);
   const turns = new WorkTurns();
   const time = new AgreedTime({
     turns: rulesOf(parameters).workLimits ? turns : undefined,
     ...{ faults, parameters, hash, hostKeys, keys, isForLeases: isKeyValue(service) },
-    hasBackgroundWork: isKeyValue(service)
-      ? (): boolean => !epoch.hasEnded && quota?.needsTrim === true
-      : service.state.background && (() => background()?.isPending() === true),
+    hasBackgroundWork:
+      isKeyValue(service) || service.state.background || rulesOf(parameters).storageAccount
+        ? (): boolean => background()?.isPending() === true || (!epoch.hasEnded && quota?.needsTrim === true)
+        : undefined,
   });
-  // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`
-  // below.
-  const events = new EventLog(parameters);
   const sources = readSourcesOf(options, events, time);
-  const quota = rulesOf(parameters).stateQuota
-    ? new StateQuota({ ...options, hostKeys, events, isStore: isKeyValue(service) })
+  const accounted = { clients, keys, events, shares, schedule: time.commands };
+  const quota: StateQuota | undefined = rulesOf(parameters).stateQuota
+    ? new StateQuota({ ...options, ...accounted, hostKeys, isStore: isKeyValue(service) })
     : undefined;
   const executor = new Executor({
     ...options,
@@ -147,11 +147,26 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     clients,
     members: epoch,
     service: service.state,
+    // Each part that keeps its entries directly in the state tree must be listed here.
     direct: [events, time, keys, turns],
     quota,
     rules: rulesOf(parameters),
   };
   return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
+}
+
+/** The parts whose size the quota's account limits, from feature level 6. */
+function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuota | undefined) {
+  const { faults, parameters } = options;
+  const shares = new Shares(parameters);
+  const applied = rulesOf(parameters).storageAccount ? shares : undefined;
+  const replies = new KeptReplies(options.keptBytesMax, applied);
+  return {
+    shares,
+    clients: new ClientTable(faults.n, parameters.pipeline, replies, parameters.clientsMax),
+    keys: new KeyTable(options.keyShareBytes, applied, () => quotaOf()?.account?.limits.idempotency),
+    events: new EventLog(parameters),
+  };
 }
 
 function readSourcesOf(options: ExecutionStateOptions, events: EventLog, time: AgreedTime): ReadSource[] {

@@ -146,12 +146,19 @@ export class Executor {
    * be called after the epoch has ended.
    */
   execute(delivery: Delivery): Execution | null {
-    const { self, hash, clients, replies } = this.#options;
     this.#options.observer?.onExecuting?.(delivery);
-    const answers = replies === "plain" || delivery.coordinator === self;
     const executed = this.#runAll(delivery);
     this.#options.onResults?.(delivery, executed);
-    if (executed.length === 0) return null;
+    const execution = executed.length === 0 ? null : this.#record(delivery, executed);
+    const { clients, quota } = this.#options;
+    if (quota?.account !== undefined) clients.trimReplies(quota.account.limits.replies);
+    return execution;
+  }
+
+  /** Stores the replies of an entry. */
+  #record(delivery: Delivery, executed: readonly ExecutedRequest[]): Execution {
+    const { self, hash, clients, replies } = this.#options;
+    const answers = replies === "plain" || delivery.coordinator === self;
     const tree = new MerkleTree(
       executed.map(({ request, results }) => leafOf(request, results, hash)),
       hash,

@@ -15,7 +15,7 @@ const pagesOf = (table: ClientTable): Uint8Array[] =>
 
 /** Room for about ten replies of all clients together. */
 const ROOM = 13_200;
-const open = (): ClientTable => new ClientTable(5, 16, ROOM);
+const open = (): ClientTable => new ClientTable(5, 16, new KeptReplies(ROOM));
 const kept = (table: ClientTable, count: number): number[] =>
   Array.from({ length: count }, (_, i) => i + 1).filter((i) => table.reply(client(i % 7), i) !== undefined);
 
@@ -55,7 +55,7 @@ test("the kept replies have one bound for any number of clients", () => {
   const replies = new KeptReplies();
   for (let number = 0; number < (3 * KEPT_BYTES_MAX) / 1_000_000; number += 1) {
     replies.add(queued(client(number), reply(1, number, 1_000_000)));
-    while (replies.excess !== null) replies.forget(replies.excess);
+    for (let excess = replies.excess(); excess; excess = replies.excess()) replies.forget(excess);
     expect(replies.bytes).toBeLessThanOrEqual(KEPT_BYTES_MAX);
   }
 });
@@ -67,6 +67,9 @@ test("the other replies keep their order when the oldest, the newest or one betw
   for (const entry of entries) if ([0, 3, 5].includes(entry.reply.seq)) replies.forget(entry);
   for (const entry of entries.slice(6)) replies.add(entry);
   const evicted: number[] = [];
-  for (; replies.excess !== null; replies.forget(replies.excess)) evicted.push(replies.excess.reply.seq);
+  for (let excess = replies.excess(); excess; excess = replies.excess()) {
+    evicted.push(excess.reply.seq);
+    replies.forget(excess);
+  }
   expect(evicted).toEqual([1, 2, 4]);
 });

@@ -1,4 +1,5 @@
 import type { Digest, SequenceNumber } from "../kernel/ids.ts";
+import type { Shares } from "./quota/shares.ts";
 
 /** Maximum size of the results kept for one client: 1 MiB. The oldest replies are dropped first. */
 export const CLIENT_BYTES_MAX = 1_048_576;
@@ -6,6 +7,10 @@ export const CLIENT_BYTES_MAX = 1_048_576;
 export const KEPT_BYTES_MAX = 268_435_456;
 /** Maximum size of the kept replies of all sessions of one identity, including overhead: 64 MiB. */
 export const IDENTITY_BYTES_MAX = 67_108_864;
+/** A share lowers that limit to no less than 4 MiB, so that the largest reply stays. */
+const SHARE_BYTES_MIN = 4_194_304;
+/** From feature level 6, replies with more bytes of results have a queue of their own. */
+const SMALL_RESULT_BYTES_MAX = 4_096;
 /** Estimated overhead of one reply, excluding its results and its path. */
 const REPLY_BYTES = 256;
 const DIGEST_BYTES = 32;
@@ -46,57 +51,86 @@ export function queued(client: Digest, reply: KeptReply): QueuedReply {
   return { client, reply, resultBytes, bytes, older: null, newer: null };
 }
 
+/** Replies in the order of their execution, and their size. */
+interface Queue {
+  oldest: QueuedReply | null;
+  newest: QueuedReply | null;
+  bytes: number;
+}
+
 /**
  * The eviction queue for the kept replies of all clients, ordered by position in the global order. The order
- * depends only on the replicated state, so all replicas evict the same replies.
+ * depends only on the replicated state, so all replicas evict the same replies. From feature level 6, small
+ * and large replies have a queue each, and the fuller queue loses a reply. A few large reads therefore cannot
+ * evict the replies to all writes.
  */
 export class KeptReplies {
   readonly #bytesMax: number;
-  #oldest: QueuedReply | null = null;
-  #newest: QueuedReply | null = null;
-  #bytes = 0;
+  readonly #shares: Shares | undefined;
+  #small = emptyQueue();
+  #large = emptyQueue();
 
-  constructor(bytesMax: number = KEPT_BYTES_MAX) {
+  /** `bytesMax` must be the same at every replica. `shares` is present from feature level 6. */
+  constructor(bytesMax: number = KEPT_BYTES_MAX, shares?: Shares) {
     this.#bytesMax = bytesMax;
+    this.#shares = shares;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#small.bytes + this.#large.bytes;
   }
 
-  /** The oldest reply if the size limit is exceeded, otherwise null. The newest reply is never in excess. */
-  get excess(): QueuedReply | null {
-    return this.#bytes > this.#bytesMax && this.#oldest !== this.#newest ? this.#oldest : null;
+  /** The limit on the replies of all sessions of an identity. */
+  bytesMaxOf(identity: Digest): number {
+    const share = this.#shares?.of(identity) ?? IDENTITY_BYTES_MAX;
+    return Math.min(IDENTITY_BYTES_MAX, Math.max(share, SHARE_BYTES_MIN));
+  }
+
+  /** The reply to evict if a size limit is exceeded, otherwise null. A sole reply is never in excess. */
+  excess(bytesMax: number = this.#bytesMax): QueuedReply | null {
+    const bytes = this.#small.bytes + this.#large.bytes;
+    if (bytes <= bytesMax) return null;
+    const { oldest } = this.#large.bytes >= this.#small.bytes ? this.#large : this.#small;
+    return oldest?.bytes === bytes ? null : oldest;
   }
 
   /** Appends the most recently executed reply. */
   add(entry: QueuedReply): void {
-    entry.older = this.#newest;
-    if (this.#newest === null) this.#oldest = entry;
-    else this.#newest.newer = entry;
-    this.#newest = entry;
-    this.#bytes += entry.bytes;
+    const queue = this.#queueOf(entry);
+    entry.older = queue.newest;
+    if (queue.newest === null) queue.oldest = entry;
+    else queue.newest.newer = entry;
+    queue.newest = entry;
+    queue.bytes += entry.bytes;
   }
 
   /** Removes a reply, which must be in the queue. */
   forget(entry: QueuedReply): void {
+    const queue = this.#queueOf(entry);
     const { older, newer } = entry;
-    if (older === null) this.#oldest = newer;
+    if (older === null) queue.oldest = newer;
     else older.newer = newer;
-    if (newer === null) this.#newest = older;
+    if (newer === null) queue.newest = older;
     else newer.older = older;
     // A dead entry in the old generation would otherwise keep younger entries alive.
     entry.newer = null;
-    this.#bytes -= entry.bytes;
+    queue.bytes -= entry.bytes;
   }
 
   /** Replaces the queue by the replies of a loaded state, given in any order. */
   load(entries: readonly QueuedReply[]): void {
-    this.#oldest = null;
-    this.#newest = null;
-    this.#bytes = 0;
+    this.#small = emptyQueue();
+    this.#large = emptyQueue();
     for (const entry of entries.toSorted(inOrderOfExecution)) this.add(entry);
   }
+
+  #queueOf({ resultBytes }: QueuedReply): Queue {
+    return resultBytes > SMALL_RESULT_BYTES_MAX && this.#shares !== undefined ? this.#large : this.#small;
+  }
+}
+
+function emptyQueue(): Queue {
+  return { oldest: null, newest: null, bytes: 0 };
 }
 
 /** Compares replies by their position in the global order. */

@@ -7,7 +7,7 @@ import type { Service } from "../service/service.ts";
 import type { EpochStatus } from "./epochs/epochs.ts";
 import type { ExecutionState } from "./execution-state.ts";
 import type { KeyUsage } from "./idempotency/key-table.ts";
-import type { QuotaStatus } from "./quota/state-quota.ts";
+import type { QuotaStatus } from "./quota/quota-status.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import type { PeerProgress } from "./status-exchange.ts";
 import type { TimeStatus } from "./time/clock-reader.ts";

@@ -1,31 +1,51 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import type { Parameters } from "@destiny/core/parameters";
+import { type Parameters, RETAINED_KINDS } from "@destiny/core/parameters";
 import { type Genesis, parametersOf } from "./genesis.ts";
 
 /** The parameters that limit the size of the state. */
-export type Quota = Pick<Parameters, "quotaBytes" | "historyBytesKept" | "shareBytes" | "shares">;
+export type Quota = Pick<
+  Parameters,
+  "quotaBytes" | "historyBytesKept" | "shareBytes" | "shares" | "retention"
+>;
 
 /** The limits that are set, in a form in which equal limits have equal JSON. */
-export function quotaOf({ quotaBytes, historyBytesKept, shareBytes, shares = {} }: Quota): Quota {
+export function quotaOf({
+  quotaBytes,
+  historyBytesKept,
+  shareBytes,
+  shares = {},
+  retention = {},
+}: Quota): Quota {
+  const kinds = RETAINED_KINDS.filter((kind) => retention[kind] !== undefined);
   const named = Object.entries(shares).sort(([one], [other]) => (one < other ? -1 : 1));
   return {
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...(historyBytesKept !== undefined && { historyBytesKept }),
     ...(shareBytes !== undefined && { shareBytes }),
     ...(named.length > 0 && { shares: Object.fromEntries(named) }),
+    ...(kinds.length > 0 && { retention: Object.fromEntries(kinds.map((kind) => [kind, retention[kind]])) }),
   };
 }
 
 /** The parameters with `quota` in place of their limits. */
 export function withQuota(parameters: Parameters, quota: Quota): Parameters {
-  const { quotaBytes: _q, historyBytesKept: _h, shareBytes: _e, shares: _s, ...others } = parameters;
+  const {
+    quotaBytes: _q,
+    historyBytesKept: _h,
+    shareBytes: _e,
+    shares: _s,
+    retention: _r,
+    ...others
+  } = parameters;
   return { ...others, ...quotaOf(quota) };
 }
 
 /** Throws {@link ConfigurationError} for limits that the replicas would not enforce. */
 export function checkQuota(genesis: Genesis): void {
   const parameters = parametersOf(genesis);
+  if (parameters.retention !== undefined && !rulesOf(parameters).storageAccount)
+    throw new ConfigurationError("this retention needs feature level 6: run destiny upgrade first");
   if (Object.keys(quotaOf(parameters)).length === 0) return;
   if (rulesOf(parameters).stateQuota && parameters.treeFrom === 0) return;
   throw new ConfigurationError(

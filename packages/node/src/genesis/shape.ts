@@ -2,6 +2,8 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { COMPOSITIONS } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
+import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
+import { KEPT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { QUOTA_LIMITS } from "@destiny/core/replica/quota/state-quota";
 import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import type { Json } from "@destiny/core/service/canonical-json";
@@ -80,6 +82,17 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
   eventBytesKept: whole(1, 2 ** 40).optional(),
   quotaBytes: whole(1, COUNTER_MAX).optional(),
   historyBytesKept: whole(1, COUNTER_MAX).optional(),
+  retention: z
+    .strictObject({
+      compacted: whole(0, COUNTER_MAX),
+      events: whole(0, COUNTER_MAX),
+      replies: whole(0, KEPT_BYTES_MAX),
+      idempotency: whole(1, 2 * KEY_LIMITS.shareBytesMax),
+      log: whole(0, COUNTER_MAX),
+      audit: whole(0, COUNTER_MAX),
+    })
+    .partial()
+    .optional(),
   shareBytes: whole(1, COUNTER_MAX).optional(),
   shares: z
     .record(hexOf(PUBLIC_KEY_BYTES), whole(1, COUNTER_MAX))

@@ -1,20 +1,38 @@
 import { expect, test } from "vitest";
-import { roomOf } from "./disk-space.ts";
+import { configuredLogLimits, fittedLogLimits, roomOf } from "./disk-space.ts";
 
 const MIB = 1_048_576;
 
 test.each([
   ["a large disk keeps 256 MiB", { total: 9_000, free: 1_000 }, 744],
   ["a small disk keeps half", { total: 256, free: 200 }, 72],
-  ["logs and pending writes take room", { total: 9_000, free: 1_000, logs: 800, pending: 4 }, -60],
+  ["logs give room, and pending writes take it", { total: 9_000, free: 1_000, logs: 800, pending: 4 }, 1_540],
+  ["the live log has a quarter of the reserve", { total: 256, free: 150, live: 50 }, 54],
   ["deleted state gives room", { total: 9_000, free: 200, reusable: 500 }, 444],
   ["deleted state gives none below half of the reserve", { total: 9_000, free: 100, reusable: 500 }, -156],
 ])("room on a disk: %s", (_, given: Partial<Record<string, number>>, room) => {
   const bytes = (name: string): number => (given[name] ?? 0) * MIB;
   const demand = {
-    logGrowthBytes: bytes("logs"),
+    logs: { log: bytes("logs"), audit: 0 },
+    liveBytes: bytes("live"),
     pendingBytes: bytes("pending"),
     reusableBytes: bytes("reusable"),
   };
   expect(roomOf({ totalBytes: bytes("total"), freeBytes: bytes("free") }, demand)).toBe(room * MIB);
+});
+
+test.each([
+  ["an ample disk", 9_000, {}, [512, 1_024]],
+  ["the cluster's retentions", 9_000, { log: 600 * MIB, audit: 0 }, [512, 0]],
+  ["little free space", 456, {}, [75, 75]],
+  ["little free space and no audit log", 456, { audit: 0 }, [150, 0]],
+  ["a full disk", 0, {}, [8, 8]],
+])("limits of the logs with %s", (_, free, retention, expected) => {
+  const limits = { historyBytesMax: 512 * MIB, auditBytesMax: 1_024 * MIB };
+  const { log, audit } = fittedLogLimits(
+    configuredLogLimits({ limits, genesis: { parameters: { retention } } }),
+    { totalBytes: 10_000 * MIB, freeBytes: free * MIB },
+    { logs: { log: 100 * MIB, audit: 0 }, liveBytes: 0, pendingBytes: 0, reusableBytes: 0 },
+  );
+  expect([log / MIB, audit / MIB]).toEqual(expected);
 });

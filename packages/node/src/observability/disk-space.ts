@@ -1,9 +1,30 @@
+import type { Parameters } from "@destiny/core/parameters";
+import { retainable } from "@destiny/core/replica/quota/retention";
 import type { StoreStatistics } from "../store/store-types.ts";
 
 /**
  * What a replica keeps free for its log and its checkpoints, so that it can serve reads and deletes: 256 MiB.
  */
 const RESERVE_BYTES = 268_435_456;
+/** On a full disk, each log keeps the reserve divided by this number, for peers and followers that lag a little. */
+const RESERVE_PER_LOG = 32;
+
+/** A size for the history that peers replay, and one for the audit log. */
+interface LogSizes {
+  readonly log: number;
+  readonly audit: number;
+}
+
+/** The settings that limit a replica's logs. */
+export interface LogSettings {
+  readonly limits: { readonly historyBytesMax: number; readonly auditBytesMax: number };
+  readonly genesis: { readonly parameters: Pick<Parameters, "retention"> };
+}
+
+/** The size of each kind of a replica's files, and the limit in force. */
+export type FileUsage = Readonly<
+  Record<"state" | "live" | keyof LogSizes, { readonly bytes: number; readonly limitBytes: number | null }>
+>;
 
 /** The file system of a replica's data folder. */
 export interface DiskSpace {
@@ -11,20 +32,51 @@ export interface DiskSpace {
   readonly freeBytes: number;
   /** What the state may still take on this disk. Negative if the disk has less than its reserve. */
   readonly roomBytes: number;
+  /** Absent before version 0.6.0. */
+  readonly files?: FileUsage;
 }
 
-/** What a store has yet to write, and can write without growing. */
+/** What a store has yet to write, can write without growing, and can delete. */
 interface Demand extends Pick<StoreStatistics, "pendingBytes" | "reusableBytes"> {
-  /** By how much the history and the audit log may still grow. Refused writes fill them too. */
-  readonly logGrowthBytes: number;
+  readonly logs: LogSizes;
+  /** The part of the log that a restart reads. */
+  readonly liveBytes: number;
 }
 
-/** The room on a disk. The reserve is at most half of the disk. */
-export function roomOf({ totalBytes, freeBytes }: Omit<DiskSpace, "roomBytes">, demand: Demand): number {
-  const reserve = Math.min(RESERVE_BYTES + demand.logGrowthBytes, totalBytes / 2);
+type Disk = Pick<DiskSpace, "totalBytes" | "freeBytes">;
+
+/** The room on a disk. The logs count as room, because {@link fittedLogLimits} shortens them as the state grows. */
+export function roomOf(disk: Disk, demand: Demand): number {
+  const spare = spareOf(disk, demand);
   // Free blocks inside the store may be too scattered for large values, so half of the reserve must be free outside it.
-  const reusable = freeBytes < reserve / 2 ? 0 : demand.reusableBytes;
-  return Math.floor(freeBytes + reusable - demand.pendingBytes - reserve);
+  const reusable = spare < -reserveOf(disk) / 2 ? 0 : demand.reusableBytes;
+  return Math.floor(spare + reusable - demand.pendingBytes);
+}
+
+/** The limits on an ample disk: the replica's own, or the cluster's retentions if those are lower. */
+export function configuredLogLimits({ limits, genesis }: LogSettings): LogSizes {
+  const { historyBytesMax, auditBytesMax } = limits;
+  const { log = historyBytesMax, audit = auditBytesMax } = genesis.parameters.retention ?? {};
+  return { log: Math.min(log, historyBytesMax), audit: Math.min(audit, auditBytesMax) };
+}
+
+/** Lowers the limits to the space that the state leaves. Each log may use what the other's limit leaves. */
+export function fittedLogLimits({ log, audit }: LogSizes, disk: Disk, demand: Demand): LogSizes {
+  const budget = retainable(spareOf(disk, demand) - demand.pendingBytes);
+  const each = Math.floor(
+    Math.max(budget - Math.min(budget / 2, log, audit), reserveOf(disk) / RESERVE_PER_LOG),
+  );
+  return { log: Math.min(log, each), audit: Math.min(audit, each) };
+}
+
+/** The free space above the reserve, if both logs were deleted. A quarter of the reserve is for the live log. */
+function spareOf(disk: Disk, { logs, liveBytes }: Demand): number {
+  const reserve = reserveOf(disk);
+  return disk.freeBytes + logs.log + logs.audit + Math.min(liveBytes, reserve / 4) - reserve;
+}
+
+function reserveOf({ totalBytes }: Disk): number {
+  return Math.min(RESERVE_BYTES, totalBytes / 2);
 }
 
 /** Whether operators should be warned: the room is below a tenth of the disk, and below 4 GiB. */

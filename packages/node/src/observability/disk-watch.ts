@@ -1,26 +1,37 @@
-import { statfs } from "node:fs/promises";
-import type { StoreStatistics } from "../store/store-types.ts";
-import { type DiskSpace, isLow, roomOf } from "./disk-space.ts";
+import type { Store } from "../store/store.ts";
+import {
+  configuredLogLimits,
+  type DiskSpace,
+  fittedLogLimits,
+  isLow,
+  type LogSettings,
+  roomOf,
+} from "./disk-space.ts";
+import { measureFileSystem } from "./file-system.ts";
 import type { HostLog } from "./host-log.ts";
 
 const MEASURE_MILLIS = 250;
 
-interface DiskWatchOptions {
+interface DiskWatchOptions extends LogSettings {
   readonly dataDirectory: string;
-  readonly limits: { readonly historyBytesMax: number; readonly auditBytesMax: number };
-  readonly store: { statistics(): StoreStatistics; readonly auditLog: { readonly bytes: number } | null };
+  readonly store: Pick<Store, "statistics" | "auditLog" | "limitLogs">;
   readonly log: HostLog;
 }
 
-/** Measures a replica's disk in the background, so that a disk that hangs does not block the event loop. */
+/**
+ * Measures a replica's disk, and fits the logs to it. This runs in the background, so that a disk that hangs
+ * does not block the event loop.
+ */
 export class DiskWatch {
   readonly #options: DiskWatchOptions;
   #space: DiskSpace | null = null;
   #timer: NodeJS.Timeout | undefined;
   #isStopped = false;
+  #hasWarnedOfLogs = false;
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
+    options.store.limitLogs(configuredLogLimits(options));
     void this.#measure();
   }
 
@@ -36,30 +47,37 @@ export class DiskWatch {
 
   async #measure(): Promise<void> {
     // The store reports the failures of its disk.
-    const found = await statfs(this.#options.dataDirectory).catch(() => null);
+    const found = await measureFileSystem(this.#options.dataDirectory).catch(() => null);
     if (this.#isStopped) return;
-    if (found !== null && found.blocks > 0)
-      this.#update(found.blocks * found.bsize, found.bavail * found.bsize);
+    if (found !== null && found.totalBytes > 0) this.#update(found);
     this.#timer = setTimeout(() => void this.#measure(), MEASURE_MILLIS).unref();
   }
 
-  #update(totalBytes: number, freeBytes: number): void {
-    const { store, limits, log } = this.#options;
+  #update(disk: Pick<DiskSpace, "totalBytes" | "freeBytes">): void {
+    const { store, log } = this.#options;
     const statistics = store.statistics();
-    const logGrowthBytes =
-      Math.max(0, limits.historyBytesMax - statistics.historyBytes) +
-      Math.max(0, limits.auditBytesMax - (store.auditLog?.bytes ?? 0));
-    const before = this.#space;
-    const space = {
-      totalBytes,
-      freeBytes,
-      roomBytes: roomOf({ totalBytes, freeBytes }, { ...statistics, logGrowthBytes }),
+    const logs = { log: statistics.historyBytes, audit: store.auditLog?.bytes ?? 0 };
+    const demand = { ...statistics, logs, liveBytes: statistics.logBytes - logs.log };
+    const configured = configuredLogLimits(this.#options);
+    const limits = fittedLogLimits(configured, disk, demand);
+    store.limitLogs(limits);
+    const files = {
+      state: { bytes: statistics.fileBytes - statistics.logBytes, limitBytes: null },
+      live: { bytes: demand.liveBytes, limitBytes: null },
+      log: { bytes: logs.log, limitBytes: limits.log },
+      audit: { bytes: logs.audit, limitBytes: limits.audit },
     };
-    this.#space = space;
-    if (before === null && limits.historyBytesMax + limits.auditBytesMax > totalBytes / 2) {
-      const advice =
-        "lower limits.historyBytesMax and limits.auditBytesMax in replica.json, or use a larger disk";
-      log("warn", "the logs can fill the disk", { totalBytes, advice });
+    const before = this.#space;
+    const space = { ...disk, roomBytes: roomOf(disk, demand) };
+    this.#space = { ...space, files };
+    if (!this.#hasWarnedOfLogs && limits.log + limits.audit < configured.log + configured.audit) {
+      this.#hasWarnedOfLogs = true;
+      const advice = "enlarge the disk if followers or absent replicas need longer logs";
+      log("warn", "the logs are limited by the disk", {
+        logBytes: limits.log,
+        auditBytes: limits.audit,
+        advice,
+      });
     }
     if (isLow(space) && !(before !== null && isLow(before)))
       log("warn", "the disk is nearly full", { ...space, advice: "delete data, or enlarge the disk" });

@@ -227,6 +227,19 @@ const HOST_READINGS: readonly Reading<MetricsSource>[] = [
   ["ready", "1 if /readyz answers 200", ({ ready }) => (ready ? 1 : 0)],
 ];
 
+const STORAGE_READINGS: readonly Reading<[string, { bytes: number; limitBytes: number | null }]>[] = [
+  [
+    "stored_bytes",
+    "Size of one kind of stored bytes, as destiny status lists them",
+    ([, { bytes }]) => bytes,
+  ],
+  [
+    "stored_limit_bytes",
+    "The limit in force for that kind; NaN without a limit",
+    ([, { limitBytes }]) => limitBytes ?? Number.NaN,
+  ],
+];
+
 const REFUSED_INPUT_READINGS: readonly Reading<RefusedInputCount>[] = [
   ["refused_input_total", "Input of peers and clients that was refused", ({ count }) => count],
 ];
@@ -303,6 +316,12 @@ export class Samples {
         labels: ({ peer }) => ({ peer }),
         states: ({ peers, epoch }) =>
           peers.map((each) => ({ ...each, peer: epoch.members[each.peer] ?? each.peer })),
+      }),
+      this.#updaterOf({
+        readings: STORAGE_READINGS,
+        labelNames: ["kind"],
+        labels: ([kind]) => ({ kind }),
+        states: ({ core, disk }) => Object.entries({ ...core.quota?.storage, ...disk?.files }),
       }),
       this.#updaterOf({
         readings: REFUSED_INPUT_READINGS,

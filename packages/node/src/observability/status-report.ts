@@ -1,7 +1,7 @@
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
-import type { QuotaStatus } from "@destiny/core/replica/quota/state-quota";
+import type { QuotaStatus } from "@destiny/core/replica/quota/quota-status";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
 import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
 import type { CollectionProgress } from "@destiny/core/service/background-work";

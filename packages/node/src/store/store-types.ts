@@ -24,6 +24,8 @@ export interface StoreOptions extends LogOptions {
 export interface StoreStatistics {
   readonly liveRecords: number;
   readonly historyBytes: number;
+  /** The size of the log's segments, with the history. */
+  readonly logBytes: number;
   readonly pendingBytes: number;
   readonly fileBytes: number;
   /** The part of `fileBytes` that deleted state has left, and that new state fills first. */

@@ -290,6 +290,11 @@ test("history beyond its limit is deleted, the oldest first, also across a reope
   expect(kept.length).toBeGreaterThanOrEqual(25);
   expect(kept.length).toBeLessThanOrEqual(45);
   expect(store.statistics().historyBytes).toBeLessThanOrEqual(historyBytesMax);
+
+  const { logBytes } = store.statistics();
+  store.limitLogs({ log: 0, audit: 0 });
+  expect(store.statistics().logBytes).toBeLessThan(logBytes);
+  expect(seqsIn(await reopen(store, options))).toEqual([195, 196, 197, 198, 199]);
 });
 
 test("the files stay flat over cycles of writing and retiring", async () => {

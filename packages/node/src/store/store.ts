@@ -242,6 +242,12 @@ export class Store {
     return this.#auditLog;
   }
 
+  /** Sets the limits of the history for peers and of the audit log, and deletes what exceeds them. */
+  limitLogs(limits: { readonly log: number; readonly audit: number }): void {
+    this.#durable.limitHistory(limits.log);
+    this.#auditLog?.limit(limits.audit);
+  }
+
   /**
    * Keeps a checkpoint that is saved, or will be, until the returned function is called or the epoch ends.
    */
@@ -349,6 +355,7 @@ export class Store {
     return {
       liveRecords: index.liveMessages,
       historyBytes: reader.historyBytes,
+      logBytes,
       pendingBytes: pendingBytes + this.#groupCommit.pendingBytes + this.#nodes.waitingBytes,
       fileBytes: logBytes + this.#file.bytes + this.#nodes.fileBytes,
       reusableBytes: this.#parts.nodeFile.reusableBytes,

@@ -6,6 +6,7 @@ import type { ServiceEvent } from "../../service/invocation.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
+import { configuredLimits } from "../quota/retention.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
 import { EventRecords } from "./event-records.ts";
@@ -28,6 +29,11 @@ const MARKS_KEY = new Uint8Array(0);
  * the events that a slow reader is about to read.
  */
 const STORED_PER_KEPT = 1.125;
+/**
+ * One trimming passes as many bytes as were appended since the last, and then 8 MiB, of which an event counts
+ * as at least 4 KiB.
+ */
+const TRIM_WORK = { bytes: 8_388_608, eventBytesMin: 4_096 } as const;
 
 /** A place in the log: the number of events before it, and their size. */
 interface Mark {
@@ -50,6 +56,8 @@ const LOG_START: Mark = { count: 0, bytes: 0 };
  */
 export class EventLog implements DirectPart {
   readonly part: Part = Part.Events;
+  readonly #configuredLimit: Mark;
+  /** The two limits that `append` applies. */
   readonly #retentionLimit: Mark;
   readonly #storageLimit: Mark;
   /** The log's entries in the state tree; null while the state is not a tree. */
@@ -75,11 +83,20 @@ export class EventLog implements DirectPart {
   readonly #recentReaders: (ReadonlySet<string> | undefined)[] = [];
   /** The number of events when the log was opened. `#recentKeys` has no keys of those events. */
   #openedAt = 0;
+  /** The retention of the last trimming. It serves only estimates, because a restart forgets it. */
+  #bytesKept: number;
+  /** The log's size at the last trimming. */
+  #trimmedAtBytes = 0;
 
-  constructor(parameters: Pick<Parameters, "eventsKept" | "eventBytesKept" | "featureLevel">) {
-    this.#groupsEvents = rulesOf(parameters).groupedEvents;
+  /** From feature level 6, the size of the log is limited by {@link trim}, and not by {@link append}. */
+  constructor(parameters: Partial<Parameters>) {
+    const { groupedEvents, storageAccount } = rulesOf(parameters);
+    this.#groupsEvents = groupedEvents;
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
-    const { eventBytesKept: bytes = DEFAULT_RETENTION.eventBytesKept } = parameters;
+    const { eventBytesKept = DEFAULT_RETENTION.eventBytesKept } = parameters;
+    const bytes = storageAccount ? Number.POSITIVE_INFINITY : eventBytesKept;
+    this.#bytesKept = storageAccount ? configuredLimits(parameters).events : eventBytesKept;
+    this.#configuredLimit = { count, bytes: this.#bytesKept };
     this.#retentionLimit = { count, bytes };
     this.#hasShares = rulesOf(parameters).workLimits && count >= EVENT_SHARES.perRetention;
     // The factor is exact in binary, so all replicas compute the same products.
@@ -126,7 +143,35 @@ export class EventLog implements DirectPart {
     const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expiredUpTo.bytes];
     return count === 0
       ? this.#retentionLimit.count
-      : Math.min(this.#retentionLimit.count, (this.#retentionLimit.bytes * count) / bytes);
+      : Math.min(this.#retentionLimit.count, (this.#bytesKept * count) / bytes);
+  }
+
+  /** The size of all stored events, with their headers and the writers' shares. */
+  get storedBytes(): number {
+    const headerBytes = (this.count - this.deleted) * HEADER_BYTES;
+    return this.#end.bytes - this.#deletedUpTo.bytes + headerBytes + (this.#shares?.bytes ?? 0);
+  }
+
+  /** Whether {@link trim} has work. */
+  needsTrim(bytesKept: number): boolean {
+    return (
+      this.#exceedsBytes(this.#expiredUpTo, bytesKept) ||
+      this.#mayDelete(bytesKept) ||
+      this.#shares?.above(bytesKept) !== undefined
+    );
+  }
+
+  /** To be called after each entry. Expires and deletes events beyond a retention, with bounded work. */
+  trim(bytesKept: number): void {
+    const appended = this.#end.bytes - this.#trimmedAtBytes;
+    this.#trimmedAtBytes = this.#end.bytes;
+    this.#bytesKept = bytesKept;
+    if (this.#end.count === 0 || !this.needsTrim(bytesKept)) return;
+
+    this.#hasUnwrittenMarks = true;
+    repeat(appended, () => (this.#exceedsBytes(this.#expiredUpTo, bytesKept) ? this.#expireOldest() : 0));
+    repeat(appended, () => (this.#mayDelete(bytesKept) ? this.#deleteOldest() : 0));
+    repeat(appended, () => this.#shares?.above(bytesKept)?.deleteOldest() ?? 0);
   }
 
   open(entries: Entries): void {
@@ -139,7 +184,8 @@ export class EventLog implements DirectPart {
     [this.#end, this.#expiredUpTo, this.#deletedUpTo] = [read(), read(), read()];
     [this.#shift, this.#restoreMark] = input?.remaining ? [input.u48(), input.u48()] : [0, 0];
     this.#hasRestricted = input?.remaining ? input.flag() : false;
-    if (this.#hasShares) this.#shares = new EventShares(entries, this.#retentionLimit, this.deleted);
+    if (this.#hasShares) this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted);
+    this.#trimmedAtBytes = this.#end.bytes;
     this.#openedAt = this.count;
   }
 
@@ -179,7 +225,8 @@ export class EventLog implements DirectPart {
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
     this.#recentReaders[this.#end.count % RECENT_KEYS] = event.readers && new Set(event.readers);
     this.#hasRestricted ||= event.readers !== undefined;
-    this.#trim();
+    while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit)) this.#expireOldest();
+    while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) this.#deleteOldest();
     if (this.#groupsEvents) this.#hasUnwrittenMarks = true;
     else this.#writeMarks(entries);
   }
@@ -232,17 +279,33 @@ export class EventLog implements DirectPart {
     entries.put(MARKS_KEY, marks.finish());
   }
 
-  #trim(): void {
-    while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit))
-      this.#expiredUpTo = this.#markAfter(this.#expiredUpTo);
-    while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) {
-      const number = this.#deletedUpTo.count + 1;
-      const { start, end, tag } = this.#header(number);
-      if (tag === 0) this.#shares?.expireAll(number);
-      else this.#shares?.take(tag, { number, encoded: this.read(number) });
-      this.#stored.deleteOldest(number - this.#shift, HEADER_BYTES + end - start);
-      this.#deletedUpTo = { count: number, bytes: end };
-    }
+  /** Returns the event's size. */
+  #expireOldest(): number {
+    const count = this.#expiredUpTo.count + 1;
+    const { start, end } = this.#header(count);
+    this.#expiredUpTo = { count, bytes: end };
+    return end - start;
+  }
+
+  /** Returns the event's size. */
+  #deleteOldest(): number {
+    const number = this.#deletedUpTo.count + 1;
+    const { start, end, tag } = this.#header(number);
+    if (tag === 0) this.#shares?.expireAll(number);
+    else this.#shares?.take(tag, { number, encoded: this.read(number) });
+    this.#stored.deleteOldest(number - this.#shift, HEADER_BYTES + end - start);
+    this.#deletedUpTo = { count: number, bytes: end };
+    return end - start;
+  }
+
+  #mayDelete(bytesKept: number): boolean {
+    const hasExpired = this.#deletedUpTo.count < this.#expiredUpTo.count;
+    return hasExpired && this.#exceedsBytes(this.#deletedUpTo, Math.ceil(bytesKept * STORED_PER_KEPT));
+  }
+
+  /** Only a retention of 0 drops the newest event. */
+  #exceedsBytes(from: Mark, bytesMax: number): boolean {
+    return this.#end.bytes - from.bytes > bytesMax && (bytesMax === 0 || this.#end.count - from.count > 1);
   }
 
   /**
@@ -253,12 +316,18 @@ export class EventLog implements DirectPart {
     return count > 1 && (count > limit.count || this.#end.bytes - from.bytes > limit.bytes);
   }
 
-  #markAfter({ count }: Mark): Mark {
-    return { count: count + 1, bytes: this.#header(count + 1).end };
-  }
-
   #header(number: number): Header {
     return headerOf(this.#stored.start(number - this.#shift));
+  }
+}
+
+/** Repeats a step, which returns the size of an event or 0 at the end, within `TRIM_WORK`. */
+function repeat(appendedBytes: number, step: () => number): void {
+  for (let credit = appendedBytes, work = 0; work < TRIM_WORK.bytes; ) {
+    const bytes = step();
+    if (bytes === 0) return;
+    if (credit > 0) credit -= bytes;
+    else work += Math.max(bytes, TRIM_WORK.eventBytesMin);
   }
 }
 

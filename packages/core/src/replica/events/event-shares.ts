@@ -52,6 +52,20 @@ export class EventShares {
     }
   }
 
+  /** The size of the kept events. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const share of this.#shares) bytes += share.bytes;
+    return bytes;
+  }
+
+  /** A share that holds more than its part of a retention. */
+  above(bytesKept: number): WriterShare | undefined {
+    const bytesMax = bytesKept / EVENT_SHARES.perRetention;
+    for (const share of this.#shares) if (share.bytes > bytesMax) return share;
+    return undefined;
+  }
+
   /** Counts a new event of the log, and returns the tag of its writer. */
   count(identity: Digest, bytes: number): number {
     const { inLog, tag } = this.#byIdentity.get(identity) ?? this.#assign(identity);

@@ -38,7 +38,8 @@ export class WriterShare {
   /** The kept events are the records from `#first` to before `#end`. */
   #first = 0;
   #end = 0;
-  #bytes = 0;
+  /** The size of the kept events. */
+  bytes = 0;
 
   /** The keys of a share have 1 or 8 bytes, and those of the log have 0 or 7. */
   constructor(entries: Entries, tag: number, limit: Amount) {
@@ -59,7 +60,7 @@ export class WriterShare {
     const input = new Reader(saved);
     this.identity = input.digest();
     [this.inLog.count, this.inLog.bytes] = [input.u48(), input.u48()];
-    [this.#first, this.#end, this.#bytes] = [input.u48(), input.u48(), input.u48()];
+    [this.#first, this.#end, this.bytes] = [input.u48(), input.u48(), input.u48()];
     this.lost.read(input);
   }
 
@@ -75,8 +76,8 @@ export class WriterShare {
     const record = new Writer(HEADER_BYTES + encoded.length).u48(number).bytes(encoded);
     this.#records.add(this.#end, record.finish());
     this.#end += 1;
-    this.#bytes += encoded.length;
-    while (this.#end - this.#first > count || this.#bytes > bytes) this.#deleteOldest();
+    this.bytes += encoded.length;
+    while (this.#end - this.#first > count || this.bytes > bytes) this.deleteOldest();
   }
 
   /** The kept events with numbers above `after`, oldest first. The bytes are valid until the log changes. */
@@ -93,16 +94,18 @@ export class WriterShare {
   flush(): void {
     this.#records.flush();
     const out = new Writer(128).digest(this.identity).u48(this.inLog.count).u48(this.inLog.bytes);
-    this.lost.write(out.u48(this.#first).u48(this.#end).u48(this.#bytes));
+    this.lost.write(out.u48(this.#first).u48(this.#end).u48(this.bytes));
     this.#entries.put(Uint8Array.of(this.tag), out.finish());
   }
 
-  #deleteOldest(): void {
+  /** Deletes the oldest kept event, and returns its size. */
+  deleteOldest(): number {
     const { number, encoded } = this.#read(this.#first);
     this.lost.add(keyOfEvent(encoded), number);
     this.#records.deleteOldest(this.#first, HEADER_BYTES + encoded.length);
     this.#first += 1;
-    this.#bytes -= encoded.length;
+    this.bytes -= encoded.length;
+    return encoded.length;
   }
 
   #read(place: number): KeptEvent {

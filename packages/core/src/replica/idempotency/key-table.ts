@@ -3,6 +3,7 @@ import { present } from "../../kernel/invariant.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
+import type { Shares } from "../quota/shares.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import { MARKS_KEY, recordKey } from "./entry-keys.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
@@ -28,7 +29,7 @@ const DELAY_SECONDS = 3;
 export interface KeyUsage {
   readonly keys: number;
   readonly bytes: number;
-  /** No identity is refused a key while `bytes` is below this size. */
+  /** No identity within its own share is refused a key while `bytes` is below this size. */
   readonly shareBytes: number;
 }
 
@@ -42,7 +43,9 @@ export interface KeyUsage {
  */
 export class KeyTable implements DirectPart {
   readonly part: Part = Part.Idempotency;
-  readonly #shareBytes: number;
+  readonly #shareBytesMax: number;
+  readonly #shares: Shares | undefined;
+  readonly #totalBytesMax: (() => number | undefined) | undefined;
   #stored: { readonly entries: Entries; readonly groups: KeyGroups; readonly heap: ExpiryHeap } | null = null;
   #keys = 0;
   #bytes = 0;
@@ -54,8 +57,23 @@ export class KeyTable implements DirectPart {
   #closedAt = 0;
   #earliestExpiry = Number.POSITIVE_INFINITY;
 
-  constructor(shareBytes: number = KEY_LIMITS.shareBytesMax) {
-    this.#shareBytes = shareBytes;
+  /** From feature level 6, the identities' `shares` and the present `totalBytesMax` also limit the records. */
+  constructor(
+    shareBytes: number = KEY_LIMITS.shareBytesMax,
+    shares?: Shares,
+    totalBytesMax?: () => number | undefined,
+  ) {
+    this.#shareBytesMax = shareBytes;
+    this.#shares = shares;
+    this.#totalBytesMax = totalBytesMax;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  bytesOf(identity: Digest): number {
+    return this.#open.groups.accountOf(identity).bytes;
   }
 
   get usage(): KeyUsage {
@@ -116,7 +134,8 @@ export class KeyTable implements DirectPart {
    * can exceed the share.
    */
   hasRoom(identity: Digest): boolean {
-    return this.#bytes < this.#shareBytes || this.#excessOf(identity) < 0;
+    const ownBytesMax = this.#shares?.of(identity) ?? Number.POSITIVE_INFINITY;
+    return this.#bytes < Math.min(this.#shareBytes, ownBytesMax) || this.#excessOf(identity) < 0;
   }
 
   /**
@@ -184,9 +203,18 @@ export class KeyTable implements DirectPart {
     return count;
   }
 
-  /** By how much the identity holds more than stays free, as in `isWithinShare`. */
+  /**
+   * By how much the identity holds more than stays free, as in `isWithinShare`. Each byte that it frees lowers
+   * that excess by two, so the excess over its own share counts twice.
+   */
   #excessOf(identity: Digest): number {
-    return this.#open.groups.accountOf(identity).bytes - (2 * this.#shareBytes - this.#bytes);
+    const own = this.bytesOf(identity);
+    const ownBytesMax = this.#shares?.of(identity) ?? Number.POSITIVE_INFINITY;
+    return Math.max(own - (2 * this.#shareBytes - this.#bytes), 2 * (own - ownBytesMax));
+  }
+
+  get #shareBytes(): number {
+    return Math.min(this.#shareBytesMax, (this.#totalBytesMax?.() ?? Number.POSITIVE_INFINITY) / 2);
   }
 
   get #open() {

@@ -111,7 +111,7 @@ export class RunningInvocation implements Invocation {
   get reserve(): Invocation["reserve"] {
     const { quota } = this.#options;
     if (!(this.#isInCommand && quota?.isActive === true && quota.isPaged)) return undefined;
-    return (bytes) => quota.reserve(bytes, this.#eventBytes);
+    return (bytes) => quota.reserve(bytes, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0);
   }
 
   get requestStep(): Invocation["requestStep"] {
@@ -170,7 +170,9 @@ export class RunningInvocation implements Invocation {
     const { quota } = this.#options;
     let refusal: Outcome | null = null;
     if (this.#isInCommand && quota?.isActive === true)
-      refusal = hasReturned ? quota.commit(this.caller, this.#eventBytes) : quota.abort();
+      refusal = hasReturned
+        ? quota.commit(this.caller, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0)
+        : quota.abort();
     this.#isInCommand = false;
     if (this.#events.length === 0 && this.#scheduleChanges === null) return refusal;
     const [events, scheduleChanges] = [this.#events, this.#scheduleChanges];

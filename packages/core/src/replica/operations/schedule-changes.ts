@@ -1,6 +1,9 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
 
+/** The size of a scheduled command's entry in the tree, apart from the command. */
+export const SCHEDULED_ENTRY_BYTES = 52;
+
 /** A command that runs when the agreed time has reached `at`. */
 export interface ScheduledCommand {
   readonly at: number;
@@ -53,6 +56,13 @@ export class ScheduleChanges {
   constructor(schedule: ScheduleSink, caller: Digest, replacedBytes: number | undefined) {
     this.#schedule = schedule;
     this.#demand = { caller, count: 0, bytes: 0, replacedBytes };
+  }
+
+  /** By how much the schedule grows. A scheduled command may pass on its own room. */
+  get addedBytes(): number {
+    const { count, bytes, replacedBytes } = this.#demand;
+    const freed = replacedBytes === undefined ? 0 : SCHEDULED_ENTRY_BYTES + replacedBytes;
+    return Math.max(0, count * SCHEDULED_ENTRY_BYTES + bytes - freed);
   }
 
   /** Returns the number that the command will have in the schedule. Throws if a limit is exceeded. */

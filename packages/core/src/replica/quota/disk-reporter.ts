@@ -16,13 +16,13 @@ const PAUSE_MAX = 16;
 
 /** Decides when a replica reports on its disk. A replica with ample room sends nothing. */
 export class DiskReporter {
-  readonly #quota: Pick<StateQuota, "storedBytes" | "unsavedBytes" | "disks">;
+  readonly #quota: StateQuota;
   readonly #host: Digest;
   #executed = AMPLE;
   #repeats = 0;
   #pause = 0;
 
-  constructor(quota: Pick<StateQuota, "storedBytes" | "unsavedBytes" | "disks">, host: Digest) {
+  constructor(quota: StateQuota, host: Digest) {
     this.#quota = quota;
     this.#host = host;
   }
@@ -49,9 +49,9 @@ export class DiskReporter {
   #correction(executed: number, roomBytes: number): number | null {
     if (executed === AMPLE && roomBytes >= REPORTED_ROOM_MAX) return null;
     if (roomBytes >= 2 * REPORTED_ROOM_MAX) return AMPLE;
-    const { storedBytes, unsavedBytes } = this.#quota;
+    const { storedBytes, unsavedBytes, account } = this.#quota;
     const room = Math.floor((roomBytes - unsavedBytes) / DISK_BYTES_PER_BYTE);
-    const capacity = Math.max(0, storedBytes + room);
+    const capacity = Math.max(0, (account?.occupiedBytes ?? storedBytes) + room);
     const tolerance = Math.max(TOLERANCE.bytesMin, Math.abs(room) / TOLERANCE.share);
     return Math.abs(capacity - executed) > tolerance ? capacity : null;
   }

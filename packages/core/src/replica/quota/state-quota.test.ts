@@ -156,20 +156,26 @@ test("full disks refuse growth only when f + 1 members report them, also after a
   const first = store({});
   first.execute(report(first, 0, 0), report(first, 0, 0), report(first, 7, 0));
   expect(run(first, put("a", 500))).toBe("ok");
-  first.execute(report(first, 1, 600));
+  first.execute(report(first, 1, 600 + (statusOf(first)?.storage?.other.bytes ?? 0)));
   const stage = store({}, { after: first });
   expect([run(stage, put("b", 101)), run(stage, put("b", 100))]).toEqual(["disks", "ok"]);
   stage.execute(report(stage, 1, AMPLE));
   expect(run(stage, put("c", 500))).toBe("ok");
 });
 
-test("full disks refuse an overwrite that adds an event, and take a delete", () => {
-  const stage = store({});
-  run(stage, put("a", 500));
-  stage.execute(report(stage, 0, 0), report(stage, 1, 0));
-  const commands = [put("a", 500), KEEP_HISTORY, put("a", 499), encodeDelete("a")];
-  expect(commands.map((each) => run(stage, each))).toEqual(["ok", "ok", "disks", "ok"]);
-});
+test.each([
+  [5, "disks"],
+  [6, "ok"],
+])(
+  "at level %i, full disks answer %j to an overwrite that adds an event, and take a delete",
+  (featureLevel, answer) => {
+    const stage = store({ featureLevel });
+    run(stage, put("a", 500));
+    stage.execute(report(stage, 0, 0), report(stage, 1, 0));
+    const commands = [put("a", 500), KEEP_HISTORY, put("a", 499), encodeDelete("a")];
+    expect(commands.map((each) => run(stage, each))).toEqual(["ok", "ok", answer, "ok"]);
+  },
+);
 
 test("reports count for nothing at level 4, when replayed in a later epoch, or from a former member", () => {
   const [old, first] = [store({ featureLevel: 4 }), store({})];

@@ -1,7 +1,7 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
-import type { Parameters } from "../../parameters.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { StateSize } from "../../service/invocation.ts";
 import type { ChangeHistory, Retention } from "../../service/key-value/change-history.ts";
 import { ETCD_LIMITS } from "../../service/key-value/limits.ts";
@@ -9,17 +9,19 @@ import { StoreDraft } from "../../service/key-value/store-draft.ts";
 import type { Service } from "../../service/service.ts";
 import type { Entries, StateTree } from "../../state-tree/state-tree.ts";
 import { DISK_ROUND, readingOf } from "../../wire/clock-reading.ts";
-import { fromHex, toHex } from "../../wire/hex.ts";
-import { Reader, toDigest } from "../../wire/reader.ts";
+import { toHex } from "../../wire/hex.ts";
+import { Reader } from "../../wire/reader.ts";
 import { type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
-import type { EventLog } from "../events/event-log.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import { AMPLE, DiskReports } from "./disk-reports.ts";
 import { type EntryChange, Journal, type MapKind } from "./journal.ts";
 import { Owners } from "./owners.ts";
+import type { QuotaStatus } from "./quota-status.ts";
+import type { Shares } from "./shares.ts";
+import { type AccountedParts, StorageAccount } from "./storage-account.ts";
 
 /** These limits decide results, so a change needs a feature level. */
 export const QUOTA_LIMITS = {
@@ -39,29 +41,13 @@ const NO_RECORD = Uint8Array.of(0);
 const DISKS_FULL = "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
-/** The size of the state and its limits, for operators. */
-export interface QuotaStatus {
-  /** The size that counts against the quota. */
-  readonly bytes: number;
-  readonly quotaBytes: number | null;
-  /**
-   * By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room.
-   */
-  readonly diskRoomBytes: number | null;
-  /** The identities that have a share of their own. */
-  readonly shares: readonly { readonly id: string; readonly bytes: number; readonly shareBytes: number }[];
-  /** Commands refused since this replica entered the epoch. */
-  readonly refused: number;
-}
-
-interface StateQuotaOptions {
-  readonly parameters: Parameters;
+interface StateQuotaOptions extends AccountedParts {
   readonly faults: FaultModel;
   readonly hash: Hash;
   readonly hostKeys: readonly Digest[];
   readonly service: Service;
   readonly isStore: boolean;
-  readonly events: EventLog;
+  readonly shares: Shares;
 }
 
 interface WatchedEntries extends Entries {
@@ -76,6 +62,8 @@ interface WatchedEntries extends Entries {
 export class StateQuota implements DirectPart {
   readonly part: Part = Part.Quota;
   readonly disks: DiskReports;
+  /** Undefined below feature level 6. */
+  readonly account: StorageAccount | undefined;
   /** Whether commands must run between {@link begin} and {@link commit} or {@link abort}. */
   isActive = false;
   /**
@@ -88,7 +76,6 @@ export class StateQuota implements DirectPart {
   readonly #options: StateQuotaOptions;
   readonly #kind: MapKind;
   readonly #quotaBytes: number;
-  readonly #shares: ReadonlyMap<Digest, number>;
   #tree!: StateTree;
   #serviceEntries!: WatchedEntries;
   /** This part's entries; null until the state is a tree. */
@@ -119,18 +106,20 @@ export class StateQuota implements DirectPart {
     if (isStore) this.#kind = "store";
     else this.#kind = service.state.background === undefined ? "other" : "collections";
     this.#quotaBytes = parameters.quotaBytes ?? UNLIMITED;
-    const shares = Object.entries(parameters.shares ?? {});
-    this.#shares = new Map(shares.map(([id, bytes]) => [toDigest(fromHex(id)), bytes]));
+    const own = { bytes: () => this.#serviceBytes, history: () => this.#storeDraft()?.history ?? null };
+    if (rulesOf(parameters).storageAccount) this.account = new StorageAccount(options, own, this.disks);
   }
 
   /** Undefined while the state is not a tree. */
   get status(): QuotaStatus | undefined {
     if (this.#records === null) return undefined;
+    const { account } = this;
     const readShares = (): QuotaStatus["shares"] =>
-      [...this.#shares].map(([identity, shareBytes]) => ({
+      [...this.#options.shares.named].map(([identity, shareBytes]) => ({
         id: toHex(identity),
         bytes: this.#owners?.usageOf(identity) ?? 0,
         shareBytes,
+        ...account?.heldBy(identity),
       }));
     return {
       bytes: this.#countedBytes(true),
@@ -139,6 +128,9 @@ export class StateQuota implements DirectPart {
       // Most readers of a status do not need the shares, each of which takes a read of the tree.
       get shares() {
         return readShares();
+      },
+      get storage() {
+        return account?.status;
       },
       refused: this.#refusedCount,
     };
@@ -155,10 +147,7 @@ export class StateQuota implements DirectPart {
     return { storedBytes: this.storedBytes, countedBytes, quotaBytes, diskRoomBytes };
   }
 
-  /**
-   * The size that counts against the capacity of the disks: the service's state with its history, the
-   * idempotency keys, and the events.
-   */
+  /** The size of the service's state with its history, the idempotency keys, and the events. */
   get storedBytes(): number {
     const { events } = this.#options;
     return (
@@ -181,14 +170,16 @@ export class StateQuota implements DirectPart {
     return this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map);
   }
 
-  /** Whether {@link trimHistory} has work. */
+  /** Whether more is stored than the retentions allow. */
   get needsTrim(): boolean {
+    if (this.account?.needsTrim === true) return true;
     const history = this.#storeDraft()?.history;
     return history?.needsTrim(this.#retentionOf(history)) === true;
   }
 
   get #diskRoom(): number {
-    return this.disks.capacity === AMPLE ? UNLIMITED : this.disks.capacity - this.storedBytes;
+    const { capacity } = this.disks;
+    return capacity === AMPLE ? UNLIMITED : capacity - (this.account?.fixedBytes ?? this.storedBytes);
   }
 
   /** Connects the quota to the tree, before {@link open}. */
@@ -203,13 +194,15 @@ export class StateQuota implements DirectPart {
     this.#pagedBytes = input.flag() ? input.u48() : null;
     this.disks.read(input);
     const owners = new Owners(records);
-    const hasShares = this.#shares.size > 0 || this.#options.parameters.shareBytes !== undefined;
+    const hasShares = !this.#options.shares.isEmpty;
     this.#owners = !this.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
     this.#activate();
+    this.account?.onCheckpoint();
   }
 
   flush(): void {
     const records = present(this.#records, "an open quota at a checkpoint");
+    this.account?.onCheckpoint();
     if (this.#pagedBytes === null && this.disks.isEmpty) return void records.delete(RECORD_KEY);
     const out = new Writer(256).u8(Number(this.#pagedBytes !== null));
     if (this.#pagedBytes !== null) out.u48(this.#pagedBytes);
@@ -228,6 +221,8 @@ export class StateQuota implements DirectPart {
     if (reading?.round !== DISK_ROUND) return;
     this.disks.add(request.client, request.timestamp, reading.clock);
     this.#activate();
+    // The account must not read the size of pages from the tree, where it changes at checkpoints.
+    if (this.account && this.isPaged && this.isActive) this.#pagedBytes ??= this.#measurePages();
   }
 
   /** To be called before a command. */
@@ -240,11 +235,11 @@ export class StateQuota implements DirectPart {
       this.#journal = new Journal(this.#serviceEntries, this.#options.hash);
   }
 
-  /** Implements `Invocation.reserve` for a command that has emitted events of this size. */
-  reserve(bytes: number, eventBytes: number): void {
+  /** Implements `Invocation.reserve` for a command with these events and scheduled commands. */
+  reserve(bytes: number, eventBytes: number, scheduledBytes: number): void {
     if (!Number.isInteger(bytes)) throw new TypeError("reserve takes a whole number of bytes");
     const growth = this.#reservedBytes + bytes;
-    this.#refusal = this.#lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth);
+    this.#refusal = this.#lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth, scheduledBytes);
     if (this.#refusal !== null) throw new Error(this.#refusal);
     this.#reservedBytes = growth;
   }
@@ -259,14 +254,15 @@ export class StateQuota implements DirectPart {
    * To be called after a command has returned. If its writes do not fit, undoes them and returns the
    * command's outcome.
    */
-  commit(caller: Digest, eventBytes: number): Outcome | null {
+  commit(caller: Digest, eventBytes: number, scheduledBytes: number): Outcome | null {
     if (this.#pagedBytes !== null) this.#pagedBytes = Math.max(0, this.#pagedBytes + this.#reservedBytes);
     const journal = this.#journal;
     if (journal === null) return null;
     this.#journal = null;
     const changes = journal.dataChanges(this.#kind);
-    const share = this.#shares.get(caller) ?? this.#options.parameters.shareBytes;
-    const reason = this.#lackFor(changes, eventBytes) ?? this.#lackOfShare(caller, share, changes);
+    const share = this.#options.shares.of(caller);
+    const reason =
+      this.#lackFor(changes, eventBytes, scheduledBytes) ?? this.#lackOfShare(caller, share, changes);
     if (reason === null) {
       for (const change of changes) this.#owners?.record(change, share === undefined ? undefined : caller);
       return null;
@@ -276,11 +272,9 @@ export class StateQuota implements DirectPart {
     return this.#refuse(reason);
   }
 
-  /**
-   * To be called after each entry. Compacts the store's history to its retention, and frees a part of what is
-   * compacted.
-   */
-  trimHistory(): void {
+  /** To be called after each entry. Frees a part of the events and the history beyond their retentions. */
+  trim(): void {
+    if (this.account !== undefined) this.#options.events.trim(this.account.limits.events);
     const draft = this.#storeDraft();
     if (draft?.history) draft.trimHistory(this.#retentionOf(draft.history));
   }
@@ -292,9 +286,10 @@ export class StateQuota implements DirectPart {
     return new StoreDraft(this.#serviceEntries, 0, { featureLevel: parameters.featureLevel });
   }
 
-  #retentionOf({ chunks }: ChangeHistory): Retention {
+  #retentionOf(history: ChangeHistory): Retention {
+    if (this.account !== undefined) return this.account.retentionOf(history);
     const { historyBytesKept, compactedBytesKept } = ETCD_LIMITS;
-    const room = Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) + chunks.storedBytes;
+    const room = Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) + history.chunks.storedBytes;
     const bytesKept = this.#options.parameters.historyBytesKept ?? Math.min(historyBytesKept, room / 2);
     return { bytesKept, compactedBytesKept };
   }
@@ -328,7 +323,7 @@ export class StateQuota implements DirectPart {
     return Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) < QUOTA_LIMITS.uncheckedRoomBytes;
   }
 
-  #lackFor(changes: readonly EntryChange[], eventBytes: number): string | null {
+  #lackFor(changes: readonly EntryChange[], eventBytes: number, scheduledBytes: number): string | null {
     if (!this.#wasNearLimit) return null;
     const growth = changes.reduce((sum, each) => sum + each.bytesAfter - each.bytesBefore, 0);
     const added = changes.reduce(
@@ -337,14 +332,14 @@ export class StateQuota implements DirectPart {
     );
     // The events of a deletion are not refused, nor is the event with which a read makes the store keep revisions.
     const isExempt = added < 0 || (this.#kind === "store" && changes.every((each) => each.bytesAfter === 0));
-    return this.#lackOfRoom(growth, isExempt ? 0 : eventBytes, 0);
+    return this.#lackOfRoom(growth, isExempt ? 0 : eventBytes, 0, added < 0 ? 0 : scheduledBytes);
   }
 
   /**
    * Why the data cannot grow by `growth` bytes, of which `unwritten` are not in the state yet; null if it
    * can.
    */
-  #lackOfRoom(growth: number, eventBytes: number, unwritten: number): string | null {
+  #lackOfRoom(growth: number, eventBytes: number, unwritten: number, scheduledBytes: number): string | null {
     // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
     const keepsHistory =
       this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#storeDraft()?.history);
@@ -353,8 +348,9 @@ export class StateQuota implements DirectPart {
       const remedy = keepsHistory ? "compact the history" : "delete data";
       return `the state would exceed its quota of ${this.#quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
     }
-    if (growth + eventBytes > 0 && this.#diskRoom < unwritten + eventBytes) return DISKS_FULL;
-    return null;
+    // From feature level 6, old events make room for new ones.
+    const besides = this.account === undefined ? eventBytes : scheduledBytes;
+    return growth + besides > 0 && this.#diskRoom < unwritten + besides ? DISKS_FULL : null;
   }
 
   #lackOfShare(caller: Digest, share: number | undefined, changes: readonly EntryChange[]): string | null {

@@ -140,7 +140,7 @@ export class AgreedTime implements DirectPart {
     return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork || this.isDeleting;
   }
 
-  /** Whether the service has collections, or is the store, which frees its history. */
+  /** Whether the service has collections, or the state has retentions that rounds enforce. */
   get mayHaveBackgroundWork(): boolean {
     return this.#options.hasBackgroundWork !== undefined;
   }

@@ -155,7 +155,7 @@ export class RequestRunner {
     if (hasRoundEnded) this.#endRound(time, entry);
     if (turns !== undefined && turns.waiting.size > 0)
       turns.giveTurns((identity) => this.#runTurn(time, identity, entry));
-    this.#options.quota?.trimHistory();
+    this.#options.quota?.trim();
   }
 
   /**
@@ -164,7 +164,8 @@ export class RequestRunner {
    */
   #endRound(time: AgreedTime, entry: RunningEntry): void {
     if (time.hasBackgroundWork) {
-      this.#options.service.state.background?.step();
+      const { background } = this.#options.service.state;
+      if (background?.isPending() === true) background.step();
       this.#steps += 1;
     }
     const { work } = this.#operations;

@@ -4,7 +4,11 @@ import type { PendingCommands } from "../../service/versions/scheduled-commands.
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import type { ScheduleDemand, ScheduledCommand } from "../operations/schedule-changes.ts";
+import {
+  SCHEDULED_ENTRY_BYTES,
+  type ScheduleDemand,
+  type ScheduledCommand,
+} from "../operations/schedule-changes.ts";
 import { fits, TIME_LIMITS } from "./limits.ts";
 
 /** First byte of the key of a scheduled command. */
@@ -58,6 +62,11 @@ export class Schedule implements PendingCommands {
 
   get size(): number {
     return this.#heap.length;
+  }
+
+  /** What the commands take in the state tree. */
+  get storedBytes(): number {
+    return this.#bytes + this.size * SCHEDULED_ENTRY_BYTES;
   }
 
   /** The time of the first command; infinite if there is none. */

@@ -85,9 +85,12 @@ export class ChangeHistory {
     return Math.max(this.#marks.compacted, this.#marks.wholeFrom);
   }
 
-  /** The number of the oldest stored change; 0 if there is none. */
-  get firstNumber(): number {
-    return this.#marks.bytes === 0 ? 0 : this.chunks.firstOf(this.#marks.firstChunk).number;
+  /** Whether a change after the event `after` is no longer stored. `newest` is the store's newest event. */
+  hasDropped(after: number, newest: number): boolean {
+    const { bytes, firstChunk } = this.#marks;
+    return bytes === 0
+      ? firstChunk > 0 && after < newest
+      : this.chunks.firstOf(firstChunk).number > after + 1;
   }
 
   /** Lets the running operation read the compacted revisions that are still stored. */
@@ -172,7 +175,7 @@ export class ChangeHistory {
 
   #mayDrop(compactedBytesKept: number): boolean {
     const { compactedBytes, firstChunk, lastChunk } = this.#marks;
-    return compactedBytes > compactedBytesKept && firstChunk < lastChunk;
+    return compactedBytes > compactedBytesKept && (firstChunk < lastChunk || compactedBytesKept === 0);
   }
 
   /** Stops counting the oldest counted chunk, if it is compacted or exceeds the retention. */

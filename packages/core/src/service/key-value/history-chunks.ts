@@ -153,7 +153,7 @@ export class HistoryChunks {
     marks.bytes += bytes.length - last.length;
   }
 
-  /** Deletes the first chunk, which must not be the last, and returns its size. */
+  /** Deletes the first chunk, and returns its size. */
   dropFirst(): number {
     const marks = this.#marks;
     const { bytes, offsets, lastRevision } = this.read(marks.firstChunk);
@@ -165,6 +165,7 @@ export class HistoryChunks {
     marks.changes -= offsets.length;
     marks.bytes -= bytes.length;
     marks.firstChunk += 1;
+    marks.lastChunk = Math.max(marks.lastChunk, marks.firstChunk);
     return bytes.length;
   }
 

@@ -1,5 +1,6 @@
 import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { configuredLogLimits } from "../../observability/disk-space.ts";
 import type { AuditLog, Hole } from "../../store/audit/audit-log.ts";
 import type { Store } from "../../store/store.ts";
 import type { HostOptions } from "../setup/host-options.ts";
@@ -31,9 +32,11 @@ export class Backfill {
     if (epoch <= this.#epoch || ended === undefined || start === undefined || !hasHistory(ended)) return;
     this.#epoch = epoch;
     const log = store.openAuditLog(limits.auditBytesMax, start.slot);
+    const { audit } = configuredLogLimits({ genesis, limits });
+    if (audit === 0 || ended.parameters.retention?.audit === 0) return;
     // A member that restarts long after the epoch's start has no follower to help.
-    if (limits.auditBytesMax === 0 || log.end - start.slot > BACKFILL_SLOTS_MAX) return;
-    const hole = holeNear(log, start.slot, Math.min(BACKFILL_BYTES_MAX, limits.auditBytesMax / 2));
+    if (log.end - start.slot > BACKFILL_SLOTS_MAX) return;
+    const hole = holeNear(log, start.slot, Math.min(BACKFILL_BYTES_MAX, audit / 2));
     if (hole === null || hole.last <= (epochs.find(hasHistory)?.start?.slot ?? 0)) return;
     const hostKey = openHexSeed(secrets.hostSeed);
     const { stopping: signal, openSocket } = this.#options;

@@ -21,7 +21,14 @@ beforeAll(async () => {
 
 /** A store with so many records, and no checkpoint. */
 function storeOf(liveRecords: number): Parameters<typeof originOf>[1] {
-  const nothing = { historyBytes: 0, pendingBytes: 0, fileBytes: 0, reusableBytes: 0, groups: 0 };
+  const nothing = {
+    historyBytes: 0,
+    pendingBytes: 0,
+    fileBytes: 0,
+    logBytes: 0,
+    reusableBytes: 0,
+    groups: 0,
+  };
   return { statistics: () => ({ ...nothing, liveRecords }), loadCheckpoint: () => undefined };
 }
 

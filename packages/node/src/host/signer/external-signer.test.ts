@@ -96,6 +96,7 @@ test("a replacement that has served counts as new beside data that names no sign
     historyBytes: 0,
     pendingBytes: 0,
     fileBytes: 0,
+    logBytes: 0,
     reusableBytes: 0,
     groups: 0,
   };

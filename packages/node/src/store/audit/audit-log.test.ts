@@ -227,3 +227,14 @@ test("a record that is damaged while the log is open is reported and not served,
   expect(health.reportDamage.mock.calls).toEqual([[path, expect.any(Error)]]);
   await log.close();
 });
+
+test("a limit of 0 deletes the open segment without a checkpoint, and a higher one continues after a hole", async () => {
+  const log = open();
+  log.append(1, recordOf(1));
+  log.limit(0);
+  log.append(2, recordOf(2));
+  await expect.poll(() => segmentsIn(dir)).toEqual([]);
+  log.limit(1e9);
+  await fill(log, [3, 4]);
+  expect([slotsFrom(open(4), 2), slotsFrom(open(4), 3)]).toEqual([[], [3, 4]]);
+});

@@ -69,6 +69,9 @@ export class AuditLog {
   /** The segment that takes the next slot; null if the next slot begins a new segment. */
   #current: SegmentFile | null = null;
   #hasNewFiles = false;
+  #bytesMax: number;
+  /** Whether a lower limit waits for the deletion of segments. */
+  #isLowered = false;
   #end: SequenceNumber;
   #syncUpToSlot: SequenceNumber;
   #durableSlot: SequenceNumber;
@@ -80,6 +83,7 @@ export class AuditLog {
   constructor(options: AuditLogOptions) {
     const { dir, restored, bytesMax } = options;
     this.#options = options;
+    this.#bytesMax = bytesMax;
     this.#segments = withAdvice(dir, () => cutAfter(options, bytesMax === 0 ? 0 : restored));
     this.#end = restored + 1;
     this.#syncUpToSlot = restored;
@@ -102,8 +106,18 @@ export class AuditLog {
    */
   append(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
     if (slot < this.#end) return;
-    if (this.#options.bytesMax > 0) this.#failOnError(() => this.#addSlot(slot, parts));
+    if (this.#bytesMax > 0) this.#failOnError(() => this.#addSlot(slot, parts));
     this.#end = slot + 1;
+  }
+
+  /** Replaces the option `bytesMax`. What exceeds a lower limit is deleted in the background. */
+  limit(bytesMax: number): void {
+    const isLower = bytesMax < this.#bytesMax;
+    this.#bytesMax = bytesMax;
+    if (!isLower || this.#isClosed || this.bytes <= bytesMax) return;
+    if ((this.#current?.bytes ?? 0) > bytesMax) this.#current = null;
+    this.#isLowered = true;
+    this.#startBackgroundWrite();
   }
 
   /** Leaves a hole from `end` up to and including this slot. */
@@ -207,7 +221,7 @@ export class AuditLog {
   }
 
   #addSlot(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
-    const { dir, bytesMax } = this.#options;
+    const { dir } = this.#options;
     if (this.#current === null) {
       this.#current = SegmentFile.create(dir, "audit", this.#end);
       this.#unsynced.set(this.#current, { slots: [], ends: [] });
@@ -219,7 +233,7 @@ export class AuditLog {
     segment.add(parts);
     slots.push(slot);
     ends.push(segment.bytes);
-    if (segment.bytes >= Math.min(SEGMENT_BYTES_MAX, bytesMax / SEGMENTS_MIN)) this.#current = null;
+    if (segment.bytes >= Math.min(SEGMENT_BYTES_MAX, this.#bytesMax / SEGMENTS_MIN)) this.#current = null;
     if (segment.waitingBytes >= WRITE_BYTES) this.#startBackgroundWrite();
     let waitingBytes = 0;
     for (const each of this.#unsynced.keys()) waitingBytes += each.waitingBytes;
@@ -234,14 +248,16 @@ export class AuditLog {
   async #writeInBackground(): Promise<void> {
     do {
       const [wanted, segments, current] = [this.#syncUpToSlot, [...this.#unsynced.keys()], this.#current];
+      const isLowered = this.#isLowered;
+      this.#isLowered = false;
       await this.#timed(segments.map((segment) => segment.write()));
-      if (wanted <= this.#durableSlot) continue;
+      if (wanted <= this.#durableSlot && !isLowered) continue;
       await this.#timed([...segments.map((segment) => segment.sync()), this.#syncFolder()]);
       for (const segment of segments) if (segment !== current) this.#closeSegment(segment);
       this.#durableSlot = Math.max(this.#durableSlot, wanted);
       this.#options.stored();
       await this.#deleteExcess();
-    } while (this.#syncUpToSlot > this.#durableSlot && !this.#hasFailed);
+    } while ((this.#syncUpToSlot > this.#durableSlot || this.#isLowered) && !this.#hasFailed);
     this.#backgroundWrite = null;
   }
 
@@ -263,7 +279,7 @@ export class AuditLog {
   }
 
   async #deleteExcess(): Promise<void> {
-    let excess = this.#segments.reduce((sum, { bytes }) => sum + bytes, -this.#options.bytesMax);
+    let excess = this.#segments.reduce((sum, { bytes }) => sum + bytes, -this.#bytesMax);
     while (excess > 0 && this.#segments.length > this.#unsynced.size) {
       const { path, bytes } = this.#segments.shift() as SegmentFile;
       excess -= bytes;

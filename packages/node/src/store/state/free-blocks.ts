@@ -3,6 +3,11 @@ const FREE_SHARE = 8;
 const BLOCKS_MIN = 1_024;
 /** The most runs of free blocks that a search examines before the file grows. */
 const TRIES_MAX = 64;
+/**
+ * A file of up to this many blocks, 1 GiB, is searched from its start. Otherwise a few lasting pages divide
+ * every long run, and large values make the file several times as large as its contents.
+ */
+const FIRST_FIT_BLOCKS_MAX = 262_144;
 
 /** Allocates the blocks of a file, with a reference count for each block. */
 export class FreeBlocks {
@@ -11,6 +16,8 @@ export class FreeBlocks {
   #freeCount = 0;
   /** The block at which the next search starts. */
   #cursor = 0;
+  /** For a number of blocks, the block before which no such run is free. */
+  readonly #searchedUpTo = new Map<number, number>();
 
   /** Number of blocks in the file. */
   get end(): number {
@@ -47,13 +54,28 @@ export class FreeBlocks {
   release(block: number): void {
     const left = (this.#referenceCounts[block] as number) - 1;
     this.#referenceCounts[block] = left;
-    if (left === 0) this.#freeCount += 1;
+    if (left > 0) return;
+    this.#freeCount += 1;
+    if (this.#searchedUpTo.size > 0) this.#searchedUpTo.clear();
+  }
+
+  #search(blocks: number): number {
+    return this.#blockCount <= FIRST_FIT_BLOCKS_MAX ? this.#firstFit(blocks) : this.#nextFit(blocks);
+  }
+
+  /** The lowest run of free blocks, or -1. */
+  #firstFit(blocks: number): number {
+    let first = this.#searchedUpTo.get(blocks) ?? 0;
+    for (let at = first; at < first + blocks && at < this.#blockCount; at += 1)
+      if (this.#referenceCounts[at] !== 0) first = at + 1;
+    this.#searchedUpTo.set(blocks, first);
+    return first + blocks <= this.#blockCount ? first : -1;
   }
 
   /**
    * Next-fit search for consecutive free blocks, with a bounded number of tries. Returns -1 if it finds none.
    */
-  #search(blocks: number): number {
+  #nextFit(blocks: number): number {
     const users = this.#referenceCounts.subarray(0, this.#blockCount);
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
       const first = users.indexOf(0, this.#cursor);

@@ -43,7 +43,7 @@ export function locate(history: ChangeHistory, revision: number, newest: number)
 /** Answers with a page of changes. The first selected change is listed whatever its size. */
 export function readChanges(history: ChangeHistory, request: ChangesRequest, draft: StoreDraft): EtcdAnswer {
   const failed = { type: "failed", failure: "compacted", compacted: history.oldestWatched } as const;
-  if (history.firstNumber > request.after + 1) return failed;
+  if (history.hasDropped(request.after, draft.revision)) return failed;
   const endBefore = (next: PastChange | undefined): { last: number; through: number } =>
     next === undefined
       ? { last: draft.revision, through: history.revision }

@@ -1,0 +1,41 @@
+import { newestQuotaOf } from "@destiny/node/gateway/live/quota-warnings";
+import { formatBytes } from "@destiny/node/gateway/live/wording";
+import type { StatusReport } from "@destiny/node/observability/status-report";
+import { formatTable } from "../output/print.ts";
+
+const CONTENTS = {
+  data: "keys or entries, indexes and leases",
+  history: "etcd's old revisions",
+  compacted: "compacted revisions, for watches under way",
+  events: "for watches and event streams",
+  replies: "for repeated requests",
+  idempotency: "outcomes of calls with an idempotency key",
+  other: "clients' records and scheduled commands",
+  state: "the files of the replicated state, with free blocks",
+  live: "the log that a restart reads",
+  log: "the older log, for replicas that lag",
+  audit: "the audit log, for followers",
+};
+
+type Storage = Record<string, { readonly bytes: number; readonly limitBytes: number | null }>;
+
+/** Each kind of stored bytes with its limit. A kind of files is that of the replica with the most of it. */
+export function storageOf(reports: readonly StatusReport[]): Storage {
+  const storage: Storage = { ...newestQuotaOf(reports)?.storage };
+  for (const { disk } of reports) {
+    for (const [kind, usage] of Object.entries(disk?.files ?? {}))
+      if (usage.bytes >= (storage[kind]?.bytes ?? 0)) storage[kind] = usage;
+  }
+  return storage;
+}
+
+/** The table of {@link storageOf}; empty if no replica reports these sizes. */
+export function storageTable(reports: readonly StatusReport[]): string {
+  const storage = storageOf(reports);
+  const rows = Object.entries(CONTENTS).flatMap(([kind, contents]) => {
+    if (storage[kind] === undefined) return [];
+    const { bytes, limitBytes } = storage[kind];
+    return [[kind, formatBytes(bytes), limitBytes === null ? "-" : formatBytes(limitBytes), contents]];
+  });
+  return rows.length === 0 ? "" : formatTable(["stored", "used", "limit", "contents"], rows);
+}

@@ -1,0 +1,33 @@
+import { promises, statfsSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { tmpdir } from "node:os";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { measureFileSystem } from "./file-system.ts";
+
+test.runIf(process.platform === "linux").each([
+  ["Node", { frsize: 512 }],
+  ["stat", {}],
+])(
+  "blocks count in the frsize that %s gives, whatever the preferred size of a transfer",
+  async (_, given: { frsize?: number }) => {
+    const real = statfsSync(tmpdir());
+    const found = {
+      type: 0,
+      bsize: 1_048_576,
+      blocks: 100,
+      bfree: 20,
+      bavail: 10,
+      files: 0,
+      ffree: 0,
+      ...given,
+    };
+    const statfs = vi.spyOn(promises, "statfs").mockResolvedValue(found);
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      statfs.mockRestore();
+      syncBuiltinESMExports();
+    });
+    const unit = given.frsize ?? real.bsize;
+    expect(await measureFileSystem(tmpdir())).toEqual({ totalBytes: 100 * unit, freeBytes: 10 * unit });
+  },
+);

@@ -1,0 +1,33 @@
+import { execFile } from "node:child_process";
+import { statfs } from "node:fs/promises";
+import { promisify } from "node:util";
+
+const STAT_MILLIS_MAX = 5_000;
+
+/** For each folder, the answer of `stat`. */
+const fragmentSizes = new Map<string, Promise<number | undefined>>();
+
+/**
+ * The size and the free space of a folder's file system. Linux counts both in units of `frsize`. `bsize` is the
+ * preferred size of a transfer, and can be hundreds of times larger on FUSE and virtiofs.
+ */
+export async function measureFileSystem(folder: string): Promise<{ totalBytes: number; freeBytes: number }> {
+  const found: { blocks: number; bavail: number; bsize: number; frsize?: number } = await statfs(folder);
+  const unit = found.frsize || (await fragmentSizeOf(folder)) || found.bsize;
+  return { totalBytes: found.blocks * unit, freeBytes: found.bavail * unit };
+}
+
+/** Node 20 does not pass `frsize` on, so `stat` is asked once. Undefined if that program gives no answer. */
+function fragmentSizeOf(folder: string): Promise<number | undefined> | undefined {
+  if (process.platform === "linux" && !fragmentSizes.has(folder))
+    fragmentSizes.set(
+      folder,
+      askStat(folder).catch(() => undefined),
+    );
+  return fragmentSizes.get(folder);
+}
+
+async function askStat(folder: string): Promise<number> {
+  const options = { timeout: STAT_MILLIS_MAX };
+  return Number((await promisify(execFile)("stat", ["-f", "-c", "%S", "--", folder], options)).stdout);
+}
