@@ -28,6 +28,7 @@ const MANUAL = [
     Deployment: "/deployment",
     Security: "/security",
     Monitoring: "/monitoring",
+    "Disk space": "/storage",
     Recovery: "/recovery",
     "Changes and upgrades": "/upgrades",
     "Older versions": "/older-versions",

@@ -75,7 +75,8 @@ function spareOf(disk: Disk, { logs, liveBytes }: Demand): number {
   return disk.freeBytes + logs.log + logs.audit + Math.min(liveBytes, reserve / 4) - reserve;
 }
 
-function reserveOf({ totalBytes }: Disk): number {
+/** The space that a replica keeps free. It is at most half of the disk. */
+export function reserveOf({ totalBytes }: Disk): number {
   return Math.min(RESERVE_BYTES, totalBytes / 2);
 }
 

@@ -5,16 +5,19 @@ import {
   fittedLogLimits,
   isLow,
   type LogSettings,
+  reserveOf,
   roomOf,
 } from "./disk-space.ts";
 import { measureFileSystem } from "./file-system.ts";
 import type { HostLog } from "./host-log.ts";
 
 const MEASURE_MILLIS = 250;
+/** The log grows while a checkpoint is unwritten, so the unwritten state may be only this fraction of a disk. */
+const DISK_PER_BACKLOG = 16;
 
 interface DiskWatchOptions extends LogSettings {
   readonly dataDirectory: string;
-  readonly store: Pick<Store, "statistics" | "auditLog" | "limitLogs">;
+  readonly store: Pick<Store, "statistics" | "auditLog" | "limit">;
   readonly log: HostLog;
 }
 
@@ -31,7 +34,7 @@ export class DiskWatch {
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
-    options.store.limitLogs(configuredLogLimits(options));
+    options.store.limit(configuredLogLimits(options));
     void this.#measure();
   }
 
@@ -60,7 +63,9 @@ export class DiskWatch {
     const demand = { ...statistics, logs, liveBytes: statistics.logBytes - logs.log };
     const configured = configuredLogLimits(this.#options);
     const limits = fittedLogLimits(configured, disk, demand);
-    store.limitLogs(limits);
+    const isShort = limits.log + limits.audit < configured.log + configured.audit;
+    const backlog = disk.totalBytes / DISK_PER_BACKLOG;
+    store.limit({ ...limits, backlog, shrinks: disk.freeBytes < reserveOf(disk) });
     const files = {
       state: { bytes: statistics.fileBytes - statistics.logBytes, limitBytes: null },
       live: { bytes: demand.liveBytes, limitBytes: null },
@@ -70,7 +75,7 @@ export class DiskWatch {
     const before = this.#space;
     const space = { ...disk, roomBytes: roomOf(disk, demand) };
     this.#space = { ...space, files };
-    if (!this.#hasWarnedOfLogs && limits.log + limits.audit < configured.log + configured.audit) {
+    if (!this.#hasWarnedOfLogs && isShort) {
       this.#hasWarnedOfLogs = true;
       const advice = "enlarge the disk if followers or absent replicas need longer logs";
       log("warn", "the logs are limited by the disk", {

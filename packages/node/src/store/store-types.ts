@@ -20,6 +20,17 @@ export interface StoreOptions extends LogOptions {
   readonly recall?: (() => Promise<readonly KeptRecord[] | undefined>) | undefined;
 }
 
+/** The limits that a store's disk sets at present, in bytes. */
+export interface StoreLimits {
+  /** The history for peers, and the audit log. */
+  readonly log: number;
+  readonly audit: number;
+  /** The unwritten state above which large commands wait. */
+  readonly backlog?: number;
+  /** Whether the free end of the state's file is returned to the file system. */
+  readonly shrinks?: boolean;
+}
+
 /** The sizes and counters of a store, for metrics. */
 export interface StoreStatistics {
   readonly liveRecords: number;

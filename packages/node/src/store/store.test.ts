@@ -290,11 +290,19 @@ test("history beyond its limit is deleted, the oldest first, also across a reope
   expect(kept.length).toBeGreaterThanOrEqual(25);
   expect(kept.length).toBeLessThanOrEqual(45);
   expect(store.statistics().historyBytes).toBeLessThanOrEqual(historyBytesMax);
+});
 
-  const { logBytes } = store.statistics();
-  store.limitLogs({ log: 0, audit: 0 });
-  expect(store.statistics().logBytes).toBeLessThan(logBytes);
-  expect(seqsIn(await reopen(store, options))).toEqual([195, 196, 197, 198, 199]);
+test("a lower limit deletes history at once, and no live record", async () => {
+  const options = { historyBytesMax: 1e9, segmentBytes: 16_384 };
+  const store = await open(options);
+  for (let seq = 1; seq <= 20; seq += 1) {
+    store.append({ instance: 0, kind: 1, seq }, valueFor(seq, 20_000));
+    store.retire([{ instance: 0, seq: Math.max(0, seq - 2) }]);
+    await store.flush();
+  }
+  store.limit({ log: 0, audit: 0 });
+  expect(store.statistics().logBytes).toBeLessThan(100_000);
+  expect(seqsIn(await reopen(store, options))).toEqual([19, 20]);
 });
 
 test("the files stay flat over cycles of writing and retiring", async () => {

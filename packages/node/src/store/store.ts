@@ -17,8 +17,8 @@ import type { DurableLog } from "./log/durable-log.ts";
 import { openParts, type StoreParts } from "./open-parts.ts";
 import * as opening from "./opening.ts";
 import { type Checkpoint, Checkpoints, type NewCheckpoint } from "./state/checkpoint.ts";
-import { NodeTable } from "./state/node-table.ts";
-import type { StoreOptions, StoreStatistics } from "./store-types.ts";
+import { NodeTable, WAITING_BYTES_MAX } from "./state/node-table.ts";
+import type { StoreLimits, StoreOptions, StoreStatistics } from "./store-types.ts";
 
 export type { StoreOptions };
 
@@ -242,10 +242,17 @@ export class Store {
     return this.#auditLog;
   }
 
-  /** Sets the limits of the history for peers and of the audit log, and deletes what exceeds them. */
-  limitLogs(limits: { readonly log: number; readonly audit: number }): void {
-    this.#durable.limitHistory(limits.log);
-    this.#auditLog?.limit(limits.audit);
+  /** Applies limits, and deletes what exceeds them. An error is a failure of the disk. */
+  limit({ log, audit, backlog = WAITING_BYTES_MAX, shrinks }: StoreLimits): void {
+    if (this.#closed || this.#parts.health.failure !== null) return;
+    this.#nodes.waitingBytesMax = Math.min(backlog, WAITING_BYTES_MAX);
+    this.#auditLog?.limit(audit);
+    try {
+      this.#log.limitHistory(log);
+      if (shrinks === true) this.#parts.nodeFile.shrink();
+    } catch (error) {
+      this.#parts.health.fail(error);
+    }
   }
 
   /**

@@ -14,7 +14,6 @@ import { decodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { CheckpointWork } from "../checkpoint-work.ts";
 import { encodeKeyedCommand } from "../idempotency/keyed-command.ts";
-import { DiskReporter } from "./disk-reporter.ts";
 import { configuredLimits, fittedLimits } from "./retention.ts";
 
 const MIB = 1_048_576;
@@ -91,9 +90,10 @@ test("a store that events have filled at level 5 takes writes after a raise, unt
   call(old, KEEP_HISTORY);
   expect(repeat(70, () => call(old, put("a")))).toBeLessThan(70);
   const stage = store({}, { after: old, epoch: EPOCH });
+  const { totalBytes } = accountOf(stage);
   expect(repeat(70, () => call(stage, put("a")))).toBe(70);
   // The disk has freed nothing yet, which must not lower its capacity.
-  expect(new DiskReporter(present(stage.state.quota, "a quota"), keyOf("host 0")).tick(0)).toBeNull();
+  expect(accountOf(stage).occupiedBytes).toBeGreaterThanOrEqual(totalBytes);
   expect(stage.checkpoint().snapshot.bytes).toBeLessThan(16 * MIB);
   expect(accountOf(stage).totalBytes / stage.checkpoint().snapshot.bytes).toBeCloseTo(1, 1);
   expect(repeat(130, (round) => call(stage, put(`${round}`)))).toBe(Math.floor((30 * MIB) / 250_000) - 1);

@@ -11,7 +11,7 @@ import { configuredLimits, fittedLimits, type Limits, RETENTION_LIMITS, type Usa
 /** About the size of a client's record in the tree, without replies. */
 const CLIENT_RECORD_BYTES = 128;
 /** The batches between two checkpoints take at most the disks' capacity divided by this number. */
-const CHECKPOINTS_PER_CAPACITY = 8;
+const CHECKPOINTS_PER_CAPACITY = 16;
 /** Dropped bytes stay on the disk until about this many checkpoints have been taken. */
 const CHECKPOINTS_ON_DISK = 3;
 

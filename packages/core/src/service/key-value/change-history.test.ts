@@ -273,7 +273,7 @@ test("a compacted revision serves a page until it is freed, with its index and d
   expect(draftOf(store).history?.countedBytes).toBe(0);
   const page = { ...range(ALL, 5), type: "page" } as const;
   expect(lastOf(store, page).entries.map(({ key }) => nameOf(key))).toEqual(["3"]);
-  trim(store, 0);
+  trim(store, 1);
   expect(ask(store, page, "failed").failure).toBe("compacted");
   expect(draftOf(store).history?.chunks.storedBytes).toBe(measured());
   expect(measured()).toBeLessThan(600);

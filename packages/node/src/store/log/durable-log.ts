@@ -121,15 +121,6 @@ export class DurableLog {
     return this.#health.until(() => this.#groups > groups);
   }
 
-  /** See {@link WriteAheadLog.limitHistory}. An error is a failure of the disk. */
-  limitHistory(bytesMax: number): void {
-    try {
-      if (this.#health.failure === null) this.log.limitHistory(bytesMax);
-    } catch (error) {
-      this.#health.fail(error);
-    }
-  }
-
   /** Closes the files. Records that are not durable are lost. */
   close(): void {
     if (this.#lazyTimer !== null) clearTimeout(this.#lazyTimer);

@@ -38,6 +38,12 @@ export class FreeBlocks {
     return end;
   }
 
+  /** Ends the file after its last used block. */
+  dropFreeEnd(): void {
+    for (; this.#referenceCounts[this.#blockCount - 1] === 0; this.#blockCount -= 1) this.#freeCount -= 1;
+    this.#searchedUpTo.clear();
+  }
+
   /** The reference count of a block. */
   usersOf(block: number): number {
     return this.#referenceCounts[block] as number;

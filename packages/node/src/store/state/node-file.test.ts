@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PAGE_BYTES_LIMIT } from "@destiny/core/state-tree/node";
@@ -18,4 +18,19 @@ test("nodes up to the largest page are read back, and a page of 512 KiB has the 
   for (const place of places) reopened.occupy(place);
   expect([places[0], reopened.bytes, reopened.isWhole]).toEqual([16 + 129, file.bytes, true]);
   for (const { id, bytes } of nodes) expect(bytes.equals(reopened.read(places[id] as number, id))).toBe(true);
+});
+
+test("shrinking removes only the free end of the file, which then grows again", () => {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-nodes-"));
+  const file = new NodeFile(join(folder, "nodes"));
+  onTestFinished(() => {
+    file.close();
+    rmSync(folder, { recursive: true });
+  });
+  const write = (id: number): number => file.writeNow([{ id, bytes: Buffer.alloc(8_000, id) }])[0] as number;
+  const [first, second, third] = [write(1), write(2), write(3)];
+  for (const place of [first, third]) file.release(place);
+  file.shrink();
+  expect(statSync(file.path).size).toBe(16_384);
+  expect([write(4), write(5), file.read(second, 2)[7_999]]).toEqual([first, third, 2]);
 });

@@ -1,4 +1,13 @@
-import { closeSync, existsSync, fdatasync, fstatSync, openSync, readSync, write } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fdatasync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  write,
+} from "node:fs";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { invariant } from "@destiny/core/kernel/invariant";
@@ -184,6 +193,12 @@ export class NodeFile {
   occupy(place: number): void {
     const first = Math.floor(place / PLACE_STEP);
     for (let block = first; block < first + blocksOf(place); block += 1) this.#blocks.use(block);
+  }
+
+  /** Returns the free blocks at the file's end to the file system. The blocks of a running write are in use. */
+  shrink(): void {
+    this.#blocks.dropFreeEnd();
+    if (this.#fd !== null && fstatSync(this.#fd).size > this.bytes) ftruncateSync(this.#fd, this.bytes);
   }
 
   close(): void {

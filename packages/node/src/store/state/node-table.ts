@@ -12,8 +12,8 @@ import { readNode, type StoredNode, shorten } from "./stored-nodes.ts";
 const PIECE_BYTES = 524_288;
 /** Piece size during a state transfer or a large backlog. Each piece costs two syncs, whatever its size. */
 const LARGE_PIECE_BYTES = 4_194_304;
-/** Backlog above which large pieces are used: 48 MiB, three quarters of `WAITING_BYTES_MAX`. */
-const LARGE_BACKLOG_BYTES = 50_331_648;
+/** Large pieces are used above this part of `waitingBytesMax`. */
+const LARGE_BACKLOG_SHARE = 0.75;
 const PAUSE_MILLIS_MAX = 100;
 /**
  * Nodes deleted per transaction (a few milliseconds of work). A checkpoint can drop hundreds of thousands.
@@ -30,7 +30,7 @@ const SLICE_MILLIS_MAX = 4;
  */
 const SLICE_SHARE = 0.25;
 /** Backlog above which `isBehind` tells callers to defer work that is not urgent: 64 MiB. */
-const WAITING_BYTES_MAX = 67_108_864;
+export const WAITING_BYTES_MAX = 67_108_864;
 /** Maximum backlog held in memory: 128 MiB. Beyond it, `write` blocks while it writes a piece to the file. */
 const HELD_BYTES_MAX = 134_217_728;
 
@@ -55,6 +55,7 @@ export interface NodeTableOptions {
  * (`NodePlaces`) to the database. Checkpoints wait for nodes to become durable; log records do not.
  */
 export class NodeTable implements NodeStore {
+  waitingBytesMax: number = WAITING_BYTES_MAX;
   readonly #options: NodeTableOptions;
   readonly #places: NodePlaces;
   /** Nodes stored in the database itself, by an urgent checkpoint that could not wait for the file. */
@@ -103,7 +104,7 @@ export class NodeTable implements NodeStore {
   }
 
   get isBehind(): boolean {
-    return this.waitingBytes > WAITING_BYTES_MAX;
+    return this.waitingBytes > this.waitingBytesMax;
   }
 
   /** Bytes that the nodes' file takes up. */
@@ -236,7 +237,10 @@ export class NodeTable implements NodeStore {
 
   /** Whether nodes have priority over the log, and are written in large pieces without pauses. */
   get #hasPriority(): boolean {
-    return this.waitingBytes > LARGE_BACKLOG_BYTES || this.#firstUndurableId < this.#hurryBelow;
+    return (
+      this.waitingBytes > LARGE_BACKLOG_SHARE * this.waitingBytesMax ||
+      this.#firstUndurableId < this.#hurryBelow
+    );
   }
 
   /**
