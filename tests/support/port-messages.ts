@@ -36,7 +36,7 @@ const KINDS = {
 };
 const PATH = /"(\/[a-z][a-z./-]*)"/g;
 
-export const CLIENT_FRAMES: Table = {
+const CLIENT_FRAMES: Table = {
   sources: [
     "core/src/wire/client-",
     "core/src/wire/signed-hello.ts",
