@@ -6,7 +6,7 @@ export const CLIENT_BYTES_MAX = 1_048_576;
 /** Maximum size of the kept replies of all clients together, including overhead: 256 MiB. */
 export const KEPT_BYTES_MAX = 268_435_456;
 /** Maximum size of the kept replies of all sessions of one identity, including overhead: 64 MiB. */
-export const IDENTITY_BYTES_MAX = 67_108_864;
+const IDENTITY_BYTES_MAX = 67_108_864;
 /** A share lowers that limit to no less than 4 MiB, so that the largest reply stays. */
 const SHARE_BYTES_MIN = 4_194_304;
 /** From feature level 6, replies with more bytes of results have a queue of their own. */

@@ -4,7 +4,6 @@ import type { ChangeHistory, Retention } from "../../service/key-value/change-hi
 import type { ClientTable } from "../client-table.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { KeyTable } from "../idempotency/key-table.ts";
-import type { CommandScheduler } from "../time/command-scheduler.ts";
 import { AMPLE, type DiskReports } from "./disk-reports.ts";
 import { configuredLimits, fittedLimits, type Limits, RETENTION_LIMITS, type Usage } from "./retention.ts";
 
@@ -26,7 +25,7 @@ export interface AccountedParts {
   readonly clients: ClientTable;
   readonly events: EventLog;
   readonly keys: KeyTable;
-  readonly schedule: Pick<CommandScheduler, "pending">;
+  readonly schedule: { readonly pending: { readonly storedBytes: number } | null };
 }
 
 interface ServicePart {
