@@ -56,6 +56,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   load: async () => (await import("./commands/load.ts")).loadCommand(),
   check: async () => (await import("./commands/check.ts")).checkCommand(),
   sim: async () => (await import("./commands/sim.ts")).simCommand(),
+  "sim-slow": async () => (await import("./commands/sim-slow.ts")).simSlowCommand(),
   "sim-links": async () => (await import("./commands/sim-links.ts")).simLinksCommand(),
   view: async () => (await import("./commands/view.ts")).viewCommand(),
   experiment: async () => (await import("./commands/experiment.ts")).experimentCommand(),

@@ -1,6 +1,6 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
-import type { Settlement } from "@destiny/client/session/session-port";
+import type { SessionOptions, Settlement } from "@destiny/client/session/session-port";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
@@ -39,9 +39,9 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
 
   /**
    * Connects a new client, for which opening a link takes `linkMicros`. `coordinator` is the option of
-   * `connect`.
+   * `connect`, and `changed` replaces defaults of the session.
    */
-  connect(linkMicros: Micros, coordinator?: ReplicaId): Bundler {
+  connect(linkMicros: Micros, coordinator?: ReplicaId, changed: Partial<SessionOptions> = {}): Bundler {
     const firstReplica = coordinator ?? this.#nearest();
     const { world } = this;
     const { pipeline, queueMax, retryMillis, retryMaxMillis } = CONNECT_DEFAULTS;
@@ -60,6 +60,7 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
         queueMax,
         retryMicros: retryMillis * 1_000,
         retryMaxMicros: retryMaxMillis * 1_000,
+        ...changed,
       },
       linkMicros,
       greeting: (_cluster, self, id) => {

@@ -10,9 +10,14 @@ import { LinksMeter, type LinksResult } from "./links-meter.ts";
 import { PutLoad } from "./put-load.ts";
 
 const SECOND: Micros = 1_000_000;
-const BYTES_PER_MEGABIT = 125_000;
+export const BYTES_PER_MEGABIT = 125_000;
 /** Processors never limit a run that has these delays. */
-const DELAYS: Delays = { diskMicros: 2_000, verifyMicros: 500, certifyMicros: 300, combineMicros: 500 };
+export const DELAYS: Delays = {
+  diskMicros: 2_000,
+  verifyMicros: 500,
+  certifyMicros: 300,
+  combineMicros: 500,
+};
 const LOAD_STREAM = 999;
 
 /** Replicas behind links of a limited rate, and clients that put values. */

@@ -4,13 +4,21 @@ import { describeFinding, replay } from "@destiny/check/campaign/replay";
 import { type NamedSubject, subjectOf } from "@destiny/check/campaign/subject";
 import { missingIn } from "@destiny/check/campaign/vacuity";
 import { faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
-import { Command, InvalidArgumentError, Option } from "commander";
+import { Command, Option } from "commander";
 import { checkReport, describeCheck, viewAdvice } from "../output/check-report.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { jsonOption, replicasOption, repliesOption, slowOption, whole } from "./options.ts";
+import {
+  jsonOption,
+  replicasOption,
+  repliesOption,
+  SEED_MAX,
+  seedRange,
+  slowOption,
+  whole,
+} from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 import {
   addTraceOptions,
@@ -37,7 +45,6 @@ Each seed is one simulation: a cluster, clients, and faults of every kind drawn 
 with all safety and liveness checks on. Then the faults end, and all commands must be answered in time. A seed that shows a violation is
 shrunk to the few events that matter. Exit status 1 if any seed shows a violation.`;
 
-const SEED_MAX = 0xffff_ffff;
 const JOBS_MAX = 256;
 
 interface CheckOptions extends TraceOptions {
@@ -94,8 +101,8 @@ export function checkCommand(): Command {
     )
     .addOption(
       new Option("--seeds <range>", "the seeds to simulate, as A..B")
-        .argParser(range)
-        .default(range("1..100"), "1..100"),
+        .argParser(seedRange)
+        .default(seedRange("1..100"), "1..100"),
     )
     .addOption(new Option("--jobs <n>", "processes to run at once").argParser(whole(1, JOBS_MAX)).default(2))
     .addOption(
@@ -216,12 +223,4 @@ function progressLine(done: number, total: number, failures: number, startedAt: 
   const seconds = (performance.now() - startedAt) / 1000;
   const left = (seconds / done) * (total - done);
   return `${done} of ${total} seeds, ${failures} violations, ${left.toFixed(0)} s left`;
-}
-
-function range(text: string): Seeds {
-  const match = /^(\d+)(?:\.\.(\d+))?$/.exec(text);
-  const first = Number(match?.[1] ?? Number.NaN);
-  const last = Number(match?.[2] ?? first);
-  if (first <= last && last <= SEED_MAX) return { first, last };
-  throw new InvalidArgumentError("Give a range of seeds, such as 1..500.");
 }

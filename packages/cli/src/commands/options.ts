@@ -145,3 +145,15 @@ export function acceptChangedResultsOption(): Option {
     "start although an edited service gives other results for commands in the log; acknowledged commands may be undone",
   );
 }
+
+/** The highest seed of a simulation. */
+export const SEED_MAX = 0xffff_ffff;
+
+/** Reads one seed, or a range such as 1..500. */
+export function seedRange(text: string): { first: number; last: number } {
+  const match = /^(\d+)(?:\.\.(\d+))?$/.exec(text);
+  const first = Number(match?.[1] ?? Number.NaN);
+  const last = Number(match?.[2] ?? first);
+  if (first <= last && last <= SEED_MAX) return { first, last };
+  throw new InvalidArgumentError("Give a range of seeds, such as 1..500.");
+}

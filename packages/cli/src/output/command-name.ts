@@ -35,7 +35,7 @@ export const COMMAND_GROUPS = {
   "Use a service of your own:": ["call", "events"],
   "Use it from any language:": ["gateway"],
   "Look at it:": ["status", "data", "inspect", "verify", "follow", "audit"],
-  "Measure and test:": ["bench", "load", "check", "sim", "sim-links", "view"],
+  "Measure and test:": ["bench", "load", "check", "sim", "sim-links", "sim-slow", "view"],
   "Evaluate the protocols as the paper does:": ["experiment", "claims"],
 } as const;
 

@@ -1,11 +1,7 @@
+import { RENEWALS_PER_TTL, renewalOf } from "@destiny/client/store/lease-renewal";
 import { DestinyError, hasCode } from "../errors.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
-/**
- * The agreed time at a renewal may be this far behind the clocks, and the lease then ends so much earlier.
- */
-const TOLERANCE_MILLIS = 1000;
-const RENEWALS_PER_TTL = 4;
 const RETRY_MILLIS = 100;
 
 /**
@@ -76,11 +72,10 @@ export class KeptLease {
   }
 
   #renewed(askedAt: number): void {
-    const period = this.#ttlMillis / RENEWALS_PER_TTL;
-    const passed = performance.now() - askedAt;
-    this.#safeUntil = askedAt + this.#ttlMillis - Math.min(TOLERANCE_MILLIS, this.#ttlMillis / 3);
+    const { renewAt, safeUntil } = renewalOf(askedAt, this.#ttlMillis);
+    this.#safeUntil = safeUntil;
     if (this.#isGuarded) this.#setDeadline();
-    this.#renewal = setTimeout(() => void this.#renew(), Math.max(0, period - passed));
+    this.#renewal = setTimeout(() => void this.#renew(), Math.max(0, renewAt - performance.now()));
   }
 
   #setDeadline(): void {

@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { LOCK_TTL_MILLIS } from "@destiny/client/store/lease-renewal";
 import {
   awaitTurn,
   contendersOf,
@@ -16,7 +17,6 @@ import { LOCK_NAMES } from "./option-names.ts";
 import type { StoreCalls } from "./store-calls.ts";
 import type { Lock, LockOptions } from "./types.ts";
 
-const TTL_MILLIS = 10_000;
 /** The longest delay that a timer takes. */
 const TIMER_MILLIS_MAX = 2 ** 31 - 1;
 
@@ -34,7 +34,7 @@ export async function acquireLock(
   name: string,
   options: LockOptions | undefined,
 ): Promise<Lock> {
-  const { ttlMillis = TTL_MILLIS, timeoutMillis, signal } = checked(name, options);
+  const { ttlMillis = LOCK_TTL_MILLIS, timeoutMillis, signal } = checked(name, options);
   const late = new AbortController();
   const giveUp = (): void =>
     late.abort(

@@ -1,5 +1,5 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import type { Chunk, LinkScheduler } from "@destiny/core/link/link-scheduler";
+import type { Ack, Chunk, ChunkHeader, LinkScheduler } from "@destiny/core/link/link-scheduler";
 import type { Traffic } from "@destiny/core/link/traffic";
 import { type Engine, Occurrence } from "../engine/engine.ts";
 import type { Stream } from "./streams.ts";
@@ -9,21 +9,34 @@ const CHUNK_HEADER_BYTES = 24;
 const ACK_BYTES = 20;
 const LINGER_MICROS: Micros = 20_000;
 const HEARTBEAT_MICROS: Micros = 2_000_000;
+/** The most bytes that a trickling end sends at once. */
+const PIECE_BYTES = 2_048;
 
 /** Stands for a message in a queue, and delivers it. */
 export type Delivery = () => void;
+
+/** How a faulty replica misuses its end of a connection. */
+export interface LinkFault {
+  /** The rate at which bulk leaves, in pieces. Urgent messages leave at once. */
+  readonly bytesPerSecond?: number;
+  /** The bytes that each chunk announces beyond those that wait. */
+  readonly inventedBytes?: number;
+  readonly falsify?: (ack: Ack) => Ack;
+}
 
 /**
  * One replica's end of a connection to a peer. It drives the core's scheduler as the node's links do, and
  * happens at each heartbeat.
  */
 export class LinkEnd extends Occurrence {
+  fault: LinkFault | undefined;
   readonly #engine: Engine;
   readonly #scheduler: LinkScheduler<Delivery>;
   readonly #stream: Stream;
   /** Null unless the connection is open. */
   #other: LinkEnd | null = null;
   #isLingering = false;
+  #isTrickling = false;
 
   constructor(engine: Engine, scheduler: LinkScheduler<Delivery>, stream: Stream) {
     super(true);
@@ -59,12 +72,42 @@ export class LinkEnd extends Occurrence {
 
   #sendChunks(): void {
     const scheduler = this.#scheduler;
-    for (let chunk = scheduler.next(); chunk !== null; chunk = scheduler.next()) this.#sendChunk(chunk);
+    const rate = this.fault?.bytesPerSecond;
+    while (!this.#isTrickling) {
+      const chunk = scheduler.next();
+      if (chunk === null) break;
+      if (rate === undefined) this.#sendChunk(chunk);
+      else this.#trickle(chunk, rate);
+    }
     if (scheduler.isHeldBack) this.#linger();
   }
 
-  #sendChunk(chunk: Chunk<Delivery>): void {
+  /** Sends a chunk piece by piece. The peer counts every piece's bytes, and acknowledges only the last piece. */
+  #trickle(chunk: Chunk<Delivery>, rate: number): void {
+    const bytes = Math.min(chunk.bytes, PIECE_BYTES);
+    const rest = chunk.bytes - bytes;
     const other = this.#other;
+    if (other === null) return;
+    const piece = { ...chunk, bytes, waitingBytes: this.#scheduler.waitingBytes + rest };
+    if (rest === 0) this.#sendChunk(piece);
+    else this.#write(CHUNK_HEADER_BYTES + bytes, () => other.#onPiece(piece));
+    this.#isTrickling = true;
+    this.#engine.after(Math.ceil((bytes * 1e6) / rate), () => {
+      this.#isTrickling = false;
+      if (rest === 0) this.#sendChunks();
+      else this.#trickle({ ...chunk, bytes: rest }, rate);
+    });
+  }
+
+  #onPiece(piece: ChunkHeader): void {
+    this.#scheduler.onChunk(piece);
+    this.#scheduler.chunksToAck -= 1;
+  }
+
+  #sendChunk(real: Chunk<Delivery>): void {
+    const other = this.#other;
+    const invented = this.fault?.inventedBytes;
+    const chunk = invented === undefined ? real : { ...real, waitingBytes: real.waitingBytes + invented };
     if (other !== null) this.#write(CHUNK_HEADER_BYTES + chunk.bytes, () => other.#onChunk(chunk));
   }
 
@@ -83,7 +126,8 @@ export class LinkEnd extends Occurrence {
   #acknowledge(): void {
     const other = this.#other;
     if (other === null || this.#scheduler.chunksToAck === 0) return;
-    const ack = this.#scheduler.takeAck();
+    const real = this.#scheduler.takeAck();
+    const ack = this.fault?.falsify?.(real) ?? real;
     this.#stream.write(ACK_BYTES, () => {
       other.#scheduler.onAck(ack);
       other.#sendChunks();

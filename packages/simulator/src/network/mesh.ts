@@ -4,7 +4,7 @@ import { ScheduledLinks } from "@destiny/core/link/scheduled-links";
 import { type Traffic, trafficOf, trafficOfHistory } from "@destiny/core/link/traffic";
 import type { Message } from "@destiny/core/wire/messages";
 import type { Address } from "./latency.ts";
-import { type Delivery, LinkEnd } from "./link-end.ts";
+import { type Delivery, LinkEnd, type LinkFault } from "./link-end.ts";
 import type { Sending, Way } from "./shipment.ts";
 import { type InterfaceOptions, type Interfaces, Stream } from "./streams.ts";
 
@@ -93,6 +93,12 @@ export class Mesh {
         this.#listener(peer, self, false);
       });
     }
+  }
+
+  /** Makes a replica misuse its open connection to a peer. */
+  misuse({ from, to }: Way, fault: LinkFault): void {
+    const end = this.#stations.get(from)?.ends.get(to);
+    if (end !== undefined) end.fault = fault;
   }
 
   /** Sends a message now. It is lost unless the replicas at its ends run. */
