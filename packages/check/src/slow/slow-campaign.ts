@@ -34,15 +34,20 @@ export class SlowCampaign {
   readonly #deadRates = new Map<string, number>();
 
   async judge(plan: SlowPlan, onSecond?: OnSecond): Promise<SlowResult> {
-    const { protocol, replicas, setting, faulty, coordinator } = plan;
-    const name = [protocol.name, replicas, setting, faulty, coordinator].join();
-    const deadPerSecond =
-      this.#deadRates.get(name) ??
-      (await run({ ...plan, seed: 0 }, (cluster) => cluster.crash(faulty))).perSecond;
-    this.#deadRates.set(name, deadPerSecond);
+    const deadPerSecond = await this.#deadRate(plan);
     const { perSecond, lostLocks } = await run(plan, beginSlowFault, onSecond);
     const share = perSecond / deadPerSecond;
     return { perSecond, deadPerSecond, share, lostLocks, hasPassed: share >= SHARE_MIN && lostLocks === 0 };
+  }
+
+  async #deadRate(plan: SlowPlan): Promise<number> {
+    const { protocol, replicas, setting, faulty, coordinator } = plan;
+    const name = [protocol.name, replicas, setting, faulty, coordinator].join();
+    const crash = (cluster: SlowCluster): void => cluster.crash(faulty);
+    const rate =
+      this.#deadRates.get(name) ?? (await run({ ...plan, seed: 0, isFromStart: false }, crash)).perSecond;
+    this.#deadRates.set(name, rate);
+    return rate;
   }
 }
 
@@ -80,7 +85,7 @@ async function run(
     if (client === 1) leases.push(new HeldLease(connection, timing));
     for (let call = 0; call < calls; call += 1) void load.loop(connection, bytes);
   }
-  await countPuts(WARMUP);
+  await countPuts(plan.isFromStart ? 0 : WARMUP);
   beginFault(cluster, plan);
   await countPuts(REACTION);
   const perSecond = (await countPuts(MEASURED)) / MEASURED;

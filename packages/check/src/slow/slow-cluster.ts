@@ -1,6 +1,6 @@
 import type { Effect } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { PeerLinks } from "@destiny/core/kernel/peer-links";
 import { Timer } from "@destiny/core/ordering/dqbft/timers";
@@ -15,8 +15,8 @@ const BOUNDLESS_LINK = { rate: 1e12, queuedBytes: 0, queueDelay: 0, incomingByte
 /** Replicas on limited links that agree on the time, so that leases expire. One of them can become reckless. */
 export class SlowCluster extends LinkedCluster {
   /**
-   * This replica takes all its links for empty, and in DQBFT runs no timer that finds a slow replica. It
-   * therefore orders batches that its peers lack, and does not give up its roles or its clients.
+   * This replica takes all its links for empty, measures no delay, and in DQBFT runs no timer that finds a slow
+   * replica. It therefore orders batches that its peers lack, and does not give up its roles or its clients.
    */
   reckless: ReplicaId | null = null;
 
@@ -46,8 +46,13 @@ export class SlowCluster extends LinkedCluster {
   #linksOf(self: ReplicaId): PeerLinks {
     const real = present(this.world.mesh?.linksOf(self), "the links of a running replica");
     const isReckless = (): boolean => self === this.reckless;
+    let stoppedAt: Micros | undefined;
     return {
-      now: () => real.now(),
+      now: () => {
+        // One last step of the clock makes the replica read its links again.
+        if (isReckless()) stoppedAt ??= real.now() + 1_000_000;
+        return stoppedAt ?? real.now();
+      },
       of: (peer) => (isReckless() ? { ...real.of(peer), ...BOUNDLESS_LINK } : real.of(peer)),
       get areSaturated() {
         return !isReckless() && real.areSaturated;

@@ -30,7 +30,7 @@ interface Setting {
 export const SETTINGS: Readonly<Record<"near" | "region" | "far" | "thin", Setting>> = {
   near: { mbit: 1_000, rtt: 4, clients: 2, calls: 1, bytes: 100 },
   region: { mbit: 200, rtt: 20, clients: 3, calls: 4, bytes: 4_096 },
-  far: { mbit: 100, rtt: 100, clients: 4, calls: 2, bytes: 500 },
+  far: { mbit: 100, rtt: 100, clients: 4, calls: 1, bytes: 500 },
   thin: { mbit: 8, rtt: 20, clients: 8, calls: 8, bytes: 10_000 },
 };
 
@@ -60,6 +60,8 @@ export interface SlowPlan {
   /** One of this many requests or replies is delayed. Pauses are this many times their length apart. */
   readonly every: number;
   readonly bytesPerSecond: number;
+  /** Whether the fault begins before any client or replica has measured anything. */
+  readonly isFromStart: boolean;
 }
 
 /** Draws a plan. Any 56 consecutive seeds have each strategy for the primary and a backup, in each setting. */
@@ -82,5 +84,6 @@ export function drawSlowPlan(protocol: Protocol, replicas: number, seed: number)
     delayMillis: pick(DELAYS_MILLIS),
     every: pick([1, 2, 3]),
     bytesPerSecond: pick(TRICKLE_RATES),
+    isFromStart: random.chance(0.25),
   };
 }

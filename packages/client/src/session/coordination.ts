@@ -25,8 +25,8 @@ export class Coordination {
   #attempts = 0;
   /** Whether the pending assignment request leaves a coordinator that still works. */
   #isVoluntaryMove = false;
-  /** The replicas that have reported that clients may choose their coordinator. */
-  readonly #selectableReplicas = new Set<ReplicaId>();
+  /** For each replica, whether it has reported that clients may choose their coordinator. */
+  readonly #choices = new Map<ReplicaId, boolean>();
 
   constructor(faults: FaultModel) {
     this.#faults = faults;
@@ -77,8 +77,12 @@ export class Coordination {
 
   /** Records whether a replica lets clients choose their coordinator. Protocols with one proposer do not. */
   hintChoice(from: ReplicaId, assigns: boolean): void {
-    if (assigns) this.#selectableReplicas.add(from);
-    else this.#selectableReplicas.delete(from);
+    this.#choices.set(from, assigns);
+  }
+
+  /** Whether f + 1 replicas have reported that clients cannot choose their coordinator. */
+  get hasNoChoice(): boolean {
+    return [...this.#choices.values()].filter((assigns) => !assigns).length >= this.#faults.oneCorrect;
   }
 
   /**
@@ -86,7 +90,7 @@ export class Coordination {
    * choose, and is not away.
    */
   mayChoose(replica: ReplicaId): boolean {
-    return this.#selectableReplicas.has(replica) && !this.isAway(replica);
+    return this.#choices.get(replica) === true && !this.isAway(replica);
   }
 
   /**

@@ -1,15 +1,26 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { Random } from "@destiny/core/kernel/random";
+import type { Notice } from "@destiny/core/wire/client-link";
 import type { Coordination } from "./coordination.ts";
 import { Gathering } from "./gathering.ts";
+import { LatencyComparison, SLOW_LATENCY } from "./latency-comparison.ts";
 import type { Links } from "./links.ts";
 import type { SendWindow } from "./send-window.ts";
 import type { SessionOptions } from "./session-port.ts";
+import { Slowdown } from "./slowdown.ts";
 
 /** How long links stay open for a trial of another coordinator, which begins with the next timed reply. */
 const SEEK_MICROS: Micros = 10_000_000;
 /** A client follows advice at most once in this time, and tries as long to reach the advised replica. */
 const ADVICE_MICROS: Micros = 3_000_000;
+/** A client avoids a coordinator that it has left for a slowdown this long. The time doubles with each absence. */
+const ABSENCE_MICROS = { min: 60_000_000, max: 3_600_000_000 };
+/** How long a client that leaves waits for its links to the other replicas. */
+const DIAL_MICROS: Micros = 1_000_000;
+/** How long a replica's report of full links counts. */
+const CONGESTION_MICROS: Micros = 60_000_000;
+/** While links are full, a client with more bytes in flight does not send them again for an overdue call. */
+const RESENT_BYTES_MAX = 90_000;
+const NEVER = Number.POSITIVE_INFINITY;
 
 interface ChoiceOptions extends Pick<SessionOptions, "faults" | "leavesSlow" | "followsAdvice"> {
   /** A byte that differs among clients. */
@@ -18,14 +29,26 @@ interface ChoiceOptions extends Pick<SessionOptions, "faults" | "leavesSlow" | "
 }
 
 /**
- * Decides when a client leaves a working coordinator: for a replica given to `prefer`, for a faster one, or
- * on the coordinator's advice.
+ * Decides when a client leaves a working coordinator: for a replica given to `prefer`, for a faster one,
+ * after a slowdown, or on the coordinator's advice.
  */
 export class CoordinatorChoice {
   /**
    * Whether the last preference came from the coordinator, which then stops proposing the client's requests.
    */
   isAdvisedMove = false;
+  /** Whether the last preference is due to an overdue call, so that the move must not wait for replies. */
+  isOverdueMove = false;
+  /** When {@link waiting} must be called again. */
+  overdueAt: Micros = NEVER;
+  readonly #slowdown: Slowdown;
+  /** The coordinators that were left for a slowdown, in that order. The client returns to the first. */
+  #avoided: ReplicaId[] = [];
+  /** When each replica last reported that its links are full. */
+  readonly #congestedAt = new Map<ReplicaId, Micros>();
+  #dialledAt: Micros = Number.NEGATIVE_INFINITY;
+  #returnsAt: Micros = NEVER;
+  #absenceMicros: Micros = ABSENCE_MICROS.min;
   readonly #coordination: Coordination;
   readonly #links: Links;
   readonly #options: ChoiceOptions;
@@ -43,6 +66,7 @@ export class CoordinatorChoice {
     this.#links = links;
     this.#options = options;
     this.#comparison = options.leavesSlow ? new LatencyComparison(options.seed) : null;
+    this.#slowdown = new Slowdown(options.faults);
     this.#gathering = new Gathering(options.seed);
   }
 
@@ -56,6 +80,7 @@ export class CoordinatorChoice {
 
   /** Moves to this replica: now, or when the client gathers if it has had advice. */
   prefer(replica: ReplicaId): void {
+    if (this.#avoided.includes(replica)) return;
     if (this.#home === null) this.#aimAt(replica);
     else this.#home = replica;
   }
@@ -67,10 +92,10 @@ export class CoordinatorChoice {
   advised(replica: ReplicaId, now: Micros): void {
     const { coordinator } = this.#coordination;
     const { faults, followsAdvice = true } = this.#options;
-    this.#comparison?.postpone(now);
     this.#gathering.onAdvice(now);
     if (followsAdvice) this.#home ??= coordinator;
     if (!followsAdvice || replica === coordinator || replica >= faults.n) return;
+    if (this.#avoided.includes(replica)) return;
     // Two lying replicas must not pass a client back and forth without serving it.
     if (now - this.#followedAt < ADVICE_MICROS || this.#answeredAt <= this.#followedAt) return;
 
@@ -79,21 +104,55 @@ export class CoordinatorChoice {
     this.isAdvisedMove = true;
   }
 
-  /** Called when the coordinator reports high load. */
-  crowded(): void {
-    this.#comparison?.crowded();
+  /** Takes any replica's notice. */
+  onNotice(from: ReplicaId, { queue, moveTo }: Notice, now: Micros): void {
+    if (moveTo === undefined && (queue?.batchBytes ?? 0) === 0) return;
+    this.#congestedAt.set(from, now);
+    if (this.#areLinksFull(now)) this.#comparison?.postpone(now);
   }
 
-  /** Records a reply to a request that was sent at `sentAt`, and acts on the comparison's verdict. */
-  answered(sentAt: Micros, now: Micros): void {
+  /** Called when the coordinator reports high load. */
+  crowded(): void {
+    this.#comparison?.allowTrial();
+  }
+
+  /** Takes the start of the oldest open call's wait, or infinity, and leaves if that call is overdue. */
+  waiting(since: Micros, bytes: number, now: Micros): void {
+    const at = since === NEVER || !this.#options.leavesSlow ? NEVER : this.#slowdown.overdueAt(since, bytes);
+    this.overdueAt = at > now ? at : NEVER;
+    if (at > now) return;
+    const isMoveCostly = bytes > RESENT_BYTES_MAX || this.#avoided.length > this.#options.faults.f;
+    if (isMoveCostly && this.#areLinksFull(now)) return;
+    if (this.#leave(now - since, now)) this.isOverdueMove = true;
+    else if (now < this.#dialledAt + DIAL_MICROS) this.overdueAt = this.#dialledAt + DIAL_MICROS;
+  }
+
+  /** Records a reply to a request that was sent at `sentAt` among `bytes` in flight, and acts on the verdicts. */
+  answered(sentAt: Micros, bytes: number, now: Micros): void {
     const { coordinator } = this.#coordination;
     this.#answeredAt = now;
     if (this.#home !== null) this.#reviewAdvice(this.#home, now);
     if (coordinator === null || this.#comparison === null) return;
+    this.#onSlowdownVerdict(this.#slowdown.answered(sentAt, bytes, now), now);
+    if (this.#slowdown.isInTrial) return;
+    if (this.#slowdown.isUnproven && this.#comparison.tried === null) this.#comparison.allowTrial();
     const verdict = this.#comparison.answered(coordinator, sentAt, now);
-    if (verdict === "another") this.#keepsLinksUntil = now + SEEK_MICROS;
-    if (verdict === "another") this.#tryAnother(this.#comparison);
+    if (verdict === "another") this.#tryAnother(this.#comparison, now);
     else if (verdict !== null) this.#aimAt(verdict);
+  }
+
+  /** Called when the client leaves a coordinator that is too slow. Its oldest open call has `waited` so long. */
+  onLeft(left: ReplicaId, waited: Micros, now: Micros): void {
+    if (!this.#options.leavesSlow) return;
+    this.#slowdown.onLeft(waited, now);
+    this.#avoided = [...this.#avoidedBesides(left), left];
+    this.#returnsAt = now + this.#absenceMicros;
+    if (this.#home === left) this.#home = null;
+  }
+
+  /** At most f coordinators are faulty, so the ones that were left before those are tried again. */
+  #avoidedBesides(left: ReplicaId): ReplicaId[] {
+    return this.#avoided.filter((replica) => replica !== left).slice(-this.#options.faults.f);
   }
 
   /** Returns the replica to move to now, or null to stay. Each preference is returned at most once. */
@@ -105,7 +164,50 @@ export class CoordinatorChoice {
     return next === coordinator || !this.#coordination.mayChoose(next) ? null : next;
   }
 
+  #onSlowdownVerdict(verdict: "leave" | "return" | null, now: Micros): void {
+    if (verdict === "leave") return this.#areLinksFull(now) ? undefined : void this.#leave(0, now);
+    if (verdict === null && now < this.#returnsAt) return;
+    const former = verdict === "return" ? this.#avoided.pop() : this.#avoided.splice(0)[0];
+    if (this.#avoided.length === 0) this.#returnsAt = NEVER;
+    if (verdict === null) this.#absenceMicros = Math.min(ABSENCE_MICROS.max, 2 * this.#absenceMicros);
+    if (former !== undefined) this.prefer(former);
+  }
+
+  /** Whether a correct replica has full links. Latencies then vary with the other clients' load. */
+  #areLinksFull(now: Micros): boolean {
+    const recent = [...this.#congestedAt.values()].filter((at) => now - at < CONGESTION_MICROS);
+    return recent.length >= this.#options.faults.oneCorrect;
+  }
+
+  /** Returns false while no other coordinator can be reached. */
+  #leave(waited: Micros, now: Micros): boolean {
+    const { faults, seed } = this.#options;
+    const left = this.#coordination.coordinator;
+    if (left === null || this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return false;
+    // Clients stay together at the lowest id, where they share batches, unless links are the limit.
+    const next = this.#nextAfter(this.#areLinksFull(now) ? seed : faults.n - 1, this.#avoidedBesides(left));
+    if (next === undefined) return false;
+    this.onLeft(left, waited, now);
+    this.#aimAt(next);
+    return true;
+  }
+
+  /** Dials all replicas, and returns whether they have had the time to say whether their links are full. */
+  #hasHeardAll(now: Micros): boolean {
+    if (now - this.#dialledAt > SEEK_MICROS) this.#dialledAt = now;
+    this.#keepsLinksUntil = now + SEEK_MICROS;
+    this.#links.dialAll();
+    return !this.#links.isDialling || now >= this.#dialledAt + DIAL_MICROS;
+  }
+
+  #nextAfter(after: ReplicaId | null, avoided: readonly ReplicaId[]): ReplicaId | undefined {
+    const may = (replica: ReplicaId): boolean =>
+      this.#links.isUp(replica) && this.#coordination.mayChoose(replica) && !avoided.includes(replica);
+    return this.#coordination.successor(may, after);
+  }
+
   #aimAt(replica: ReplicaId): void {
+    this.isOverdueMove = false;
     this.isAdvisedMove = false;
     this.#preferredReplica = replica;
     this.#links.dial(replica);
@@ -120,151 +222,13 @@ export class CoordinatorChoice {
     this.#aimAt(home);
   }
 
-  #tryAnother(comparison: LatencyComparison): void {
-    const may = (replica: ReplicaId): boolean => {
-      return this.#links.isUp(replica) && this.#coordination.mayChoose(replica);
-    };
-    const next = this.#coordination.successor(may, comparison.tried ?? this.#coordination.coordinator);
-    // Keep the current coordinator until a link to another replica is up.
-    if (next === undefined) return this.#links.dialAll();
+  #tryAnother(comparison: LatencyComparison, now: Micros): void {
+    if (this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return;
+    const next = this.#nextAfter(comparison.tried ?? this.#coordination.coordinator, this.#avoided);
+    if (next === undefined) return;
     comparison.try(next);
     // The client must not return to a coordinator that it leaves for being slow.
     if (this.#home === this.#coordination.coordinator) this.#home = null;
     this.#aimAt(next);
-  }
-}
-
-/**
- * Median latency above which other coordinators are tried. Below it a move gains little, and a busy machine
- * causes similar delays, so only a crowded coordinator is compared.
- */
-const SLOW_LATENCY: Micros = 500_000;
-/**
- * Number of consecutive latency samples by which a coordinator is judged, so that a short spike is ignored.
- */
-const SAMPLE_COUNT = 3;
-/**
- * Minimum base interval between trials. The interval doubles after each trial that finds no faster
- * coordinator.
- */
-const TRIAL_INTERVAL_MIN: Micros = 30_000_000;
-const TRIAL_INTERVAL_MAX: Micros = 3_600_000_000;
-/** The least time by which advice postpones a trial. */
-const POSTPONED_MICROS: Micros = 120_000_000;
-/**
- * A new coordinator is kept only if its latency is below this fraction of the former coordinator's latency.
- */
-const FASTER_RATIO = 0.75;
-
-/**
- * The result of a comparison: the id of the former coordinator to return to, `"another"` to try a new
- * coordinator, or null to stay.
- */
-type Verdict = ReplicaId | "another" | null;
-
-/**
- * Compares coordinators by reply latency (DQBFT 3.2.5, 3.2.6). If the coordinator answers slowly, the client
- * tries another and keeps the faster of the two. If all coordinators are slow, as under load, trials become
- * rare.
- */
-export class LatencyComparison {
-  readonly #random: Random;
-  #coordinator: ReplicaId | null = null;
-  #samples: Micros[] = [];
-  /**
-   * Requests sent before this time are not sampled, so samples do not overlap and exclude requests that went
-   * to another coordinator.
-   */
-  #sampleFrom: Micros = 0;
-  #lastTried: ReplicaId | null = null;
-  #formerCoordinator: { readonly replica: ReplicaId; readonly latency: Micros } | null = null;
-  #trialInterval: Micros = TRIAL_INTERVAL_MIN;
-  #nextTrialAt: Micros = 0;
-  #crowded = false;
-  #mayPostpone = true;
-
-  /**
-   * The seed randomises the intervals, so that different clients do not make their trials at the same time.
-   */
-  constructor(seed: number) {
-    this.#random = new Random(seed);
-  }
-
-  /** The replica that was tried last. The next trial takes the next replica in ring order. */
-  get tried(): ReplicaId | null {
-    return this.#lastTried;
-  }
-
-  /** Starts a trial of `next`, and remembers the current coordinator's latency for the comparison. */
-  try(next: ReplicaId): void {
-    if (this.#coordinator !== null)
-      this.#formerCoordinator = { replica: this.#coordinator, latency: this.#medianLatency() };
-    this.#coordinator = null;
-    this.#lastTried = next;
-  }
-
-  /**
-   * Postpones the next trial, because saturated links make all coordinators slow. This works once until
-   * replies are fast or a trial has ended, so a slow coordinator cannot keep its clients by advice.
-   */
-  postpone(now: Micros): void {
-    if (!this.#mayPostpone) return;
-    this.#mayPostpone = false;
-    this.#nextTrialAt = Math.max(
-      this.#nextTrialAt,
-      now + POSTPONED_MICROS + this.#random.below(POSTPONED_MICROS),
-    );
-  }
-
-  /** Records that the coordinator reports high load, which allows a trial even if its latency is low. */
-  crowded(): void {
-    this.#crowded = true;
-  }
-
-  /**
-   * Records a reply to a request that was sent at `sentAt`, and advises whether to change the coordinator.
-   */
-  answered(coordinator: ReplicaId, sentAt: Micros, now: Micros): Verdict {
-    if (coordinator !== this.#coordinator) return this.#startSampling(coordinator, now);
-    if (sentAt < this.#sampleFrom) return null;
-    this.#sampleFrom = now;
-    this.#samples.push(now - sentAt);
-    if (this.#samples.length < SAMPLE_COUNT) return null;
-    const verdict = this.#judge(now);
-    // Keep a sliding window of samples until another coordinator is available for a trial.
-    this.#samples = verdict === "another" ? this.#samples.slice(1) : [];
-    return verdict;
-  }
-
-  /**
-   * Starts sampling a new coordinator. Its first reply is not sampled, because that latency may include the
-   * reassignment.
-   */
-  #startSampling(coordinator: ReplicaId, now: Micros): null {
-    if (coordinator !== this.#lastTried) this.#formerCoordinator = null;
-    this.#coordinator = coordinator;
-    this.#crowded = false;
-    this.#samples = [];
-    this.#sampleFrom = now;
-    return null;
-  }
-
-  #judge(now: Micros): Verdict {
-    const latency = this.#medianLatency();
-    const former = this.#formerCoordinator;
-    if (former !== null || latency <= SLOW_LATENCY) this.#mayPostpone = true;
-    if (former === null)
-      return (latency > SLOW_LATENCY || this.#crowded) && now >= this.#nextTrialAt ? "another" : null;
-    this.#formerCoordinator = null;
-    const better = latency < former.latency * FASTER_RATIO;
-    this.#trialInterval = better ? TRIAL_INTERVAL_MIN : Math.min(this.#trialInterval * 2, TRIAL_INTERVAL_MAX);
-    this.#nextTrialAt = now + Math.ceil(this.#trialInterval * (0.5 + this.#random.below(1024) / 1024));
-    return better ? null : former.replica;
-  }
-
-  /** The median of the latency samples. */
-  #medianLatency(): Micros {
-    const ascending = [...this.#samples].sort((a, b) => a - b);
-    return ascending[Math.floor(ascending.length / 2)] ?? 0;
   }
 }

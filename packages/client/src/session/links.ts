@@ -27,6 +27,11 @@ export class Links {
     return this.#states.get(replica) === "down";
   }
 
+  /** Whether the first attempt to open some link is still running. */
+  get isDialling(): boolean {
+    return [...this.#states.values()].includes("dialling");
+  }
+
   /** The replicas whose links are up, in ascending order. */
   up(): ReplicaId[] {
     const up = [...this.#states].filter(([, state]) => state === "up").map(([replica]) => replica);

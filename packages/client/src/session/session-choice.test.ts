@@ -46,15 +46,56 @@ test("a coordinator that always answers just in time is left for a faster one", 
   expect(stage.session.coordinator).toBe(1);
 });
 
-test("a coordinator that is as fast as others is not left", () => {
+test("a coordinator that is as fast as others is compared once, and not at all if it is near", () => {
+  expect(serve(begin(), 300, () => 400)).toEqual([1, 0]);
+  expect(serve(begin(), 150, () => 90)).toEqual([]);
+});
+
+test("a coordinator that is somewhat slow from the start is left", () => {
+  expect(serve(begin(), 40, (coordinator) => (coordinator === 0 ? 400 : 10))).toEqual([1]);
+});
+
+test("a coordinator that delays every third request is left, and is tried again ever more rarely", () => {
   const stage = begin();
-  expect(serve(stage, 100, () => 400)).toEqual([]);
+  serve(stage, 30, () => 90);
+  let count = 0;
+  const millis = (coordinator: ReplicaId): number => (coordinator === 0 && ++count % 3 === 0 ? 450 : 90);
+  expect(serve(stage, 150, millis)).toEqual([1]);
+  const afterMinute = (): ReplicaId[] => {
+    stage.pass(60_000);
+    return serve(stage, 30, millis);
+  };
+  expect([afterMinute(), afterMinute(), afterMinute()]).toEqual([[0, 1], [], [0, 1]]);
+  expect(advise(stage, 0)).toBe(1);
+});
+
+test("a coordinator that holds a request is left after 2.5 s, whatever progress it claims", () => {
+  const stage = begin();
+  serve(stage, 30, () => 90);
+  stage.submit(1);
+  const queue = { wait: 0, batchBytes: 0, isProgressing: true };
+  const coordinators = [1, 2, 3].map(() => {
+    stage.pass(1_000);
+    stage.session.notice(
+      0,
+      { client: stage.client, latest: 0, assigns: true, crowded: false, queue },
+      stage.now,
+    );
+    return stage.session.coordinator;
+  });
+  expect(coordinators).toEqual([0, 0, 1]);
+});
+
+test("when the whole cluster becomes slower, a client makes one trial and returns", () => {
+  const stage = begin();
+  serve(stage, 30, () => 90);
+  expect(serve(stage, 200, () => 450)).toEqual([1, 0]);
 });
 
 test("where all are slow, a client tries one after the other, ever more rarely, and keeps its coordinator", () => {
   const stage = begin();
   const requested = serve(stage, 3_600, () => 1_000);
-  expect(requested.slice(0, 6)).toEqual([1, 0, 2, 0, 3, 0]);
+  expect(requested.slice(0, 8)).toEqual([1, 0, 1, 0, 2, 0, 3, 0]);
   expect(requested.length).toBeLessThan(20);
 });
 
@@ -141,6 +182,7 @@ test("a client follows only its coordinator's advice, only to a replica, and at 
 test("an advised client stays while its rate holds, and returns when the rate has fallen", () => {
   const stage = begin();
   advise(stage, 2);
+  advise(stage, 2);
   expect(serve(stage, 300, () => 100)).toEqual([]);
   expect(serve(stage, 30, () => 400)).toEqual([0]);
 });
@@ -150,19 +192,25 @@ test.each([0, 2])(
   (to) => {
     const stage = begin();
     advise(stage, to);
+    advise(stage, 3, 3);
     stage.session.prefer(1, stage.now);
     for (let i = 0; i < 20; i += 1)
       expect([advise(stage, to), serve(stage, 25, () => 400)]).toEqual([to, []]);
-    expect(serve(stage, 320, () => 400)).toEqual([1]);
+    expect(serve(stage, 320, () => 400)[0]).toBe(1);
   },
 );
 
-test("advice to stay keeps a client at a slow coordinator for two to four minutes", () => {
-  const stage = begin();
-  let seconds = 0;
-  for (; seconds < 300 && advise(stage, 0, 0) === 0; seconds += 1) serve(stage, 1, () => 1_000);
-  expect(seconds).toBeGreaterThanOrEqual(120);
-  expect(seconds).toBeLessThan(250);
+test("a client stays at a slow coordinator for two to four minutes only if f + 1 replicas report full links", () => {
+  const secondsWith = (reporters: readonly ReplicaId[]): number => {
+    const stage = begin();
+    let seconds = 0;
+    for (; seconds < 300 && reporters.every((from) => advise(stage, from, from) === 0); seconds += 1)
+      serve(stage, 1, () => 1_000);
+    return seconds;
+  };
+  expect(secondsWith([0])).toBeLessThan(6);
+  expect(secondsWith([0, 1])).toBeGreaterThanOrEqual(120);
+  expect(secondsWith([0, 1])).toBeLessThan(250);
 });
 
 test("a client that has had no reply since it followed advice follows no more", () => {

@@ -175,6 +175,7 @@ export class Session {
     if (this.#closed) return;
     const { latest, assigns } = notice;
     this.#coordination.hintChoice(replica, assigns);
+    this.#coordinatorChoice.onNotice(replica, notice, now);
     this.#retries.onNotice(replica, notice, now);
     if (replica === this.coordinator) this.#onCoordinatorNotice(replica, notice, now);
     this.#signer.reservation?.pass(latest);
@@ -241,7 +242,10 @@ export class Session {
       this.#dialAllAt = Number.POSITIVE_INFINITY;
       this.#links.dialAll();
     }
+    const former = this.coordinator;
     this.#retries.tick(now);
+    if (former !== null && former !== this.coordinator)
+      this.#coordinatorChoice.onLeft(former, Number.POSITIVE_INFINITY, now);
     this.#permit.tick(now);
     this.#advance(now);
   }
@@ -303,7 +307,11 @@ export class Session {
     this.#retries.onAnswered(submission, now);
     if (submission.bytes > SHORT_BYTES_MAX) this.#permit.onAnswered(submission, now);
     if (this.#nextCoordinator === null)
-      this.#coordinatorChoice.answered(submission.sentAt - submission.heldMicros, now);
+      this.#coordinatorChoice.answered(
+        submission.sentAt - submission.heldMicros,
+        this.#submissions.bytesInFlight,
+        now,
+      );
     this.#signer.timestamps.accepted();
     this.#submissions.accept(submission, toVerifiedReply(reply, proof), now);
   }
@@ -319,9 +327,11 @@ export class Session {
     const mayRequeue = this.window.replyMicros < 2 * this.#options.retryMaxMicros;
     const isAdvisedMove = this.#coordinatorChoice.isAdvisedMove && mayRequeue;
     const isPossible = next !== this.coordinator && this.#links.isUp(next);
-    this.#nextCoordinator = isPossible && !isAdvisedMove && this.#submissions.hasLongInFlight ? next : null;
+    const mayWait = !isAdvisedMove && !this.#coordinatorChoice.isOverdueMove;
+    this.#nextCoordinator = isPossible && mayWait && this.#submissions.hasLongInFlight ? next : null;
     if (!isPossible || this.#nextCoordinator !== null) return;
     if (isAdvisedMove) this.#retrySchedule.reset(now, this.window.replyMicros);
+    else if (!mayWait) this.#retrySchedule.again(now);
     this.#coordination.moveBy(this.#signer.assign(next));
     this.#sender.announce();
     this.#sender.sendRequestsTo(next);
@@ -341,20 +351,33 @@ export class Session {
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);
+    if (now >= this.#coordinatorChoice.overdueAt || this.#coordinatorChoice.isChoosing(now))
+      this.#timeOldestCall(now);
     const preferred =
       signs <= now && !this.#signer.timestamps.exhausted
         ? (this.#coordinatorChoice.take() ?? this.#nextCoordinator)
         : null;
     if (preferred !== null) this.#moveTo(preferred, now);
     if (signs <= now) this.#signAndSend(now);
+    this.#timeOldestCall(now);
     this.#retrySchedule.run(this.#submissions.underWay, now);
     const { coordinator } = this.#coordination;
     if (coordinator !== null && this.#links.isDown(coordinator)) this.#retries.onUnreachable(now);
     const { deadline } = this.#submissions;
     const trimAt = this.#links.trim(this.#onlyLink(now), now);
     const at = Math.min(deadline, this.#retrySchedule.at, this.#busyPause.until, this.#dialAllAt, trimAt);
-    const next = Math.min(at, this.#permit.at, signs > now ? signs : at);
+    const next = Math.min(at, this.#permit.at, this.#coordinatorChoice.overdueAt, signs > now ? signs : at);
     if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
+  }
+
+  #timeOldestCall(now: Micros): void {
+    const [oldest] = this.#submissions.signed();
+    const since = Math.min(oldest?.sentAt ?? Number.POSITIVE_INFINITY, this.#permit.waitingSince);
+    this.#coordinatorChoice.waiting(
+      since,
+      Math.max(this.#submissions.bytesInFlight, this.#permit.heldBytes),
+      now,
+    );
   }
 
   /** Returns the coordinator if no link to another replica is needed now; otherwise null. */

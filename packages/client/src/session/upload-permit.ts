@@ -40,6 +40,8 @@ interface PermitParts extends Pick<SessionOptions, "retryMicros" | "retryMaxMicr
 export class UploadPermit {
   /** When {@link tick} is due. */
   at: Micros = NEVER;
+  /** The size of the call that waits for a permit. */
+  heldBytes = 0;
   readonly #parts: PermitParts;
   readonly #patience: Micros;
   #measuredUntil: Micros = 0;
@@ -75,6 +77,7 @@ export class UploadPermit {
     if ((isDown && this.#answer === null) || this.#answer?.wait === 0) return this.#allow(submission, now);
 
     this.#hold(now);
+    this.heldBytes = submission.bytes;
     if (now >= this.#sendAt) return this.#allow(submission, now);
     if (isDown || now >= this.#leaveAt) this.#leave(now);
     return this.#wait(submission, now);
@@ -102,6 +105,11 @@ export class UploadPermit {
 
   tick(now: Micros): void {
     if (now >= this.at) this.at = NEVER;
+  }
+
+  /** Since when the client has waited for the permit that it is asking for; infinity if it asks for none. */
+  get waitingSince(): Micros {
+    return this.#asked === null ? NEVER : this.#heldSince;
   }
 
   get #sendAt(): Micros {
@@ -180,6 +188,7 @@ export class UploadPermit {
     if (this.#answer?.wait !== 0) this.#withdraw();
     this.#asked = null;
     this.#answer = null;
+    this.heldBytes = 0;
     [this.at, this.#silentSince, this.#heldSince, this.#leaveAt] = [NEVER, NEVER, NEVER, NEVER];
   }
 }

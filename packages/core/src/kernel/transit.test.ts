@@ -146,3 +146,15 @@ test.each([
   };
   expect(secondsWhile(0, isBacklogged)).toBe(seconds);
 });
+
+test("f peers cannot raise the round trip, and closed connections do not lower it", () => {
+  const { transit, of, secondsWhile } = stage();
+  const roundTrip = (): number => {
+    secondsWhile(0, () => transit.isCrowded);
+    return transit.roundTrip;
+  };
+  for (const peer of [1, 2, 3, 4]) of(peer).roundTrip = peer <= 2 ? 900_000 : 100_000;
+  expect(roundTrip()).toBe(100_000);
+  for (const peer of [1, 2]) Object.assign(of(peer), { isUp: false, roundTrip: 0 });
+  expect(roundTrip()).toBe(100_000);
+});

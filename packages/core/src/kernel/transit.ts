@@ -36,6 +36,8 @@ const PEAK_MICROS: Micros = 300_000_000;
 const PEAK_SHARE_MIN = 1 / 8;
 /** The bytes of a slot with the largest request. */
 const SLOT_BYTES = 1_048_576;
+/** Any link carries this many bytes without a notable delay. */
+const BURST_BYTES = 16_384;
 
 /** The bulk that one peer sends to this replica. */
 interface Inflow {
@@ -80,6 +82,8 @@ export class Transit {
   retryDelay: Micros = 0;
   /** Whether this replica's own bulk waited in queues at the last survey. */
   isQueueing = false;
+  /** The total time for which surveys have found bulk waiting for f + 1 peers, or at a quorum of peers. */
+  fullMicros: Micros = 0;
   /** Whether this replica has recently had a backlog for f + 1 peers, be it due to links or to processors. */
   isBacklogged = false;
   /** How often an answer with missed values was found to be still arriving. Its reader resets the count. */
@@ -124,18 +128,24 @@ export class Transit {
       totalRate += rate;
       rates.push(Math.max(inflow.rate, link.rate));
       if (link.queueDelay > BACKLOG_MICROS) backlogs += 1;
-      roundTrips.push(link.roundTrip);
+      if (link.isUp) roundTrips.push(link.roundTrip);
       queueDelays.push(Math.max(0, link.queueDelay - link.roundTrip));
     }
     this.#peakRate = Math.max(fading * this.#peakRate, this.#confirmed(rates));
     this.inflowRate += weight * (totalRate - this.inflowRate);
     this.crowdedRate = Math.min(sendersBefore, this.#senderCount) > this.#faults.f ? totalRate : 0;
+    if (backlogs >= this.#faults.oneCorrect) this.#backloggedUntil = now + BACKLOG_MEMORY_MICROS;
+    this.isBacklogged = now < this.#backloggedUntil;
+    this.#noteDelays(roundTrips, queueDelays, elapsed);
+  }
+
+  #noteDelays(roundTrips: Micros[], queueDelays: Micros[], elapsed: Micros): void {
     const queueDelay = Math.min(QUEUE_DELAY_MAX, this.#confirmed(queueDelays));
     this.roundTrip = Math.min(ROUND_TRIP_MAX, this.#confirmed(roundTrips));
     this.retryDelay = 2 * this.roundTrip + queueDelay;
     this.isQueueing = queueDelay > QUEUED_MICROS || this.links.areSaturated;
-    if (backlogs >= this.#faults.oneCorrect) this.#backloggedUntil = now + BACKLOG_MEMORY_MICROS;
-    this.isBacklogged = now < this.#backloggedUntil;
+    if (queueDelay > QUEUED_MICROS || this.#senderCount >= this.#faults.quorum)
+      this.fullMicros += Math.min(elapsed, 2 * SURVEY_MICROS);
   }
 
   /** Whether a correct peer has bulk waiting for this replica. */
@@ -188,6 +198,25 @@ export class Transit {
     return (inflow.isSending && inflow.rate < dueRate) || (stalled * dueRate) / 1e6 > SLOT_BYTES;
   }
 
+  /**
+   * Whether a peer is sending at a quarter of the mean rate of all senders, or without a crowd, of the best rate
+   * that f + 1 links have reached.
+   */
+  keepsPace(peer: ReplicaId): boolean {
+    const usual = this.isCrowded ? this.inflowRate / this.#senderCount : this.#peakRate;
+    return this.isSending(peer) && (this.#inflows.get(peer)?.rate ?? 0) >= usual / 4;
+  }
+
+  /** Whether bulk waits on f + 1 links of this replica, in one of the two directions. */
+  get areLinksFull(): boolean {
+    return this.isCrowded || this.isQueueing;
+  }
+
+  /** The time that these bytes need at the best rate that f + 1 links have reached. */
+  timeFor(bytes: number): Micros {
+    return bytes <= BURST_BYTES ? 0 : ((bytes - BURST_BYTES) * 1e6) / Math.max(RATE_MIN, this.#peakRate);
+  }
+
   /** Whether this replica's bulk waits far longer for a peer than for all but f peers. */
   isFarSlower(peer: ReplicaId): boolean {
     const { queueDelay } = this.links.of(peer);
@@ -227,8 +256,10 @@ export class Transit {
     return inflow;
   }
 
+  /** The figure that a correct peer's link reaches. A peer without a figure counts among the f faulty ones. */
   #confirmed(figures: Micros[]): Micros {
-    return Math.ceil(figures.sort((a, b) => b - a)[this.#faults.f] ?? 0);
+    const missing = this.#faults.n - 1 - figures.length;
+    return Math.ceil(figures.sort((a, b) => b - a)[this.#faults.f - missing] ?? 0);
   }
 }
 

@@ -244,6 +244,8 @@ export interface Orderer {
    * Called when the connection to a peer has closed, so that the peer's roles can pass on without a timeout.
    */
   onLinkDown?(peer: ReplicaId): void;
+  /** Is told when a batch of this replica has executed, and when its results are proven. */
+  readonly proofWait?: TimedWait | undefined;
   /**
    * Advances the low watermarks for a new stable checkpoint, and returns the slots up to which the log may be
    * discarded. `own` is the orderer's part of the newest local checkpoint that the anchor covers. `own` is
@@ -252,6 +254,12 @@ export interface Orderer {
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[];
   /** The status of every instance, in the order of their ids. */
   status(): readonly InstanceStatus[];
+}
+
+/** A wait that repeats for each slot. `bytes` is the size of the batch that peers must have received. */
+export interface TimedWait {
+  begin(seq: SequenceNumber, bytes: number): void;
+  end(seq: SequenceNumber): void;
 }
 
 /** The facts about a simulated run that the checker provides to a rulebook. */

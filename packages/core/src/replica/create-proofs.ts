@@ -13,7 +13,7 @@ interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "p
   readonly replies: ReplyStyle;
   readonly hash: Hash;
   readonly observer?: BatchObserver | undefined;
-  readonly orderer: Pick<Orderer, "executed">;
+  readonly orderer: Pick<Orderer, "executed" | "proofWait">;
   readonly slotsBefore: number;
 }
 
@@ -33,6 +33,7 @@ export function createProofs(parts: ProofParts, responder: () => Responder): Exe
       responder().sendProofToCoordinators(proof, answered);
     },
     relay,
+    ownWait: orderer.proofWait,
     late: parts.replies === "proven" ? new LateProofs({ ...parts, answer: relay }) : undefined,
   });
 }

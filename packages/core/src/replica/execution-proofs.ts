@@ -4,7 +4,7 @@ import { ShareCollection } from "../effects/share-collection.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
-import type { Delivery, OrderingProtocol } from "../ordering/orderer.ts";
+import type { Delivery, OrderingProtocol, TimedWait } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import type { ExecutionClaim } from "../wire/claim.ts";
 import { ExecProof, ExecSig } from "../wire/messages.ts";
@@ -28,6 +28,8 @@ export interface ExecutionProofsOptions {
   readonly proven: (proof: ExecProof, answered: readonly Answered[]) => void;
   /** Called when a peer's proof has arrived for requests whose clients may wait at this replica. */
   readonly relay: (proof: ExecProof, waiting: readonly Answered[]) => void;
+  /** Times the waits for the proofs of this replica's own batches. */
+  readonly ownWait?: TimedWait | undefined;
   /** Makes proofs again for repeated requests. It also gets every share that a peer sends. */
   readonly late?: LateProofs | undefined;
 }
@@ -119,6 +121,8 @@ export class ExecutionProofs {
     entry.execution = execution;
     entry.coordinator = delivery.coordinator;
     this.#unprovenCount += 1;
+    const { self, ownWait } = this.#options;
+    if (entry.coordinator === self) ownWait?.begin(delivery.seq, delivery.value.bytes.length);
     const earlyProofs = entry.earlyProofs?.get(delivery.coordinator);
     if (earlyProofs !== undefined) this.#acceptProof(entry, delivery.coordinator, earlyProofs);
     entry.earlyProofs = null;
@@ -246,6 +250,7 @@ export class ExecutionProofs {
     entry.proof = proof;
     if (entry.execution === null) return;
     this.#unprovenCount -= 1;
+    if (entry.coordinator === this.#options.self) this.#options.ownWait?.end(proof.seq);
     // Releases the results, which can be large.
     entry.execution = { root: entry.execution.root, answered: [] };
     entry.waiting = NO_REQUESTS;

@@ -1,4 +1,4 @@
-import type { LatencyComparison } from "@destiny/client/session/coordinator-choice";
+import type { LatencyComparison } from "@destiny/client/session/latency-comparison";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";

@@ -1,4 +1,4 @@
-import { LatencyComparison } from "@destiny/client/session/coordinator-choice";
+import { LatencyComparison } from "@destiny/client/session/latency-comparison";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Wan } from "@destiny/simulator/network/wan";
 import { RegionLoad } from "../load/load.ts";

@@ -218,6 +218,15 @@ test("a value is pulled only when its leader has stopped sending, from one peer,
   expect(stage.helped).toEqual([]);
 });
 
+test("after a slow answer, the next range is pulled from another peer", () => {
+  const { stage, senders, pulls } = lackingStage();
+  senders.clear();
+  senders.add(3);
+  expect(pulls(10)).toEqual(["3: 1-2 values"]);
+  stage.decide(2);
+  expect(stage.said()).toEqual(["4: 3-6 values"]);
+});
+
 test("a gap before a value of a sending leader is pulled at once, in growing ranges, without the slots after it", () => {
   const { stage, pulls } = lackingStage();
   stage.slots.obtain(6).lacksValue = false;

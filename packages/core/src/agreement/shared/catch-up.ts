@@ -343,11 +343,12 @@ export class CatchUp<Slot extends WaitingSlot> {
     const all = this.#ticksWithoutProgress > f && this.#asksSeveral;
     const first = this.#progress.decided + 1;
     const last = this.#endOfRange(first, all ? SLOTS_PER_TICK : this.#span);
+    const wasSlow = this.#answerTicks >= SLOW_ANSWER_TICKS;
     this.#answerTicks = 0;
     this.#pulledUpTo = last < first ? 0 : last;
     if (last < first) return;
     if (all) return port.broadcast(new Pull(first, last, true));
-    this.#chooseFirstPeer();
+    this.#chooseFirstPeer(wasSlow);
     for (let i = 0, asked = 0; asked < this.#peersPerPull && i < n; i += 1) {
       const peer = (this.#firstPeer + i) % n;
       if (peer === self) continue;
@@ -366,10 +367,10 @@ export class CatchUp<Slot extends WaitingSlot> {
     return last;
   }
 
-  /** Moves on after a failure, and past the peers that are not connected. */
-  #chooseFirstPeer(): void {
+  /** Moves on after a failure or a slow answer, and past the peers that are not connected. */
+  #chooseFirstPeer(wasSlow: boolean): void {
     const { self, faults, transit } = this.#context;
-    if (this.#ticksWithoutProgress > 0) this.#firstPeer += 1;
+    if (wasSlow || this.#ticksWithoutProgress > 0) this.#firstPeer += 1;
     for (let i = 0; i < faults.n; i += 1) {
       const peer = this.#firstPeer % faults.n;
       if (peer !== self && transit?.links.of(peer).isUp !== false) return;

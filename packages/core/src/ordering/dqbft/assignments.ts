@@ -19,6 +19,10 @@ export class Assignments {
   readonly #byClient = new Map<Digest, PendingAssignment>();
   #unproposedCount = 0;
 
+  get hasAny(): boolean {
+    return this.#byClient.size > 0;
+  }
+
   /** Number of requests that are not proposed yet. */
   get waiting(): number {
     return this.#unproposedCount;

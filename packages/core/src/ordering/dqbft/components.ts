@@ -1,5 +1,6 @@
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { OrdererContext } from "../orderer.ts";
+import { Delays } from "./delays/delays.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import { createFailureHandling, type DqbftEnvironment, type FailureHandling } from "./failure-handling.ts";
 import { OrderPrimary } from "./order-primary.ts";
@@ -15,6 +16,8 @@ export interface Components {
   readonly state: DqbftState;
   readonly failures: FailureHandling;
   readonly sequencer: Sequencer;
+  /** Absent if the driver measures nothing. */
+  readonly delays: Delays | undefined;
   readonly orderPrimary: OrderPrimary;
 }
 
@@ -25,13 +28,11 @@ export function createComponents(environment: DqbftEnvironment): Components {
   const failures = createFailureHandling(environment, state);
   const sequencer = createSequencer(context, state, failures.detector);
   const { instances, headers, log, assignments } = state;
-  const { lagDetector, slowCoordinators } = failures;
+  const { lagDetector, slowCoordinators, detector } = failures;
   const { transit } = context;
-  // The O-primary has its own batches long before a quorum does, and all later entries would wait for them.
+  const delays = transit && new Delays({ context, transit, port, state, detector, sequencer });
   const isSlow = (instance: ReplicaId, seq: SequenceNumber): boolean =>
-    (instance === context.self &&
-      (transit?.isQueueing || transit?.isBacklogged) &&
-      !instances.own.hasDecided(seq)) ||
+    delays?.mustAwaitDecision(instance, seq) === true ||
     lagDetector.isSlow(instance) ||
     slowCoordinators?.isSlow(instance) === true;
   const timer = Timer.OrderBatch;
@@ -45,7 +46,7 @@ export function createComponents(environment: DqbftEnvironment): Components {
     assignments,
     isSlow,
   });
-  return { state, failures, sequencer, orderPrimary };
+  return { state, failures, sequencer, delays, orderPrimary };
 }
 
 /**

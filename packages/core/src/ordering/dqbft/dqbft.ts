@@ -8,7 +8,7 @@ import type { Anchor } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
 import { Contradiction } from "../../wire/contradiction.ts";
 import { mergeTables } from "../../wire/message-table.ts";
-import { AssignRequest, type Message, Vote } from "../../wire/messages.ts";
+import { AssignRequest, type Message, Proposal, Vote } from "../../wire/messages.ts";
 import type { Status } from "../../wire/progress.ts";
 import { Challenge, Health, Reinstate, Rejoin } from "../../wire/reinstatement.ts";
 import { Complaint } from "../../wire/suspicion.ts";
@@ -24,7 +24,7 @@ import {
   type Saved,
 } from "../orderer.ts";
 import type { DqbftRecipe } from "./authenticator.ts";
-import { createComponents } from "./components.ts";
+import { type Components, createComponents } from "./components.ts";
 import type { FailureHandling } from "./failure-handling.ts";
 import { DQBFT_MESSAGES, HeaderRelay, Need } from "./messages.ts";
 import { NoticeRouter } from "./notice-router.ts";
@@ -41,6 +41,7 @@ import { Timer } from "./timers.ts";
  */
 class Dqbft implements Orderer {
   readonly routing: Routing;
+  readonly proofWait: Orderer["proofWait"];
   readonly #context: OrdererContext;
   readonly #n: number;
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
@@ -50,6 +51,7 @@ class Dqbft implements Orderer {
   readonly #state: DqbftState;
   readonly #failures: FailureHandling;
   readonly #sequencer: Sequencer;
+  readonly #delays: Components["delays"];
   readonly #orderPrimary: OrderPrimary;
   readonly #router: NoticeRouter;
   /**
@@ -69,6 +71,8 @@ class Dqbft implements Orderer {
     this.#state = state;
     this.#failures = failures;
     this.#sequencer = sequencer;
+    this.#delays = components.delays;
+    this.proofWait = components.delays?.order.proof;
     this.#orderPrimary = orderPrimary;
     this.#router = router;
     this.routing = {
@@ -165,6 +169,8 @@ class Dqbft implements Orderer {
     const { instances } = this.#state;
     const agreement = instances.of(instance);
     const { known } = agreement;
+    if (message instanceof Proposal && from !== agreement.primary)
+      this.#delays?.pulls.onAnswer(from, instance, message.seq);
     agreement.receive(from, message);
     // An instance gives notice of decisions and views. Otherwise a vote can only show that a further slot exists.
     if (message instanceof Vote && !instances.hasNotices && agreement.known === known) return false;
@@ -198,6 +204,7 @@ class Dqbft implements Orderer {
   pursue(from: ReplicaId, status: Status): void {
     this.#failures.detector.onStatus(from, status, this.executed);
     const { decided, views } = status;
+    this.#delays?.execution.onStatus(from, decided);
     const { progress, instances } = this.#state;
     for (let instance = 0; instance <= this.#n; instance += 1) {
       const seq = decided[instance] ?? 0;
@@ -261,6 +268,7 @@ class Dqbft implements Orderer {
     else if (timer === Timer.Relay) relays.onTimer();
     else if (timer === Timer.Grace) evidenceReview.onTimer();
     else if (timer === Timer.Pace) this.#onPaceTimer();
+    else if (timer === Timer.Blocked) this.#delays?.execution.onTimer();
     else if (timer >= Timer.Deadline) this.#failures.slowCoordinators?.onTimer(timer);
     else reinstatement.onTimer(timer);
   }
@@ -299,6 +307,7 @@ export function dqbft(recipe: DqbftRecipe): OrderingProtocol {
       [Timer.Grace]: "grace",
       [Timer.Rejoin]: "rejoin",
       [Timer.Pace]: "pace",
+      [Timer.Blocked]: "blocked execution",
     },
     replicaTimerNames: { [Timer.Grant]: "reinstatement", [Timer.Deadline]: "decision deadline" },
     create: (context) => new Dqbft(recipe, context),

@@ -147,6 +147,17 @@ export class FailureDetector {
     this.#watch(this.#options.instances.orderInstance).complainOnce();
   }
 
+  /**
+   * Complains about the primary of a D-instance whose ordered slots block execution. If that replica is also
+   * the O-primary, it has ordered those slots too early.
+   */
+  complainOfBlocking(instance: ReplicaId): void {
+    const { instances, context } = this.#options;
+    if (instance === context.self || !this.#isLedByCoordinator(instance)) return;
+    this.#watch(instance).complainOnce();
+    if (instance === instances.order.primary) this.complainOfSlowOrder();
+  }
+
   /** Whether the O-primary must wait for a stable checkpoint before it proposes again. */
   get isOrderWindowFull(): boolean {
     this.#updateOrderPause();

@@ -29,6 +29,11 @@ export class Headers {
     return this.#bySlot[instance]?.get(seq)?.header;
   }
 
+  /** The size of a slot's batch; 0 if the batch is not here. */
+  bytesOf(instance: ReplicaId, seq: SequenceNumber): number {
+    return this.#bySlot[instance]?.get(seq)?.value?.bytes.length ?? 0;
+  }
+
   /** The D-instance's headers above slot `seq`, in ascending order. */
   above(instance: ReplicaId, seq: SequenceNumber): readonly Proposal[] {
     const headers: Proposal[] = [];

@@ -10,7 +10,7 @@ import type { Components } from "./components.ts";
 import type { FailureHandling } from "./failure-handling.ts";
 import type { Notice } from "./instances.ts";
 import type { OrderPrimary } from "./order-primary.ts";
-import type { OrderList } from "./order-value.ts";
+import type { OrderList, Reference } from "./order-value.ts";
 import type { Sequencer } from "./sequencer.ts";
 import type { DqbftState } from "./state.ts";
 
@@ -28,6 +28,7 @@ export class NoticeRouter {
   readonly #state: DqbftState;
   readonly #failures: FailureHandling;
   readonly #sequencer: Sequencer;
+  readonly #delays: Components["delays"];
   readonly #orderPrimary: OrderPrimary;
   /** D-instances whose current view belongs to a substitute. */
   readonly #substitutedInstances = new Set<ReplicaId>();
@@ -41,6 +42,7 @@ export class NoticeRouter {
     this.#state = components.state;
     this.#failures = components.failures;
     this.#sequencer = components.sequencer;
+    this.#delays = components.delays;
     this.#orderPrimary = components.orderPrimary;
   }
 
@@ -58,7 +60,7 @@ export class NoticeRouter {
       for (const notice of this.#state.instances.takeNotices()) this.#onNotice(notice, touched);
       const blocked = this.#sequencer.run();
       const moved = this.#reconfigure();
-      if (blocked !== null) this.#pullUpTo(blocked.instance, blocked.seq);
+      if (blocked !== null) this.#onBlocked(blocked);
       this.#failures.gapFilling.run();
       const proposed = this.#orderPrimary.propose();
       if (proposed !== null) this.#onAccepted(proposed);
@@ -66,6 +68,11 @@ export class NoticeRouter {
     }
     for (const instance of this.#state.log.takeMoved()) this.#failures.detector.onProgress(instance);
     if (touched !== null) this.#failures.detector.onProgress(touched);
+  }
+
+  #onBlocked(reference: Reference): void {
+    this.#pullUpTo(reference.instance, reference.seq);
+    this.#delays?.execution.onBlocked(reference);
   }
 
   #noteProgress(instance: InstanceId): void {
@@ -99,6 +106,7 @@ export class NoticeRouter {
     if (instance === this.#state.instances.orderInstance)
       return this.#failures.orderPace.onOrdered(this.#state.log);
     this.#state.headers.advance(instance, low);
+    this.#delays?.execution.onDecided(instance, low, true);
     this.#failures.slowCoordinators?.onProgress(instance);
     this.#failures.lagDetector.forget(instance, low);
   }
@@ -118,6 +126,7 @@ export class NoticeRouter {
         return this.#failures.evidenceReview.onJudged(notice.evidence);
       case "ordering":
         this.#state.log.accept(notice.seq, notice.list);
+        if (notice.seq > this.#state.log.decided) this.#delays?.order.decision.begin(notice.seq, 0);
         return this.#onAccepted(notice.list);
       case "ordered":
         return this.#onOrdered(notice.seq, notice.list);
@@ -160,6 +169,7 @@ export class NoticeRouter {
     this.#failures.slowCoordinators?.onProgress(instance);
     this.#failures.orderPace.onDecided(instance, seq);
     this.#failures.relays.onSlot();
+    this.#delays?.onDisseminated(instance, seq, value.bytes.length);
     this.#sequencer.onDisseminated(instance, seq, value);
     if (instance === this.#context.self) {
       this.#context.superior.disseminated?.(value);
@@ -176,6 +186,7 @@ export class NoticeRouter {
     this.#noteProgress(this.#state.instances.orderInstance);
     this.#failures.gapFilling.onOrdered();
     this.#failures.orderPace.onOrdered(this.#state.log);
+    this.#delays?.order.decision.end(seq);
     this.#sequencer.onOrdered(seq, list);
     this.#onAccepted(list);
     for (const entry of list.entries) {
@@ -188,6 +199,7 @@ export class NoticeRouter {
 
   #onAccepted(list: OrderList): void {
     this.#failures.detector.onOrdering(this.#state.assignments.onAccepted(list));
+    this.#delays?.onAccepted(list);
   }
 
   /** Pulls the slots of a D-instance up to an ordered slot that this replica has not seen. */
@@ -214,6 +226,7 @@ export class NoticeRouter {
   #onOrderEntered(): void {
     this.#state.log.reopen();
     this.#failures.orderPace.onOrderView();
+    this.#delays?.order.onOrderView();
     this.#state.assignments.reopen(this.#state.log.pending);
     this.#failures.relays.onSlot();
     const { self, parameters } = this.#context;

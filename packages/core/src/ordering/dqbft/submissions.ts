@@ -12,6 +12,11 @@ export class Submissions {
     this.#values.set(seq, value);
   }
 
+  /** The size of the undecided proposal in a slot; 0 if there is none. */
+  bytesOf(seq: SequenceNumber): number {
+    return this.#values.get(seq)?.bytes.length ?? 0;
+  }
+
   /** Records a decision. Returns this replica's proposal for the slot if a different value was decided. */
   decided(seq: SequenceNumber, value: Value): Value | null {
     const submitted = this.#values.get(seq);

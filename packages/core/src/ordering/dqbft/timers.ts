@@ -4,7 +4,10 @@ import type { TimerId } from "../../kernel/ids.ts";
  * The ids of the timers that the DQBFT orderer sets itself, as opposed to those of its agreement instances.
  */
 export const Timer: Readonly<
-  Record<"OrderBatch" | "Blame" | "Relay" | "Grace" | "Rejoin" | "Pace" | "Grant" | "Deadline", TimerId>
+  Record<
+    "OrderBatch" | "Blame" | "Relay" | "Grace" | "Rejoin" | "Pace" | "Blocked" | "Grant" | "Deadline",
+    TimerId
+  >
 > = {
   OrderBatch: 1,
   Blame: 2,
@@ -12,6 +15,7 @@ export const Timer: Readonly<
   Grace: 4,
   Rejoin: 5,
   Pace: 6,
+  Blocked: 7,
   /** Base id of the reinstatement back-off timers: the timer for replica j is this id plus j. */
   Grant: 16,
   /**

@@ -1,0 +1,35 @@
+import type { Micros } from "./ids.ts";
+
+/** Each second without a delay forgives this many seconds of delay. */
+const FORGIVEN_SHARE = 0.15;
+/** The balance stays below this multiple of the limit, so that a long outage is soon forgiven. */
+const BALANCE_MAX = 1.25;
+
+/**
+ * Adds up the time for which one party has made another wait. A time-out begins anew with each wait, so a party
+ * that stays just below it can delay others all the time. Only time without delays reduces this balance.
+ */
+export class DelayAccount {
+  readonly #limit: Micros;
+  #balance: Micros = 0;
+  #countedUntil: Micros = 0;
+
+  constructor(limit: Micros) {
+    this.#limit = limit;
+  }
+
+  /** Counts the delay from `since` to `now`, but no moment twice. Returns whether the limit is reached. */
+  charge(since: Micros, now: Micros): boolean {
+    const start = Math.max(since, this.#countedUntil);
+    const kept = Math.max(0, this.#balance - FORGIVEN_SHARE * (start - this.#countedUntil));
+    this.#balance = Math.min(BALANCE_MAX * this.#limit, kept + now - start);
+    this.#countedUntil = now;
+    return this.#balance >= this.#limit;
+  }
+
+  /** Forgives all delays up to `now`. */
+  clear(now: Micros): void {
+    this.#balance = 0;
+    this.#countedUntil = now;
+  }
+}

@@ -1,0 +1,38 @@
+import { KeyValueClient } from "@destiny/client/key-value-client";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { TestCluster } from "../support/test-cluster.ts";
+
+let cluster: TestCluster;
+
+beforeAll(async () => {
+  const preload = new URL("../support/slow-replica.mjs", import.meta.url);
+  cluster = await TestCluster.start({
+    replicas: 3,
+    checkpointPeriod: 64,
+    runtimeOptions: ["--import", preload.href],
+  });
+});
+afterAll(() => cluster.close());
+
+test("a client leaves a coordinator that holds its request and claims progress, in time for a lock's renewal", async () => {
+  const client = await cluster.client({ coordinator: 2 });
+  const store = new KeyValueClient(client);
+  await store.put("a", "served");
+  const began = performance.now();
+  await store.put("a", "held");
+  expect(performance.now() - began).toBeLessThan(6_500);
+  expect(client.coordinator).not.toBe(2);
+});
+
+test("the clients of other coordinators do not wait for batches that trickle", async () => {
+  const correct = new KeyValueClient(await cluster.client({ seed: cluster.seedAt(0) }));
+  const loyal = new KeyValueClient(await cluster.client({ seed: cluster.seedAt(2) }));
+  const waits: number[] = [];
+  for (let round = 0; round < 9; round += 1) {
+    await loyal.put("ballast", new Uint8Array(100_000).fill(round));
+    const began = performance.now();
+    await correct.put("a", "b");
+    waits.push(performance.now() - began);
+  }
+  expect(waits.sort((a, b) => a - b)[6]).toBeLessThan(500);
+});
