@@ -110,7 +110,8 @@ test.each<[string, (prepared: Prepared) => unknown]>([
   ['the key "k": etcdserver: request is too large', withEntry(1, 2_000_000)],
   ["the quota is", ({ to }) => Object.assign(to.memory.size, { quotaBytes: 50 })],
   ["the share of --key is", ({ options }) => Object.assign(options, { shareBytes: 5 })],
-  ["enlarge the disks", ({ to }) => Object.assign(to.memory.size, { storedBytes: 9, diskRoomBytes: 9 })],
+  // The stored events are a part of the room already.
+  ["enlarge the disks", ({ to }) => Object.assign(to.memory.size, { countedBytes: 9, diskRoomBytes: 9 })],
   ["another key has the lease", ({ to }) => to.memory.apply(GRANT, "o".repeat(32))],
   [
     "may not write all keys",
@@ -148,6 +149,31 @@ test.each([
     expect(() => to.memory.apply(encodePut("a", Uint8Array.of()))).toThrow("import is unfinished");
     expect(await run()).toMatchObject({ keys });
     expect((await to.ask("kv/range", ALL)).kvs).toHaveLength(keys);
+  },
+);
+
+test("without --replace, a key that a client writes during the checks ends the import, and stays", async () => {
+  const { to, source, options, run } = await prepare();
+  options.replaces = false;
+  await to.ask("kv/deleterange", ALL);
+  vi.spyOn(source, "grantedTtl").mockImplementationOnce(() => to.ask("kv/put", { key: btoa("late") }));
+  await expect(run()).rejects.toThrow(/not empty.*Nothing was changed/);
+  expect((await to.ask("kv/range", ALL)).kvs).toMatchObject([{ key: btoa("late") }]);
+});
+
+test.each([
+  [false, 0, "3"],
+  [true, 1, "2"],
+])(
+  "with replaces %s, a key written after the checks makes %i deletions",
+  async (replaces, deleted, count) => {
+    const { to, source, store, options } = await prepare();
+    await to.ask("kv/deleterange", ALL);
+    const target = await ImportTarget.open(store);
+    const begin = target.begin.bind(target);
+    target.begin = (revision) => to.ask("kv/put", { key: btoa("late") }).then(() => begin(revision));
+    expect(await new EtcdImport(source, target, { ...options, replaces }).run()).toMatchObject({ deleted });
+    expect((await to.ask("kv/range", ALL)).count).toBe(count);
   },
 );
 

@@ -59,10 +59,11 @@ export class EtcdImport {
     const target = this.#target;
     let state = `Nothing was changed${target.wasClosed ? ", and an earlier import is still unfinished" : ""}`;
     try {
-      const { survey, deleted } = await this.#check();
+      const survey = await this.#check();
       const served = target.canClose ? "no calls" : "only a part of the data";
       state = `The import is unfinished, and the store serves ${served} until you ${AGAIN}`;
       await target.begin(survey.revision);
+      const deleted = this.#options.replaces ? await target.deleteKeys() : 0;
       await this.#copyAll(survey.revision);
       const newest = await survey.checkUnchanged(this.#source);
       const counts = await this.#count(survey);
@@ -79,21 +80,27 @@ export class EtcdImport {
     }
   }
 
-  async #check(): Promise<{ survey: SourceSurvey; deleted: number }> {
+  async #check(): Promise<SourceSurvey> {
     const { revision, clusterId } = await this.#source.head();
     if (clusterId === `${this.#target.store.id}`)
       throw new Error("the URL leads to a gateway of this same store: give the URL of etcd");
-    const deleted = await this.#target.countKeys();
-    if (deleted > 0 && !this.#options.replaces)
-      throw new Error(`the store is not empty: to delete all its keys (${deleted}), ${AGAIN}`);
+    await this.#checkEmpty();
     const survey = await SourceSurvey.take(this.#source, revision);
     await this.#target.checkRoom(survey, this.#options.shareBytes);
     await this.#forLeases(survey, (id) =>
       Promise.all([this.#source.grantedTtl(id), this.#target.checkLease(id)]),
     );
     await survey.checkUnchanged(this.#source);
+    // The store has served its clients during the survey, which can take minutes.
+    await this.#checkEmpty();
     this.#options.signal.throwIfAborted();
-    return { survey, deleted };
+    return survey;
+  }
+
+  async #checkEmpty(): Promise<void> {
+    if (this.#options.replaces) return;
+    const keys = await this.#target.countKeys();
+    if (keys > 0) throw new Error(`the store is not empty: to delete all its keys (${keys}), ${AGAIN}`);
   }
 
   async #forLeases({ leases }: SourceSurvey, use: (id: Int64) => Promise<unknown>): Promise<void> {
@@ -156,8 +163,8 @@ export class EtcdImport {
 export async function abandonImport(store: EtcdStore): Promise<number> {
   const target = await ImportTarget.open(store);
   if (!target.wasClosed) throw new Error("no import has closed the store. Nothing was changed.");
-  const deleted = await target.countKeys();
   await target.begin(0);
+  const deleted = await target.deleteKeys();
   await target.end(0);
   return deleted;
 }

@@ -55,7 +55,8 @@ export class ImportTarget {
   /** Rejects if the keys cannot fit, even in place of all present data. */
   async checkRoom({ storedBytes, ownedBytes }: SourceSurvey, shareBytes: number | undefined): Promise<void> {
     const { size } = (await this.store.ask({ type: "size" }, "size")).answer;
-    const diskBytes = size.diskRoomBytes === null ? null : size.diskRoomBytes + size.storedBytes;
+    // Deleting the keys frees no events and no idempotency records.
+    const diskBytes = size.diskRoomBytes === null ? null : size.diskRoomBytes + size.countedBytes;
     const limits = [
       [storedBytes, size.quotaBytes, "the quota", "raise it with destiny quota"],
       [ownedBytes, shareBytes ?? null, "the share of --key", "raise it with destiny quota --share"],
@@ -86,18 +87,25 @@ export class ImportTarget {
       });
   }
 
-  /** Closes the store, continues above a revision, and deletes all keys. */
+  /** Closes the store, and continues above a revision. */
   async begin(revision: number): Promise<void> {
     this.#phase = "begin";
     await this.#skipPast(revision);
     this.#phase = "copy";
+  }
+
+  /** Deletes all keys, and resolves with their number. */
+  async deleteKeys(): Promise<number> {
+    let deleted = 0;
     // One deletion takes a limited number of keys.
     for await (const { keys, count } of this.#pages()) {
       if (count === 0) continue;
       await this.store.runAlone({ type: "delete", keys, withPrevious: false });
       // Until a compaction, the deleted values count against the quota.
-      await this.#skipPast(revision);
+      await this.#skipPast(0);
+      deleted += count;
     }
+    return deleted;
   }
 
   /** Compacts the revisions that have only some keys, and opens the store. Resolves with its revision. */
