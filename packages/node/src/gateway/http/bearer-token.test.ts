@@ -74,22 +74,22 @@ test("generated and declared tokens are read side by side, and the log names the
     "3b241101-e2bb-4255-8caf-4136c566a962",
     "//Qp2vX9mL4zR8wTk7Qp2w==",
     "k7Q!p2vX9mL4zR8w",
+    "Kuvo7Reximat+UPOLasedw==",
   ];
   const token = read(["// ours", ...tokens, "", "TOKEN=correct-horse-battery"].join("\n"));
   expect([...tokens, "correct-horse-battery"].filter((each) => !token.matches(each))).toEqual([]);
   const log = { info: vi.fn(), warn: vi.fn() };
   token.follow(log)();
-  expect(log.info.mock.calls).toEqual([[{ tokens: 5, lines: [2, 3, 4, 5, 7] }, "the token file is read"]]);
+  expect(log.info.mock.calls).toEqual([[{ tokens: 6, lines: [2, 3, 4, 5, 6, 8] }, "the token file is read"]]);
 });
 
 test.each(["#", "# ", "//", ";", "--"])("%j before a token revokes it, also if it is the last", (mark) => {
   for (const others of ["", TOKEN]) {
-    const token = read(`${mark}${HEX}\n${others}`);
-    expect([HEX, mark + HEX, TOKEN].map((each) => token.matches(each))).toEqual([
-      false,
-      false,
-      others !== "",
-    ]);
+    for (const revoked of [HEX, "q3Zx+7Lw0bN5kT2/yHc9RfVd1sJmP8uGe4AoXiB6WnE="]) {
+      const token = read(`${mark}${revoked}\n${others}`);
+      const matches = [revoked, mark + revoked, TOKEN].map((each) => token.matches(each));
+      expect(matches).toEqual([false, false, others !== ""]);
+    }
   }
 });
 

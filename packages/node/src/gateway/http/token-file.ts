@@ -13,7 +13,9 @@ const PLACEHOLDER = /^\$(\{.*\}|\(.*\)|[A-Z_]+)$|^\{\{.*\}\}$/;
  */
 const MISQUOTED = /^[[{]".*"[\]}]$|^["'`][\w.~+/=-]+$|^["'`]?[\w.~+/=-]+["'`][,;]?$/;
 const HEX_OR_UUID = /[0-9a-f]{16}|[0-9a-f]{8}(-[0-9a-f]{4}){4}/i;
-const COMMENTED_TOKEN = /^(#+|\/\/|;+|--)\s*(\w*token\w*=\S{16,}|[0-9a-f][0-9a-f-]{31,})$/i;
+const PADDED_BASE64 = /^([a-z\d+/]{4}){5,}[a-z\d+/]{2}[a-z\d+/=]=$/i;
+const COMMENT = /^(?:#+|\/\/|;+|--)\s*(\S+)$/;
+const DECLARED_OR_HEX = /^(\w*token\w*=\S{16,}|[0-9a-f][0-9a-f-]{31,})$/i;
 /** A section's heading, or a rule between sections. */
 const DECORATION = /^\[+[\w.:/-]+\]+$|^[-=*_~+#/.]+$/;
 const LIST = /^[\w.+/=-]{16,}(["']?[,;|]["']?[\w.+/=-]{16,})+$|[0-9a-f]{32}[,;|]|[,;|][0-9a-f]{32}/i;
@@ -40,7 +42,7 @@ export function readTokenFile(path: string): ListedToken[] {
   const contents = lines.map(withoutComment);
   const count = contents.filter((content) => content !== "").length;
   // To comment out the last token revokes it. A refusal would keep it in force.
-  if (count === 0 && !lines.some((line) => COMMENTED_TOKEN.test(line)))
+  if (count === 0 && !lines.some(isCommentedToken))
     throw new ConfigurationError(`${path} has no token outside # comments: ${REMEDY}`);
   if (count > TOKENS_MAX)
     throw new ConfigurationError(`${path} has ${count} tokens, and may have ${TOKENS_MAX}`);
@@ -57,7 +59,12 @@ function withoutComment(line: string): string {
   const content = line.replace(/(^|\s)#.*|\s\/\/\s.*/, "").trim();
   // A token in base64 may begin with two slashes.
   const isBase64 = content.length % 4 === 0 && /^[a-z\d+/]+=*$/i.test(content);
-  return COMMENTED_TOKEN.test(content) || (/^(\/\/|;\s)/.test(content) && !isBase64) ? "" : content;
+  return isCommentedToken(content) || (/^(\/\/|;\s)/.test(content) && !isBase64) ? "" : content;
+}
+
+function isCommentedToken(line: string): boolean {
+  const [, word = ""] = COMMENT.exec(line) ?? [];
+  return DECLARED_OR_HEX.test(word) || PADDED_BASE64.test(word);
 }
 
 /** Among several lines, one may be the label of another. */
@@ -68,7 +75,7 @@ function doubtAbout(token: string, content: string): string | undefined {
 }
 
 function looksGenerated(token: string): boolean {
-  if (HEX_OR_UUID.test(token) || /(\d[a-z]+\d*){4}/i.test(token)) return true;
+  if (HEX_OR_UUID.test(token) || PADDED_BASE64.test(token) || /(\d[a-z]+\d*){4}/i.test(token)) return true;
   const groups = token
     .split(/[-_.:/@]/)
     .filter((part) => part.length > 4)
@@ -82,7 +89,7 @@ function looksGenerated(token: string): boolean {
  * variable.
  */
 function isSoleToken(text: string): boolean {
-  if (MISQUOTED.test(text) || COMMENTED_TOKEN.test(text)) return false;
+  if (MISQUOTED.test(text) || isCommentedToken(text)) return false;
   return bareToken(text) === text && faultOfValue(text) === undefined;
 }
 
