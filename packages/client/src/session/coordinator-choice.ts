@@ -133,10 +133,11 @@ export class CoordinatorChoice {
     this.#answeredAt = now;
     if (this.#home !== null) this.#reviewAdvice(this.#home, now);
     if (coordinator === null || this.#comparison === null) return;
-    this.#onSlowdownVerdict(this.#slowdown.answered(sentAt, bytes, now), now);
-    if (this.#slowdown.isInTrial) return;
+    const slowdown = this.#slowdown.answered(sentAt, bytes, now);
+    this.#onSlowdownVerdict(slowdown, now);
     if (this.#slowdown.isUnproven && this.#comparison.tried === null) this.#comparison.allowTrial();
     const verdict = this.#comparison.answered(coordinator, sentAt, now);
+    if (this.#slowdown.isInTrial || slowdown === "return") return;
     if (verdict === "another") this.#tryAnother(this.#comparison, now);
     else if (verdict !== null) this.#aimAt(verdict);
   }

@@ -19,7 +19,7 @@ const UNPROVEN = { latency: 100_000, waited: 8_000_000 };
 /** Latencies are averaged over this time. */
 const PERIOD_MICROS: Micros = 1_000_000;
 /** The time that the next coordinator gets to be faster. The replicas may first have to replace the O-primary. */
-const TRIAL_MICROS: Micros = 10_000_000;
+const TRIAL_MICROS: Micros = 8_000_000;
 /** The latency of a trial is tolerated for this time, which doubles with each trial. */
 const TOLERATED_MICROS = { min: 30_000_000, max: 3_600_000_000 };
 /** The cost of a request that does not depend on its size, expressed in bytes. */

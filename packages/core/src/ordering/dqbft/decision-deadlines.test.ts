@@ -72,3 +72,14 @@ test("a D-instance is slow only above three times the median of all, and above t
   expect(slowAmong([800, 900, 950, 1_200, 4_000])).toEqual([4]);
   expect(slowAmong([10, 10, 10, 900, 1_100])).toEqual([4]);
 });
+
+test("a slot gets three round trips, also if other D-instances decide without one", () => {
+  let allowed = 0;
+  const setTimer = (_: number, delay: number): void => {
+    allowed += delay;
+  };
+  const port = { setTimer, cancelTimer: () => {} };
+  const deadlines = new DecisionDeadlines({ port, firstTimer: 0, deadline: 40, transit: { roundTrip: 100 } });
+  deadlines.start(0, 1);
+  expect([deadlines.onTimer(0), deadlines.onTimer(0), allowed]).toEqual([false, true, 300]);
+});

@@ -22,6 +22,8 @@ export interface DecisionDeadlinesOptions {
   readonly firstTimer: TimerId;
   /** The shortest deadline: a slot that is decided within this time after its header is never late. */
   readonly deadline: Micros;
+  /** The links' round trip, if the driver measures it. The estimate of the median is at least that long. */
+  readonly transit?: { readonly roundTrip: Micros } | undefined;
 }
 
 /** The measurements of one D-instance. */
@@ -78,7 +80,7 @@ export class DecisionDeadlines {
 
     this.#timings.set(instance, timing);
     timing.slot = seq;
-    timing.median = Math.ceil(this.#median);
+    timing.median = Math.max(Math.ceil(this.#median), this.#options.transit?.roundTrip ?? 0);
     timing.exceeded = "nothing";
     this.#options.port.setTimer(this.#options.firstTimer + instance, timing.median);
   }

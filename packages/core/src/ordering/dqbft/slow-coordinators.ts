@@ -38,9 +38,9 @@ export class SlowCoordinators {
 
   constructor(options: SlowCoordinatorsOptions) {
     this.#options = options;
-    const { port, firstTimer, pullDelay } = options;
+    const { port, firstTimer, pullDelay, transit } = options;
     const deadline = Math.ceil(pullDelay / DEADLINES_PER_PULL);
-    this.#deadlines = new DecisionDeadlines({ port, firstTimer, deadline });
+    this.#deadlines = new DecisionDeadlines({ port, firstTimer, deadline, transit });
   }
 
   isSlow(instance: ReplicaId): boolean {
