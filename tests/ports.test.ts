@@ -98,7 +98,7 @@ describe("at level 4, where replica 2 refuses old clients", () => {
       up: () => heard.push("welcome"),
       down: (_, { message }) => heard.push(message),
       message: (_, reply) => heard.push(reply.type === "refusal" ? { refusal: reply.code } : reply),
-      notice: (_, notice) => notice.queue && heard.push(notice),
+      notice: (_, { queue, passed = [] }) => queue && heard.push({ passed }),
       read: (_, { outcome }) => heard.push({ outcome }),
     };
     const hello = encodeClientMessage({ type: "hello", cluster: cluster.local.description.cluster, client });
@@ -124,7 +124,7 @@ describe("at level 4, where replica 2 refuses old clients", () => {
     expect(await cluster.refusals("-")).not.toHaveProperty("client-old-library");
   });
 
-  test("a stranger gets only refusals while an old library is served, and the operator sees that library", async () => {
+  test("a stranger gets no result while an old library is served, and the operator sees that library", async () => {
     const { heard, link } = await stranger(0);
     const old = new KeyValueClient(
       await cluster.client({ seed, links: unsignedLinks(cluster), coordinator: 0 }),
@@ -149,10 +149,16 @@ describe("at level 4, where replica 2 refuses old clients", () => {
       encodeReadMessage({ type: "read", client, id: 0, topic: 1, request: seed, signature }),
     ])
       link.send(frame);
-    await until("both refusals", () => heard.length >= 3);
+    await until("all answers", () => heard.length >= 5);
     const { stdout } = await destiny("status", "--dir", cluster.local.directory);
     expect(new Set(heard)).toEqual(
-      new Set(["welcome", { refusal: RefusalCode.BadSignature }, { outcome: ReadRefusal.Malformed }]),
+      new Set([
+        "welcome",
+        { passed: [request.digest] },
+        { passed: [] },
+        { refusal: RefusalCode.BadSignature },
+        { outcome: ReadRefusal.Malformed },
+      ]),
     );
     expect(stdout).toContain("Clients of version 0.5.0 or older are connected to replica");
     expect(cluster.log(0)).toContain(Buffer.from(client, "latin1").toString("hex"));

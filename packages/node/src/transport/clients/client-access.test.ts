@@ -34,7 +34,7 @@ const [NEW, OLD, KEY] = [
 /** The latest executed timestamp of every client. */
 const LATEST = 2 ** 47;
 const FORGED = 1;
-const QUEUE = { wait: 0, batchBytes: 0, isProgressing: false };
+const QUEUE = { wait: 7, batchBytes: 0, isProgressing: false };
 
 type Name = typeof NEW;
 
@@ -130,16 +130,28 @@ test.each([
   expect(server.statistics().oldClients).toBe(2);
 });
 
-test("a stranger, also with a copied request, gets no permit, no report and no timestamp of a session", async () => {
+test("a stranger, also with a copied request, holds no permit and learns no queue or timestamp", async () => {
   const { server, greet, inquiries } = await open();
   const stranger = await greet(OLD, "unsigned", inquire(OLD), submit(requestOf(OLD, 5)), inquire(OLD));
   server.notify({ client: OLD.client, latest: LATEST, assigns: true, crowded: false, queue: QUEUE });
   await stranger.exchange();
-  expect([inquiries, stranger.notices.map(({ queue }) => queue)]).toEqual([[], [undefined]]);
+  expect([inquiries, stranger.notices.map(({ queue }) => queue?.wait)]).toEqual([[], [undefined, 0, 0]]);
+  expect(stranger.notices.map(({ latest }) => latest)).not.toContain(LATEST);
   expect((stranger.notices[0]?.latest ?? 0) / TICKS_PER_MILLI).toBeCloseTo(Date.now(), -5);
   await greet(OLD, "unsigned", submit(requestOf(OLD, LATEST + 1)), inquire(OLD));
   await greet(NEW, "signed", inquire(NEW));
   expect(inquiries).toHaveLength(2);
+});
+
+test("an old library that begins a connection with an inquiry is asked for its whole requests", async () => {
+  const { greet, inquiries } = await open();
+  const requests = [requestOf(OLD, 5), requestOf(OLD, LATEST + 1)];
+  const { notices } = await greet(OLD, "unsigned", inquire(OLD, ...requests), inquire(OLD));
+  expect(notices.slice(1)).toMatchObject([
+    { passed: requests.map(({ digest }) => digest) },
+    { uploadWait: 0 },
+  ]);
+  expect(inquiries).toEqual([]);
 });
 
 test("a signed hello holds for one connection, one replica, one key and one session", async () => {

@@ -3,7 +3,7 @@ import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
 import { CLOCK_TIMESTAMP_MAX } from "@destiny/core/kernel/ids";
 import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "@destiny/core/wire/client-id";
 import { encodeNotice, type Notice } from "@destiny/core/wire/client-link";
-import { encodeReplicaMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
+import { encodeReplicaMessage, type Inquiry, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { isStale, type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { type ClientAccess, Credential } from "./client-access.ts";
@@ -85,6 +85,21 @@ export class ClientSender {
   sendNotice(access: ClientAccess, notice: Notice = this.noticeFor(access)): void {
     if (access.connection.takesNotices)
       access.connection.send(encodeNotice(notice, this.takesReports(access)));
+  }
+
+  /**
+   * Answers an inquiry that the replica must not see: the client is to send its requests whole, without a place
+   * in the queue. A library of 0.5.0 begins with inquiries when it reopens a link that it has closed itself.
+   */
+  askForRequests(access: ClientAccess, { requests, uploadBytes = 0 }: Inquiry): void {
+    const { client, latest, assigns } = this.noticeFor(access);
+    const notice: Notice = {
+      ...{ client, latest, assigns, crowded: false },
+      queue: { wait: 0, batchBytes: 0, isProgressing: false },
+      passed: requests.map(({ digest }) => digest),
+      ...(uploadBytes > 0 && { uploadWait: 0 }),
+    };
+    access.connection.send(encodeNotice(notice, true), client);
   }
 
   /** Lets a connection with an unsigned hello get the reply to a request whose signature is valid. */

@@ -240,7 +240,7 @@ export class ClientServer {
 
   #onInquiry(access: ClientAccess, inquiry: Inquiry): MaybePromise<void> {
     if (!access.connection.takesReports) return refuse(access.connection, "malformed");
-    if (!this.#sender.takesReports(access)) return;
+    if (!this.#sender.takesReports(access)) return this.#sender.askForRequests(access, inquiry);
     if (access.isProven) return this.#options.onInquire?.(inquiry);
     // A digest can be guessed, so the client must send the signed request to get its reply.
     const notice = { ...this.#sender.noticeFor(access), crowded: false };
