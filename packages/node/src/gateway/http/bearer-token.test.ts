@@ -147,3 +147,8 @@ test("every route for data needs the token, and the description says so without 
     paths: { "/receipts/kv/{key}": { put: { responses: { 401: {}, 409: {} } } } },
   });
 });
+
+test("generated tokens of one length are read, also if they happen to resemble words", () => {
+  const tokens = ["kadu7ramoxe2tibanulo", "wefi9sotazu4limeqaro"];
+  expect(read(tokens.join("\n"))).toEqual(tokens);
+});

@@ -46,10 +46,12 @@ export function readTokenFile(path: string): ListedToken[] {
     throw new ConfigurationError(`${path} has no token outside # comments: ${REMEDY}`);
   if (count > TOKENS_MAX)
     throw new ConfigurationError(`${path} has ${count} tokens, and may have ${TOKENS_MAX}`);
+  const mayHaveLabels = count > 1 && !areAlike(contents.filter((content) => content !== ""));
   return contents.flatMap((content, index) => {
     if (content === "") return [];
     const token = bareToken(content);
-    const fault = faultOf(token, token === content) ?? (count > 1 ? doubtAbout(token, content) : undefined);
+    const fault =
+      faultOf(token, token === content) ?? (mayHaveLabels ? doubtAbout(token, content) : undefined);
     if (fault === undefined) return [{ token, line: index + 1 }];
     throw new ConfigurationError(`${path}, line ${index + 1}, ${fault}`);
   });
@@ -65,6 +67,11 @@ function withoutComment(line: string): string {
 function isCommentedToken(line: string): boolean {
   const [, word = ""] = COMMENT.exec(line) ?? [];
   return DECLARED_OR_HEX.test(word) || PADDED_BASE64.test(word);
+}
+
+/** Whether all lines have one length and no separators, as the tokens of one generator do. */
+function areAlike(lines: readonly string[]): boolean {
+  return lines.every((line) => line.length === lines[0]?.length && /^[a-z\d+/]+$/i.test(line));
 }
 
 /** Among several lines, one may be the label of another. */
