@@ -49,11 +49,8 @@ const CLIENT_FRAMES: Table = {
     ["SignedHello", "a named client, with the key's signature", SAME],
     ["Submit", "a named client, with the key's signature", CALLER],
     ["Assign Read", "a named client, with the key's signature", SAME],
-    [
-      "Inquire",
-      "a client that has proved its key, or has sent a new signed request; others are only told to send their requests",
-      CALLER,
-    ],
+    // Any other named client is only told to send its requests whole.
+    ["Inquire", "a client that has proved its key, or has sent a new signed request", CALLER],
     ["Cancel", "a named client", "nobody; it ends only a read of the same connection"],
     ["Heartbeat", "anybody", SAME],
     ["Proven Plain", "the server", CALLER],
