@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { TestCluster } from "../support/test-cluster.ts";
@@ -22,6 +23,16 @@ test("a client leaves a coordinator that holds its request and claims progress, 
   await store.put("a", "held");
   expect(performance.now() - began).toBeLessThan(6_500);
   expect(client.coordinator).not.toBe(2);
+});
+
+test("a short call behind a new connection's long request that is held makes the client leave as well", async () => {
+  const store = new KeyValueClient(await cluster.client({ coordinator: 2 }));
+  await store.put("a", "served");
+  const long = store.put("held", new Uint8Array(100_000));
+  await setTimeout(2_000);
+  const began = performance.now();
+  await Promise.all([long, store.put("a", "short")]);
+  expect(performance.now() - began).toBeLessThan(6_500);
 });
 
 test("the clients of other coordinators do not wait for batches that trickle", async () => {

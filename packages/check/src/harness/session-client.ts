@@ -77,6 +77,8 @@ export interface SessionClientOptions {
   >;
   /** How long it takes to open a link, or to notice that it broke. */
   readonly linkMicros: Micros;
+  /** Whether the client closes spare links, and so gets a new greeting when it needs them again. */
+  readonly hangsUp?: boolean;
   readonly greeting: (cluster: ClientCluster, replica: ReplicaId, client: Digest) => Greeting;
 }
 
@@ -288,6 +290,7 @@ export class SessionClient {
         this.#links.set(replica, "dialling");
         this.onReplicaChanged(replica);
       },
+      ...(this.#options.hangsUp && { hangUp: (replica: ReplicaId) => void this.#links.delete(replica) }),
       send: (to, bytes) => {
         const content = decodeClientMessage(bytes, digestOf);
         if (content.type === "submit")

@@ -63,6 +63,7 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
         ...changed,
       },
       linkMicros,
+      hangsUp: true,
       greeting: (_cluster, self, id) => {
         const replica = this.replica(self);
         return { notice: replica.notices.of(id), coordinator: replica.coordinatorOf(id) };

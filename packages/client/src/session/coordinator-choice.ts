@@ -20,11 +20,15 @@ const DIAL_MICROS: Micros = 1_000_000;
 const CONGESTION_MICROS: Micros = 60_000_000;
 /** While links are full, a client with more bytes in flight does not send them again for an overdue call. */
 const RESENT_BYTES_MAX = 90_000;
+/** A short call may be a lock's renewal, so it is overdue after this time whatever waits before it. */
+const SHORT_CALL_MICROS: Micros = 4_000_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
 interface ChoiceOptions extends Pick<SessionOptions, "faults" | "leavesSlow" | "followsAdvice"> {
   /** A byte that differs among clients. */
   readonly seed: number;
+  /** Whether a short call is in flight or waits to be sent. */
+  readonly hasShortCall: () => boolean;
   readonly window: Pick<SendWindow, "servedBytes" | "replyMicros">;
 }
 
@@ -104,9 +108,10 @@ export class CoordinatorChoice {
     this.isAdvisedMove = true;
   }
 
-  /** Takes any replica's notice. */
+  /** Notes a report of full links: advice of the coordinator, or a size for batches from another replica. */
   onNotice(from: ReplicaId, { queue, moveTo }: Notice, now: Micros): void {
-    if (moveTo === undefined && (queue?.batchBytes ?? 0) === 0) return;
+    const isOther = from !== (this.#coordination.coordinator ?? from);
+    if (moveTo === undefined && !(isOther && (queue?.batchBytes ?? 0) > 0)) return;
     this.#congestedAt.set(from, now);
     if (this.#areLinksFull(now)) this.#comparison?.postpone(now);
   }
@@ -118,19 +123,31 @@ export class CoordinatorChoice {
 
   /** Takes the start of the oldest open call's wait, or infinity, and leaves if that call is overdue. */
   waiting(since: Micros, bytes: number, now: Micros): void {
-    const at = since === NEVER || !this.#options.leavesSlow ? NEVER : this.#slowdown.overdueAt(since, bytes);
+    const at = since === NEVER || !this.#options.leavesSlow ? NEVER : this.#overdueTime(since, bytes, now);
     this.overdueAt = at > now ? at : NEVER;
     if (at > now) return;
     const isMoveCostly = bytes > RESENT_BYTES_MAX || this.#avoided.length > this.#options.faults.f;
     if (isMoveCostly && this.#areLinksFull(now)) return;
-    if (this.#leave(now - since, now)) this.isOverdueMove = true;
+    if (this.#leave(now - since, now)) [this.isOverdueMove, this.overdueAt] = [true, now];
     else if (now < this.#dialledAt + DIAL_MICROS) this.overdueAt = this.#dialledAt + DIAL_MICROS;
+  }
+
+  #overdueTime(since: Micros, bytes: number, now: Micros): Micros {
+    const { faults, hasShortCall } = this.#options;
+    const early = this.#slowdown.overdueAt(since, bytes, SHORT_CALL_MICROS);
+    if (now < early) return early;
+    // The client's own link may be the slow one, and each move sends the bytes in flight again.
+    const mayHurry = this.#avoided.length < (bytes > RESENT_BYTES_MAX ? faults.f : faults.oneCorrect);
+    return mayHurry && !this.#areLinksFull(now) && hasShortCall()
+      ? early
+      : this.#slowdown.overdueAt(since, bytes);
   }
 
   /** Records a reply to a request that was sent at `sentAt` among `bytes` in flight, and acts on the verdicts. */
   answered(sentAt: Micros, bytes: number, now: Micros): void {
     const { coordinator } = this.#coordination;
     this.#answeredAt = now;
+    this.isOverdueMove = false;
     if (this.#home !== null) this.#reviewAdvice(this.#home, now);
     if (coordinator === null || this.#comparison === null) return;
     const slowdown = this.#slowdown.answered(sentAt, bytes, now);
@@ -145,6 +162,7 @@ export class CoordinatorChoice {
   /** Called when the client leaves a coordinator that is too slow. Its oldest open call has `waited` so long. */
   onLeft(left: ReplicaId, waited: Micros, now: Micros): void {
     if (!this.#options.leavesSlow) return;
+    if (now - this.#slowdown.leftAt > 2 * ABSENCE_MICROS.max) this.#absenceMicros = ABSENCE_MICROS.min;
     this.#slowdown.onLeft(waited, now);
     this.#avoided = [...this.#avoidedBesides(left), left];
     this.#returnsAt = now + this.#absenceMicros;

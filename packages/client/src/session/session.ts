@@ -92,7 +92,8 @@ export class Session {
       retries: this.#retries,
       pastTimestamps: this.#pastTimestamps,
     });
-    const choice = { ...options, seed, window: this.window };
+    const hasShortCall = (): boolean => this.#submissions.all().some(({ bytes }) => bytes <= SHORT_BYTES_MAX);
+    const choice = { ...options, seed, hasShortCall, window: this.window };
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
   }
 

@@ -51,6 +51,11 @@ export class Slowdown {
     this.#movesMax = faults.oneCorrect;
   }
 
+  /** When the client last left a coordinator. */
+  get leftAt(): Micros {
+    return this.#leftAt;
+  }
+
   get isInTrial(): boolean {
     return this.#formerLatency !== null;
   }
@@ -61,10 +66,13 @@ export class Slowdown {
   }
 
   /** When a call that has waited `since` that time is overdue. One wait causes at most f + 1 moves. */
-  overdueAt(since: Micros, bytes: number): Micros {
+  overdueAt(since: Micros, bytes: number, microsMax: Micros = NEVER): Micros {
     if (this.#unansweredMoves >= this.#movesMax) return NEVER;
     const expected = Math.max(this.#expected(bytes, since), this.isInTrial ? this.#recent.mean / 2 : 0);
-    return Math.max(since, this.#leftAt) + Math.max(OVERDUE.micros, Math.ceil(OVERDUE.factor * expected));
+    return (
+      Math.max(since, this.#leftAt) +
+      Math.max(OVERDUE.micros, Math.min(microsMax, Math.ceil(OVERDUE.factor * expected)))
+    );
   }
 
   /** Begins the trial of another coordinator. `waited` is the wait of the client's oldest open call. */

@@ -260,6 +260,8 @@ export interface Orderer {
 export interface TimedWait {
   begin(seq: SequenceNumber, bytes: number): void;
   end(seq: SequenceNumber): void;
+  /** Ends the waits for all slots up to this one. */
+  endUpTo(seq: SequenceNumber): void;
 }
 
 /** The facts about a simulated run that the checker provides to a rulebook. */

@@ -138,9 +138,12 @@ export class ClientNotices {
     const holdsLong = this.#holdsLong(client);
     // A batch that a quorum has taken may wait for the batches that other coordinators still send.
     const awaitsValues = holdsLong && (transit?.isBacklogged === true || transit?.isAnySending === true);
+    // The clients of other coordinators take a size for a report of full links, which one slow batch is not.
+    const isLimited =
+      coordinator === self ? window.isCongested : transit?.areLinksFull || transit?.isBacklogged;
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
-      batchBytes: window.isCongested ? window.batchBytes : 0,
+      batchBytes: isLimited ? window.batchBytes : 0,
       ...(this.uploads.isContended && { isContended: true }),
       isProgressing:
         coordinator === self || holdsLong

@@ -177,6 +177,7 @@ export class ExecutionProofs {
 
   /** Forgets the entries up to slot `seq`, which a stable checkpoint covers. */
   retire(seq: SequenceNumber): void {
+    this.#options.ownWait?.endUpTo(seq);
     for (const [key, entry] of this.#entries) {
       if (Math.floor(key / ENTRIES) > seq) continue;
       if (entry.execution !== null && entry.proof === null) this.#unprovenCount -= 1;

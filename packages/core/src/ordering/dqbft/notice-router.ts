@@ -186,7 +186,7 @@ export class NoticeRouter {
     this.#noteProgress(this.#state.instances.orderInstance);
     this.#failures.gapFilling.onOrdered();
     this.#failures.orderPace.onOrdered(this.#state.log);
-    this.#delays?.order.decision.end(seq);
+    this.#delays?.order.decision.endUpTo(this.#state.log.decided);
     this.#sequencer.onOrdered(seq, list);
     this.#onAccepted(list);
     for (const entry of list.entries) {

@@ -150,5 +150,6 @@ test("every route for data needs the token, and the description says so without 
 
 test("generated tokens of one length are read, also if they happen to resemble words", () => {
   const tokens = ["kadu7ramoxe2tibanulo", "wefi9sotazu4limeqaro"];
-  expect(read(tokens.join("\n"))).toEqual(tokens);
+  const token = read(tokens.join("\n"));
+  expect(tokens.map((each) => token.matches(each))).toEqual([true, true]);
 });

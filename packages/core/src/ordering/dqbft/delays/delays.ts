@@ -86,7 +86,7 @@ export class Delays {
       const { instance, seq } = entry;
       // A reference that execution will skip ends no wait.
       if (seq >= this.#parts.state.log.next(instance)) continue;
-      this.order.reference(instance).end(seq);
+      this.order.reference(instance).endUpTo(seq);
       if (this.execution.isBlocking(instance)) this.#pull(instance);
     }
   }

@@ -31,6 +31,8 @@ function stage({
       for (const millis of waits) {
         seq += 1;
         step.begin(seq, 0);
+        // A later slot that overtakes this one must not end the wait.
+        step.end(seq + 1);
         now += millis * 1_000;
         transit.fullMicros += fullShare * millis * 1_000;
         step.end(seq);

@@ -95,15 +95,18 @@ class Step implements TimedWait {
   }
 
   end(seq: SequenceNumber): void {
+    if (seq === this.#seq) this.endUpTo(seq);
+  }
+
+  endUpTo(seq: SequenceNumber): void {
     if (this.#seq === 0 || seq < this.#seq) return;
-    const isTimed = seq === this.#seq;
     this.#seq = 0;
     const { transit, parameters, isExcused, complain } = this.#options;
     const now = transit.links.now();
     if (now - this.#since > this.#leastAllowed) transit.survey();
     // While links are full, a quicker order would not raise the throughput.
     const waited = now - this.#since - (transit.fullMicros - this.#fullMicrosBefore);
-    if (!isTimed || !this.#isLate(waited)) return this.#onPunctual();
+    if (!this.#isLate(waited)) return this.#onPunctual();
     if (isExcused()) return;
 
     this.#punctualWaits = 0;
