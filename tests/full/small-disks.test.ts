@@ -105,12 +105,14 @@ test.runIf(CAN_MOUNT)(
         if (round % 10 === 0) process.stdout.write(`${JSON.stringify(done)}\n`);
       }
     };
-    await run().finally(async () => {
+    try {
+      await run();
+    } finally {
       process.stdout.write(
         `${JSON.stringify(done)}\n${(await destiny("status", "--dir", directory)).stdout}`,
       );
       expect(disks.ended).toEqual([]);
-    });
+    }
     expect(Math.min(done.written, done.read)).toBeGreaterThan(4 * DISK_BYTES);
 
     await disks.start();

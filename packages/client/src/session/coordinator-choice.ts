@@ -128,7 +128,7 @@ export class CoordinatorChoice {
     if (at > now) return;
     const isMoveCostly = bytes > RESENT_BYTES_MAX || this.#avoided.length > this.#options.faults.f;
     if (isMoveCostly && this.#areLinksFull(now)) return;
-    if (this.#leave(now - since, now)) [this.isOverdueMove, this.overdueAt] = [true, now];
+    if (this.#leave(true, now)) [this.isOverdueMove, this.overdueAt] = [true, now];
     else if (now < this.#dialledAt + DIAL_MICROS) this.overdueAt = this.#dialledAt + DIAL_MICROS;
   }
 
@@ -137,10 +137,11 @@ export class CoordinatorChoice {
     const early = this.#slowdown.overdueAt(since, bytes, SHORT_CALL_MICROS);
     if (now < early) return early;
     // The client's own link may be the slow one, and each move sends the bytes in flight again.
-    const mayHurry = this.#avoided.length < (bytes > RESENT_BYTES_MAX ? faults.f : faults.oneCorrect);
-    return mayHurry && !this.#areLinksFull(now) && hasShortCall()
-      ? early
-      : this.#slowdown.overdueAt(since, bytes);
+    const mayHurry =
+      bytes > RESENT_BYTES_MAX
+        ? this.#avoided.length < faults.f && !this.#areLinksFull(now)
+        : this.#avoided.length <= faults.f;
+    return mayHurry && hasShortCall() ? early : this.#slowdown.overdueAt(since, bytes);
   }
 
   /** Records a reply to a request that was sent at `sentAt` among `bytes` in flight, and acts on the verdicts. */
@@ -159,11 +160,11 @@ export class CoordinatorChoice {
     else if (verdict !== null) this.#aimAt(verdict);
   }
 
-  /** Called when the client leaves a coordinator that is too slow. Its oldest open call has `waited` so long. */
-  onLeft(left: ReplicaId, waited: Micros, now: Micros): void {
+  /** Called when the client leaves a coordinator that is too slow. `isOverdue` if a call has had no reply. */
+  onLeft(left: ReplicaId, isOverdue: boolean, now: Micros): void {
     if (!this.#options.leavesSlow) return;
     if (now - this.#slowdown.leftAt > 2 * ABSENCE_MICROS.max) this.#absenceMicros = ABSENCE_MICROS.min;
-    this.#slowdown.onLeft(waited, now);
+    this.#slowdown.onLeft(isOverdue, now);
     this.#avoided = [...this.#avoidedBesides(left), left];
     this.#returnsAt = now + this.#absenceMicros;
     if (this.#home === left) this.#home = null;
@@ -184,7 +185,7 @@ export class CoordinatorChoice {
   }
 
   #onSlowdownVerdict(verdict: "leave" | "return" | null, now: Micros): void {
-    if (verdict === "leave") return this.#areLinksFull(now) ? undefined : void this.#leave(0, now);
+    if (verdict === "leave") return this.#areLinksFull(now) ? undefined : void this.#leave(false, now);
     if (verdict === null && now < this.#returnsAt) return;
     const former = verdict === "return" ? this.#avoided.pop() : this.#avoided.splice(0)[0];
     if (this.#avoided.length === 0) this.#returnsAt = NEVER;
@@ -199,14 +200,14 @@ export class CoordinatorChoice {
   }
 
   /** Returns false while no other coordinator can be reached. */
-  #leave(waited: Micros, now: Micros): boolean {
+  #leave(isOverdue: boolean, now: Micros): boolean {
     const { faults, seed } = this.#options;
     const left = this.#coordination.coordinator;
     if (left === null || this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return false;
     // Clients stay together at the lowest id, where they share batches, unless links are the limit.
     const next = this.#nextAfter(this.#areLinksFull(now) ? seed : faults.n - 1, this.#avoidedBesides(left));
     if (next === undefined) return false;
-    this.onLeft(left, waited, now);
+    this.onLeft(left, isOverdue, now);
     this.#aimAt(next);
     return true;
   }

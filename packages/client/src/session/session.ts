@@ -245,8 +245,7 @@ export class Session {
     }
     const former = this.coordinator;
     this.#retries.tick(now);
-    if (former !== null && former !== this.coordinator)
-      this.#coordinatorChoice.onLeft(former, Number.POSITIVE_INFINITY, now);
+    if (former !== null && former !== this.coordinator) this.#coordinatorChoice.onLeft(former, true, now);
     this.#permit.tick(now);
     this.#advance(now);
   }

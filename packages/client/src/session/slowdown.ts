@@ -75,9 +75,9 @@ export class Slowdown {
     );
   }
 
-  /** Begins the trial of another coordinator. `waited` is the wait of the client's oldest open call. */
-  onLeft(waited: Micros, now: Micros): void {
-    this.#formerLatency = Math.max(waited, this.#recent.mean);
+  /** Begins the trial of another coordinator. After an overdue call, any reply counts as faster. */
+  onLeft(isOverdue: boolean, now: Micros): void {
+    this.#formerLatency = isOverdue ? NEVER : this.#recent.mean;
     this.#leftAt = now;
     this.#unansweredMoves += 1;
     this.#recent = new RecentLatency();

@@ -203,6 +203,7 @@ export class Transit {
    * that f + 1 links have reached.
    */
   keepsPace(peer: ReplicaId): boolean {
+    if (peer === this.#self) return true;
     const usual = this.isCrowded ? this.inflowRate / this.#senderCount : this.#peakRate;
     return this.isSending(peer) && (this.#inflows.get(peer)?.rate ?? 0) >= usual / 4;
   }

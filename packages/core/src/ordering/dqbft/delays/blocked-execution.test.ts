@@ -5,7 +5,14 @@ import { defaultParameters } from "../../../parameters.ts";
 import { BlockedExecution } from "./blocked-execution.ts";
 
 /** What a replica of three does when `slots` slots of D-instance 2 each block execution for `millis`. */
-function reactions({ slots = 20, millis = 150, areLinksFull = false, othersWait = true, holders = [2] }) {
+function reactions({
+  slots = 20,
+  millis = 150,
+  areLinksFull = false,
+  keepsPace = true,
+  othersWait = true,
+  holders = [2],
+}) {
   let now = 0;
   const done = new Set<string>();
   const execution = new BlockedExecution({
@@ -15,7 +22,13 @@ function reactions({ slots = 20, millis = 150, areLinksFull = false, othersWait 
       port: { setTimer: () => {} },
       timer: 1,
     },
-    transit: { links: { ...UNMEASURED_LINKS, now: () => now }, roundTrip: 1_000, areLinksFull },
+    transit: {
+      links: { ...UNMEASURED_LINKS, now: () => now },
+      roundTrip: 1_000,
+      areLinksFull,
+      isSending: () => true,
+      keepsPace: () => keepsPace,
+    },
     areOthersWaiting: () => othersWait,
     pull: (instance) => done.add(`pull ${instance}`),
     complain: (instance) => done.add(`complain ${instance}`),
@@ -40,6 +53,7 @@ test.each([
   ["waits for slots that a correct peer has", { holders: [0, 2] }, ["pull 2"]],
   ["waits of the usual length", { slots: 500, millis: 15 }, []],
   ["waits on full links", { areLinksFull: true }, []],
+  ["a trickle on full links", { areLinksFull: true, keepsPace: false }, ["pull 2"]],
   ["waits that delay nobody else", { othersWait: false }, []],
 ])("%s", (_, options, expected) => {
   expect(reactions(options)).toEqual(expected);

@@ -17,7 +17,7 @@ export interface BlockedExecutionOptions {
   readonly faults: FaultModel;
   readonly port: Pick<Port, "setTimer">;
   readonly timer: TimerId;
-  readonly transit: Pick<Transit, "links" | "roundTrip" | "areLinksFull">;
+  readonly transit: Pick<Transit, "links" | "roundTrip" | "areLinksFull" | "isSending" | "keepsPace">;
   readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay">;
   /** Whether an assignment, or a batch of another D-instance than this one, waits to execute. */
   readonly areOthersWaiting: (instance: ReplicaId) => boolean;
@@ -97,13 +97,16 @@ export class BlockedExecution {
     if (now - this.#since <= transit.roundTrip / 2 + parameters.pullDelay / MARGINS_PER_PULL) return;
     const from = this.#examinedUntil;
     this.#examinedUntil = now;
-    // While links are full, an earlier execution would not raise the throughput.
-    if (transit.areLinksFull || !areOthersWaiting(instance)) return;
+    // Full links explain the wait, unless the coordinator sends far less than the other peers.
+    const { areLinksFull } = transit;
+    const isTrickling = transit.isSending(instance) && !transit.keepsPace(instance);
+    if ((areLinksFull && !isTrickling) || !areOthersWaiting(instance)) return;
 
     const accounts = this.#accountsOf(instance);
     if (accounts.all.charge(from, now))
       accounts.blockingUntil = now + MEMORY_DELAYS * parameters.suspicionDelay;
-    if (!this.#isAtCorrectPeer(awaited) && accounts.shared.charge(from, now)) complain(instance);
+    if (!areLinksFull && !this.#isAtCorrectPeer(awaited) && accounts.shared.charge(from, now))
+      complain(instance);
   }
 
   /** Whether a correct peer has the slot and will answer a Pull. */
