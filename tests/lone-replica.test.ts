@@ -58,14 +58,15 @@ test.runIf(process.platform === "linux" && hasAddon())(
 );
 
 test.runIf(process.platform === "linux")(
-  "it starts no other process; two signals at once, and a log on a full disk, do not keep it from a clean end",
+  "it keeps no other process; two signals at once, and a log on a full disk, do not keep it from a clean end",
   async () => {
     const { command, pid } = await start(openSync("/dev/full", "w"));
-    const children = childrenOf(pid);
+    // On Node 20, a replica runs `stat` once for the block size of its disk.
+    await until("the replica has no child", () => childrenOf(pid).length === 0);
     process.kill(pid, "SIGTERM");
     process.kill(pid, "SIGTERM");
     expect((await command.end()).code).toBe(0);
-    expect([...children, ...left()]).toEqual([]);
+    expect(left()).toEqual([]);
   },
 );
 
