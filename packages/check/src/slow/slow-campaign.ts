@@ -26,16 +26,13 @@ export interface SlowResult {
   readonly hasPassed: boolean;
 }
 
-/** Is called after each second of a run, with the puts that were acknowledged in that second. */
-type OnSecond = (cluster: SlowCluster, puts: number) => void;
-
 /** Compares runs with a slow replica to runs in which that replica is dead. */
 export class SlowCampaign {
   readonly #deadRates = new Map<string, number>();
 
-  async judge(plan: SlowPlan, onSecond?: OnSecond): Promise<SlowResult> {
+  async judge(plan: SlowPlan): Promise<SlowResult> {
     const deadPerSecond = await this.#deadRate(plan);
-    const { perSecond, lostLocks } = await run(plan, beginSlowFault, onSecond);
+    const { perSecond, lostLocks } = await run(plan, beginSlowFault);
     const share = perSecond / deadPerSecond;
     return { perSecond, deadPerSecond, share, lostLocks, hasPassed: share >= SHARE_MIN && lostLocks === 0 };
   }
@@ -54,7 +51,6 @@ export class SlowCampaign {
 async function run(
   plan: SlowPlan,
   beginFault: typeof beginSlowFault,
-  onSecond?: OnSecond,
 ): Promise<Pick<SlowResult, "perSecond" | "lostLocks">> {
   const { protocol, replicas: n, seed, faulty } = plan;
   const { mbit, rtt, clients, calls, bytes } = SETTINGS[plan.setting];
@@ -66,15 +62,6 @@ async function run(
   });
   const { timing, world } = cluster;
   const load = new PutLoad(timing, world.random.fork(LOAD_STREAM));
-  const countPuts = async (seconds: number): Promise<number> => {
-    const first = load.puts.length;
-    for (let second = 0; second < seconds; second += 1) {
-      const before = load.puts.length;
-      await timing.run(SECOND);
-      onSecond?.(cluster, load.puts.length - before);
-    }
-    return load.puts.length - first;
-  };
 
   world.start();
   cluster.run(SECOND);
@@ -85,9 +72,11 @@ async function run(
     if (client === 1) leases.push(new HeldLease(connection, timing));
     for (let call = 0; call < calls; call += 1) void load.loop(connection, bytes);
   }
-  await countPuts(plan.isFromStart ? 0 : WARMUP);
+  if (!plan.isFromStart) await timing.run(WARMUP * SECOND);
   beginFault(cluster, plan);
-  await countPuts(REACTION);
-  const perSecond = (await countPuts(MEASURED)) / MEASURED;
+  await timing.run(REACTION * SECOND);
+  const putsBefore = load.puts.length;
+  await timing.run(MEASURED * SECOND);
+  const perSecond = (load.puts.length - putsBefore) / MEASURED;
   return { perSecond, lostLocks: leases.filter(({ isLost }) => isLost).length };
 }

@@ -170,7 +170,7 @@ export class CoordinatorChoice {
     if (this.#home === left) this.#home = null;
   }
 
-  /** At most f coordinators are faulty, so the ones that were left before those are tried again. */
+  /** The last f other coordinators that the client has left. At most f are faulty, so it avoids no more. */
   #avoidedBesides(left: ReplicaId): ReplicaId[] {
     return this.#avoided.filter((replica) => replica !== left).slice(-this.#options.faults.f);
   }

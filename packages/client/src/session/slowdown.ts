@@ -14,7 +14,7 @@ const DELAY_MICROS_MAX: Micros = 1_500_000;
 const OVERDUE = { factor: 2.5, micros: 2_500_000 };
 /** The expected latency of a short request until the cluster has been faster. */
 const FIRST_LATENCY: Micros = 500_000;
-/** A client that has waited for the second time in all, and has never seen the first latency, has nothing to compare with. */
+/** A client doubts its first coordinator once it has `waited` this long without a period below `latency`. */
 const UNPROVEN = { latency: 100_000, waited: 8_000_000 };
 /** Latencies are averaged over this time. */
 const PERIOD_MICROS: Micros = 1_000_000;

@@ -19,7 +19,10 @@ export const HEARTBEAT: Uint8Array = Uint8Array.of(PROTOCOL_VERSION, Kind.Heartb
 export interface QueueReport {
   /** The time until all of them are proposed, at the present rate. */
   readonly wait: Micros;
-  /** The size of a full batch while batches wait in the links' queues; otherwise 0. */
+  /**
+   * The size of a full batch while batches wait in the links' queues; otherwise 0. The client of another
+   * coordinator takes any size above 0 as a report of full links.
+   */
   readonly batchBytes: number;
   /**
    * From the client's coordinator: whether its batches execute or its links are full. From another replica:

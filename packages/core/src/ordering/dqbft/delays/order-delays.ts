@@ -4,8 +4,10 @@ import type { Transit } from "../../../kernel/transit.ts";
 import type { Parameters } from "../../../parameters.ts";
 import type { TimedWait } from "../../orderer.ts";
 
-/** A step may take this many round trips, and at least the pull delay divided by the second number. */
-const [ROUND_TRIPS, STEPS_PER_PULL] = [1.25, 3];
+/** A step may take this many round trips. */
+const ROUND_TRIPS = 1.25;
+/** A step may always take the pull delay divided by this number. */
+const STEPS_PER_PULL = 3;
 /** A step may also take this many times the O-primary's batching delay. */
 const BATCH_DELAYS = 4;
 /** Delays lead to a complaint when they add up to this many suspicion delays. One wait counts for at most one. */
