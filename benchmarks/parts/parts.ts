@@ -3,7 +3,7 @@ export interface Frame {
   readonly symbol: string;
   /** The executable or library that holds the code. */
   readonly file: string;
-  /** The project's source file, such as `core/src/replica/executor.ts`, if the frame is in one. */
+  /** The project's source file, such as `core/src/replica/execution/executor.ts`, if the frame is in one. */
   readonly source: string | undefined;
 }
 
@@ -24,10 +24,10 @@ const PARTS_BY_SOURCE: readonly (readonly [string, RegExp])[] = [
   ["signer: counters and guard", /^signer\/src\/|host\/signer\//],
   [
     "checkpoints and the state's files",
-    /store\/state\/|replica\/(checkpoint|anchors|state-transfer|tree-parts)|state-tree\/(sealing|page-difference|garbage)/,
+    /store\/state\/|replica\/(checkpoints\/(?!forms)|state\/tree)|state-tree\/(sealing|page-difference|garbage)/,
   ],
   ["log", /^node\/src\/store\/|^core\/src\/log\/|host\/.*(message-log|replay-check)/],
-  ["service and state tree", /^core\/src\/(state-tree|service)\/|replica\/tree-form/],
+  ["service and state tree", /^core\/src\/(state-tree|service)\/|replica\/checkpoints\/forms/],
   ["execution, client table and replies", /^core\/src\/replica\/(?!replica\.ts)/],
   ["agreement instances", /^core\/src\/agreement\//],
   ["composition", /^core\/src\/ordering\//],

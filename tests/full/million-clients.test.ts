@@ -1,10 +1,10 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { defaultParameters } from "@destiny/core/parameters";
-import { ClientTable } from "@destiny/core/replica/client-table";
-import { Executor } from "@destiny/core/replica/executor";
-import { Membership } from "@destiny/core/replica/membership";
-import { TreeForm } from "@destiny/core/replica/tree-form";
+import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { Executor } from "@destiny/core/replica/execution/executor";
+import { ClientTable } from "@destiny/core/replica/state/clients/client-table";
+import { Membership } from "@destiny/core/replica/state/members/membership";
 import { encodeGet, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";

@@ -2,8 +2,8 @@
 // second, signs no results for others, ignores requests that contain "held", and always claims progress.
 import { Port } from "@destiny/core/effects/port";
 import { LinkWindow } from "@destiny/core/link/link-window";
+import { RequestHandler } from "@destiny/core/replica/intake/request-handler";
 import { Replica } from "@destiny/core/replica/replica";
-import { RequestHandler } from "@destiny/core/replica/request-handler";
 import { ExecSig } from "@destiny/core/wire/messages";
 import { Link } from "@destiny/node/transport/mesh/link";
 

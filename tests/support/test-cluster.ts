@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { type Client, connect } from "@destiny/client/client";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { StatusReport } from "@destiny/node/observability/status-report";

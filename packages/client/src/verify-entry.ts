@@ -1,5 +1,5 @@
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
-import { decodeProvenEntry, openProvenEntry } from "@destiny/core/replica/proven-entry";
+import { decodeProvenEntry, openProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { CheckpointProof } from "@destiny/core/wire/progress";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";

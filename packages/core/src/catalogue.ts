@@ -12,7 +12,7 @@ import { prime } from "./ordering/prime/prime.ts";
 import { rcc } from "./ordering/rcc/rcc.ts";
 import { single } from "./ordering/single/single.ts";
 import type { ProtocolSource } from "./own/definition.ts";
-import type { ReplyStyle } from "./replica/executor.ts";
+import type { ReplyStyle } from "./replica/execution/executor.ts";
 
 /** A protocol that a cluster can run: its name, its fault model, its ordering and its style of replies. */
 export interface Protocol {

@@ -1,6 +1,6 @@
 // `npm run types` checks the types in this file.
 
-import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
+import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";

@@ -6,7 +6,7 @@ import {
   type Audience,
   decodeEventRequest,
   encodeEventQuestion,
-} from "@destiny/core/replica/events/event-questions";
+} from "@destiny/core/replica/state/events/event-questions";
 import { toHex } from "@destiny/core/wire/hex";
 import { ScriptedEvents } from "@destiny/testkit/client/scripted-events";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";

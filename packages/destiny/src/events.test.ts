@@ -6,7 +6,7 @@ import {
   type EventQuestion,
   encodeEventPage,
   encodeEventQuestion,
-} from "@destiny/core/replica/events/event-questions";
+} from "@destiny/core/replica/state/events/event-questions";
 import { event } from "@destiny/core/service/event-kinds";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";

@@ -1,7 +1,7 @@
 import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
-import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { type Contract, contractsUpTo } from "@destiny/core/service/versions/contract";
 import { versionOf } from "@destiny/core/service/versions/version-tag";

@@ -1,8 +1,8 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import { replyFromJson } from "@destiny/client/proofs/reply-json";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
-import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
-import type { TimeAnswer } from "@destiny/core/replica/operations/running-invocation";
+import type { TimeAnswer } from "@destiny/core/replica/execution/invocation/running-invocation";
+import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { refusal } from "@destiny/core/service/refusal";
 import type { Service } from "@destiny/core/service/service";

@@ -1,6 +1,6 @@
 // `npm run types` checks the types in this file.
 
-import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
+import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";

@@ -1,6 +1,8 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   ALL_EVENTS,
   decodeEventPage,
@@ -8,9 +10,7 @@ import {
   type EventQuestion,
   encodeEventQuestion,
   encodeEventRequest,
-} from "@destiny/core/replica/events/event-questions";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+} from "@destiny/core/replica/state/events/event-questions";
 import type { Invocation } from "@destiny/core/service/invocation";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { type Message, MessageKind, NOTHING } from "@destiny/core/wire/messages";

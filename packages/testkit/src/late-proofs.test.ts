@@ -1,4 +1,4 @@
-import { LATE_PROOFS_MAX } from "@destiny/core/replica/late-proofs";
+import { LATE_PROOFS_MAX } from "@destiny/core/replica/replies/late-proofs";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { MessageKind } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";

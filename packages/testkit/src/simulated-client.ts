@@ -1,6 +1,6 @@
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { type Refusal, RefusalCode, type Reply, rootOfReply } from "@destiny/core/wire/reply";

@@ -1,9 +1,9 @@
 import { type EventPage, eventPageOf, isQuestionFor } from "@destiny/client/events/read-log";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import { encodeEventRequest } from "@destiny/core/replica/events/event-questions";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import { encodeEventRequest } from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";

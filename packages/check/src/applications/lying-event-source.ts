@@ -1,6 +1,8 @@
 import type { Share } from "@destiny/core/effects/effects";
 import { type Digest, type Micros, peersOf, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   decodeEventPage,
   decodeEventQuestion,
@@ -9,9 +11,7 @@ import {
   encodeEventPage,
   encodeEventQuestion,
   encodeEventRequest,
-} from "@destiny/core/replica/events/event-questions";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+} from "@destiny/core/replica/state/events/event-questions";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { NOTHING } from "@destiny/core/wire/messages";
 import { ReadAsk, ReadShare, subjectOf } from "@destiny/core/wire/read-messages";

@@ -1,7 +1,7 @@
 import { peersOf, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import { encodeEventQuestion } from "@destiny/core/replica/events/event-questions";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import { encodeEventQuestion } from "@destiny/core/replica/state/events/event-questions";
 import type { Message } from "@destiny/core/wire/messages";
 import { ReadAsk, ReadShare, subjectOf } from "@destiny/core/wire/read-messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";

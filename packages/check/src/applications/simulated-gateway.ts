@@ -1,6 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import { drivenQueries } from "@destiny/core/replica/driven";
+import { drivenQueries } from "@destiny/core/replica/machine/driven";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
 import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
 import type { PollSource } from "@destiny/core/replica/reads/polls";

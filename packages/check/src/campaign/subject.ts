@@ -1,6 +1,6 @@
 import { findProtocol, type Protocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import type { ReplyStyle } from "@destiny/core/replica/executor";
+import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { BEHAVIOUR_NAMES } from "../byzantine/catalogue.ts";
 import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
 import { runWithChanges } from "../epochs/run-with-changes.ts";

@@ -1,5 +1,5 @@
 import { type Micros, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
-import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
+import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Anchor, pageLeaf } from "@destiny/core/wire/anchor";
 import { Forward } from "@destiny/core/wire/forward";
 import { HandoverShare } from "@destiny/core/wire/handover";

@@ -1,10 +1,10 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { holdsState } from "@destiny/core/replica/epochs/learner";
-import type { DiskPorts } from "@destiny/core/replica/epochs/machine-ports";
-import { memoryOriginOf, type SignerPast } from "@destiny/core/replica/epochs/memory-origin";
-import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
+import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
+import { holdsState } from "@destiny/core/replica/machine/learner";
+import type { DiskPorts } from "@destiny/core/replica/machine/machine-ports";
+import { memoryOriginOf, type SignerPast } from "@destiny/core/replica/machine/memory-origin";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { LoggedDisk } from "@destiny/simulator/disk/logged-disk";

@@ -1,5 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { ClockOptions } from "@destiny/core/replica/time/clock-reader";
+import type { ClockOptions } from "@destiny/core/replica/clock/clock-reader";
 import type { World } from "@destiny/simulator/cluster/world";
 
 /** What the two clocks of a machine show. */

@@ -1,4 +1,4 @@
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import { Violation } from "../oracles/violation.ts";
 import type { Cause } from "./observer.ts";
 

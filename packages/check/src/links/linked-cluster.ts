@@ -3,7 +3,7 @@ import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
 import type { SessionOptions, Settlement } from "@destiny/client/session/session-port";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
 import type { ClientCall } from "../harness/client-call.ts";

@@ -1,5 +1,5 @@
 import type { EventPage } from "@destiny/client/events/read-log";
-import { ALL_EVENTS, type NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import { ALL_EVENTS, type NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { NOTHING } from "@destiny/core/wire/messages";
 import { encodeOutcome, type Reply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";

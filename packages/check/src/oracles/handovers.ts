@@ -1,6 +1,6 @@
 import type { Effect } from "@destiny/core/effects/effects";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
+import { isTreeOnDisk, rootIn } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { checkpointOf } from "@destiny/core/wire/checkpoint-claim";
 import { type Handover, HandoverShare, handoverClaim } from "@destiny/core/wire/handover";

@@ -1,6 +1,6 @@
 import type { Effect } from "@destiny/core/effects/effects";
 import { type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
-import { READ_TIMER } from "@destiny/core/replica/root-timers";
+import { READ_TIMER } from "@destiny/core/replica/base/root-timers";
 import { ReadShare } from "@destiny/core/wire/read-messages";
 import type { Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";

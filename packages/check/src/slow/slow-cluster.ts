@@ -5,7 +5,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { PeerLinks } from "@destiny/core/kernel/peer-links";
 import { Timer } from "@destiny/core/ordering/dqbft/timers";
 import { COMPOSITION } from "@destiny/core/ordering/orderer";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { LinkedCluster } from "../links/linked-cluster.ts";
 

@@ -6,7 +6,7 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import { Anchor, openAnchor, pageLeaf } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";
 import { checkpointClaim } from "@destiny/core/wire/checkpoint-claim";

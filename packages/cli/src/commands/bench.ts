@@ -1,6 +1,6 @@
 import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
-import type { ReplyStyle } from "@destiny/core/replica/executor";
+import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { divergences } from "@destiny/node/gateway/live/divergences";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import type { StatusReport } from "@destiny/node/observability/status-report";

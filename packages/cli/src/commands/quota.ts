@@ -1,6 +1,6 @@
 import { RETAINED_KINDS, type Retentions } from "@destiny/core/parameters";
-import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
-import { KEPT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { KEPT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
+import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { newestQuotaOf, quotaWarningsOf } from "@destiny/node/gateway/live/quota-warnings";
 import { formatBytes } from "@destiny/node/gateway/live/wording";
 import { type Quota, quotaOf } from "@destiny/node/genesis/quota";

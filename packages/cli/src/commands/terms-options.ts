@@ -1,5 +1,5 @@
 import { DEFAULT_RETENTION } from "@destiny/core/parameters";
-import type { ReplyStyle } from "@destiny/core/replica/executor";
+import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { quotaOf } from "@destiny/node/genesis/quota";
 import { readAccessFile } from "@destiny/node/operator/init/access-file";
 import type { ClusterTerms } from "@destiny/node/operator/init/init-cluster";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { openClient } from "@destiny/client/calls/open-client";
 import { fewestReplicas, findProtocol } from "@destiny/core/catalogue";
-import type { ReplyStyle } from "@destiny/core/replica/executor";
+import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Placement } from "@destiny/experiments/calibrate/placement";

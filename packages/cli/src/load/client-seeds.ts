@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 

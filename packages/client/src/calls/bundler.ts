@@ -1,5 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
 import { needsOwnRequest } from "@destiny/core/service/key-value/refusal";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";

@@ -1,4 +1,4 @@
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { toDigest } from "@destiny/core/wire/reader";

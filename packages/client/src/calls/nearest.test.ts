@@ -1,4 +1,4 @@
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";

@@ -1,6 +1,6 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";

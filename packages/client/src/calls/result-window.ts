@@ -1,4 +1,4 @@
-import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { decodeRequest, onlyReads } from "@destiny/core/service/key-value/requests";
 import { OperationKind } from "@destiny/core/service/operation";
 import { unlessMalformed } from "@destiny/core/wire/reader";

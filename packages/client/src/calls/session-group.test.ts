@@ -1,4 +1,4 @@
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { identityOf } from "@destiny/core/wire/client-id";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";

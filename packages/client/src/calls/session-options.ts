@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";

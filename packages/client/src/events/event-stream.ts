@@ -4,7 +4,7 @@ import {
   ALL_EVENTS,
   FILTER_BYTES_MAX,
   type NumberedEvent,
-} from "@destiny/core/replica/events/event-questions";
+} from "@destiny/core/replica/state/events/event-questions";
 import {
   BadCursorError,
   ClosedError,

@@ -1,3 +1,4 @@
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import {
   ALL_EVENTS,
   type Audience,
@@ -7,8 +8,7 @@ import {
   encodeEventRequest,
   type LogFacts,
   type NumberedEvent,
-} from "@destiny/core/replica/events/event-questions";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+} from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { sameBytes } from "@destiny/core/wire/reply";

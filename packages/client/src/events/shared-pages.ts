@@ -1,4 +1,4 @@
-import type { Audience } from "@destiny/core/replica/events/event-questions";
+import type { Audience } from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import { clusterDescriptionToJson } from "../cluster-description.ts";
 import type { CertifiedReader } from "../reads/certified-reader.ts";

@@ -1,7 +1,7 @@
 import type { AgreementProtocol } from "../agreement/agreement.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { OrderingProtocol } from "../ordering/orderer.ts";
-import type { ReplyStyle } from "../replica/executor.ts";
+import type { ReplyStyle } from "../replica/execution/executor.ts";
 
 /**
  * The numbers that a user's messages may have, both ends included. No built-in message will ever have one of

@@ -24,43 +24,40 @@ import { Milestones } from "../wire/milestones.ts";
 import { Status } from "../wire/progress.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
-import { ClientBalancer } from "./balance/client-balancer.ts";
-import { BatchSource } from "./batch-source.ts";
-import { CheckpointWork } from "./checkpoint-work.ts";
-import { Checkpointer, type CheckpointerOptions, type RestoredCheckpoint } from "./checkpointer.ts";
-import { ClientNotices } from "./client-notices.ts";
-import { createProofs } from "./create-proofs.ts";
-import { EffectFilter } from "./effect-filter.ts";
-import type { EpochState } from "./epochs/epoch-state.ts";
+import type { HistoryObserver } from "./base/history-observer.ts";
+import { MemoryCheck } from "./base/memory-check.ts";
+import * as timers from "./base/root-timers.ts";
+import { CheckpointWork } from "./checkpoints/checkpoint-work.ts";
+import {
+  Checkpointer,
+  type CheckpointerOptions,
+  type RestoredCheckpoint,
+} from "./checkpoints/checkpointer.ts";
+import { ClockReader } from "./clock/clock-reader.ts";
 import { Epochs } from "./epochs/epochs.ts";
+import { Readmission } from "./epochs/readmission.ts";
 import { historyInEpoch, observerInEpoch } from "./epochs/slot-offset.ts";
-import { provable } from "./events/restricted-reads.ts";
-import type { ExecutionProofs } from "./execution-proofs.ts";
-import { createExecutionState, type ExecutionState, type StateHooks } from "./execution-state.ts";
-import type { HistoryObserver } from "./history-observer.ts";
-import { MemoryCheck } from "./memory-check.ts";
-import { Pump } from "./pump.ts";
-import { Readmission } from "./readmission.ts";
+import { createExecutionState, type ExecutionState, type StateHooks } from "./execution/execution-state.ts";
+import { BatchSource } from "./intake/batch-source.ts";
+import { ClientNotices } from "./intake/client-notices.ts";
+import { RequestHandler } from "./intake/request-handler.ts";
+import { ClientBalancer } from "./peers/client-balancer.ts";
+import { Silence } from "./peers/silence.ts";
+import { StatusExchange } from "./peers/status-exchange.ts";
 import { CertifiedReads } from "./reads/certified-reads.ts";
 import { StateQueries } from "./reads/state-queries.ts";
-import type { ReplicaOptions } from "./replica-options.ts";
-import { type ReplicaStatus, statusOfState } from "./replica-status.ts";
-import { RequestHandler } from "./request-handler.ts";
-import { dispatchRoot, enablesNothingElse, type RootHandlers, rootChecks } from "./root-messages.ts";
-import {
-  HELP_TIMER,
-  READ_TIMER,
-  STATUS_TIMER,
-  TAKING_TIMER,
-  TIME_TIMER,
-  TRANSFER_TIMER,
-} from "./root-timers.ts";
-import { Silence } from "./silence.ts";
-import { StatusExchange } from "./status-exchange.ts";
-import { createSuperior, type SuperiorParts } from "./superior.ts";
-import { ClockReader } from "./time/clock-reader.ts";
+import type { ExecutionProofs } from "./replies/execution-proofs.ts";
+import { provable } from "./state/events/restricted-reads.ts";
+import type { EpochState } from "./state/members/epoch-state.ts";
+import { createProofs } from "./wiring/create-proofs.ts";
+import { EffectFilter } from "./wiring/effect-filter.ts";
+import { Pump } from "./wiring/pump.ts";
+import type { ReplicaOptions } from "./wiring/replica-options.ts";
+import { type ReplicaStatus, statusOfState } from "./wiring/replica-status.ts";
+import { dispatchRoot, enablesNothingElse, type RootHandlers, rootChecks } from "./wiring/root-messages.ts";
+import { createSuperior, type SuperiorParts } from "./wiring/superior.ts";
 
-export { type ReplicaOptions, type ReplicaStatus, STATUS_TIMER };
+export type { ReplicaOptions, ReplicaStatus };
 
 type CommonOptionName = "self" | "faults" | "hash" | "port" | "jobs" | "unheard";
 
@@ -262,7 +259,7 @@ export class Replica {
     this.#state.roster.start();
     this.#history?.onStart(this.assigns);
     const saved = this.#checkpointer.start();
-    this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
+    this.#port.setTimer(timers.STATUS_TIMER, this.#options.parameters.statusPeriod);
     this.#orderer.start({ ...saved, records: this.#recovered.splice(0) });
     this.#status.announce();
     this.#pump.run();
@@ -323,7 +320,7 @@ export class Replica {
     const epoch = this.#epoch;
     return new Checkpointer({
       ...{ parameters, transit, history: this.#history, nodes: nodes ?? new MemoryNodes() },
-      ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...this.#state, ...common },
+      ...{ timer: timers.TRANSFER_TIMER, takingTimer: timers.TAKING_TIMER, ...this.#state, ...common },
       orderer: () => this.#orderer,
       finalSeq: () => (epoch.finalSlot ?? Number.POSITIVE_INFINITY) - epoch.slotsBefore,
       push: (effect) => this.#options.outbox.push(effect),
@@ -380,7 +377,7 @@ export class Replica {
   }
 
   #onTimer(timer: TimerId): void {
-    if (timer === STATUS_TIMER) {
+    if (timer === timers.STATUS_TIMER) {
       this.#options.transit?.survey();
       this.#status.renew();
       this.#handler.renew();
@@ -393,12 +390,12 @@ export class Replica {
       this.#clock.renew();
       this.#memory?.renew();
       this.announce();
-      this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
-    } else if (timer === HELP_TIMER) this.#pump.help();
-    else if (timer === TRANSFER_TIMER) this.#checkpointer.tick();
-    else if (timer === TAKING_TIMER) this.#checkpointer.proceed();
-    else if (timer === READ_TIMER) this.reads.tick();
-    else if (timer === TIME_TIMER) this.#clock.tick();
+      this.#port.setTimer(timers.STATUS_TIMER, this.#options.parameters.statusPeriod);
+    } else if (timer === timers.HELP_TIMER) this.#pump.help();
+    else if (timer === timers.TRANSFER_TIMER) this.#checkpointer.tick();
+    else if (timer === timers.TAKING_TIMER) this.#checkpointer.proceed();
+    else if (timer === timers.READ_TIMER) this.reads.tick();
+    else if (timer === timers.TIME_TIMER) this.#clock.tick();
     else this.#batches.onTimer();
   }
 }

@@ -8,7 +8,7 @@ import {
   encodeEventQuestion,
   encodeEventRequest,
   encodeLogFacts,
-} from "../replica/events/event-questions.ts";
+} from "../replica/state/events/event-questions.ts";
 import {
   decodeReadMessage,
   decodeReadReply,

@@ -2,9 +2,12 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
-import type { ScheduledCommand, ScheduleSink } from "@destiny/core/replica/operations/schedule-changes";
-import { Schedule } from "@destiny/core/replica/time/schedule";
+import type {
+  ScheduledCommand,
+  ScheduleSink,
+} from "@destiny/core/replica/execution/invocation/schedule-changes";
+import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
+import { Schedule } from "@destiny/core/replica/execution/time/schedule";
 import type { CollectionProgress } from "@destiny/core/service/background-work";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";

@@ -13,7 +13,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openBls } from "@destiny/crypto/bls/open";
 import { readSignerKey } from "@destiny/signer/folder/signer-directory";

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { isNoLongerNeeded } from "@destiny/core/replica/epochs/machine-steps";
+import { isNoLongerNeeded } from "@destiny/core/replica/machine/machine-steps";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { Genesis, GenesisReplica } from "../genesis/genesis.ts";
 import { NEXT_FOLDER } from "./machine-keys.ts";

@@ -1,7 +1,7 @@
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { decodeEvent } from "@destiny/core/replica/events/event-questions";
 import type { ExecutedParts } from "@destiny/core/replica/reads/state-queries";
+import { decodeEvent } from "@destiny/core/replica/state/events/event-questions";
 import { ID_PREFIX } from "@destiny/core/service/call-context";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { readFailure } from "@destiny/core/service/failure-details";

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
-import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { versionOf } from "@destiny/core/service/versions/version-tag";
 import { unlessMalformed } from "@destiny/core/wire/reader";

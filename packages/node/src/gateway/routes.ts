@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { encodeProvenEntry } from "@destiny/core/replica/proven-entry";
+import { encodeProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ReplicaBackend, ReplicaContext } from "./backend/backend.ts";
 import { CALL_PREFIX, dataRoute, isDataPath, OPENAPI_PATH } from "./data-routes.ts";

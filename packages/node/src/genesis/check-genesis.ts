@@ -5,7 +5,7 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
 import { nearest } from "@destiny/core/kernel/nearest";
 import { checkParameters, type Parameters, repliesOf } from "@destiny/core/parameters";
-import { ENTRIES, entriesMaxOf } from "@destiny/core/replica/execution-proofs";
+import { ENTRIES, entriesMaxOf } from "@destiny/core/replica/replies/execution-proofs";
 import { fromHex } from "@destiny/core/wire/hex";
 import { type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";

@@ -3,9 +3,9 @@ import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-me
 import { present } from "@destiny/core/kernel/invariant";
 import type { Procedure } from "@destiny/core/kernel/procedure";
 import { asError } from "@destiny/core/kernel/thrown";
-import type { DiskPorts, MachinePorts, Role, RunStart } from "@destiny/core/replica/epochs/machine-ports";
-import { MachineSteps } from "@destiny/core/replica/epochs/machine-steps";
-import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
+import type { DiskPorts, MachinePorts, Role, RunStart } from "@destiny/core/replica/machine/machine-ports";
+import { MachineSteps } from "@destiny/core/replica/machine/machine-steps";
 import type { ExecutedParts, QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { Replica } from "@destiny/core/replica/replica";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";

@@ -1,6 +1,6 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
-import type { Role } from "@destiny/core/replica/epochs/machine-ports";
-import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
+import type { Role } from "@destiny/core/replica/machine/machine-ports";
 import type { ExecutedParts, QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { NodeStatus } from "../observability/node-status.ts";

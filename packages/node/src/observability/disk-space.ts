@@ -1,5 +1,5 @@
 import type { Parameters } from "@destiny/core/parameters";
-import { retainable } from "@destiny/core/replica/quota/retention";
+import { retainable } from "@destiny/core/replica/state/retention/retention";
 import type { StoreStatistics } from "../store/store-types.ts";
 
 /**

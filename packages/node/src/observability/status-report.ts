@@ -1,9 +1,9 @@
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
-import type { QuotaStatus } from "@destiny/core/replica/quota/quota-status";
-import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
-import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
+import type { TransferProgress } from "@destiny/core/replica/checkpoints/transfer/state-transfer";
+import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
+import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
 import type { CollectionProgress } from "@destiny/core/service/background-work";
 import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";

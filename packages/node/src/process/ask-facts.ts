@@ -1,6 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { sameBytes } from "@destiny/core/wire/reply";

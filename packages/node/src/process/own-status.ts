@@ -1,4 +1,4 @@
-import type { Role } from "@destiny/core/replica/epochs/machine-ports";
+import type { Role } from "@destiny/core/replica/machine/machine-ports";
 import { runningMillis } from "@destiny/system/time/running-time";
 import type { StatusBackend } from "../gateway/backend/backend.ts";
 import { unreadinessOf } from "../gateway/live/cluster-view.ts";

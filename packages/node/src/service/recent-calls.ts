@@ -1,4 +1,4 @@
-import type { ObservedCall } from "@destiny/core/replica/operations/operation-runner";
+import type { ObservedCall } from "@destiny/core/replica/execution/operation-runner";
 import type { Outcome } from "@destiny/core/wire/reply";
 
 /** Limits on the calls that a replica keeps in memory for its operator. */

@@ -1,4 +1,4 @@
-import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
+import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";

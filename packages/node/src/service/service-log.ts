@@ -1,5 +1,5 @@
 import type { Delivery } from "@destiny/core/ordering/orderer";
-import type { ObservedCall } from "@destiny/core/replica/operations/operation-runner";
+import type { ObservedCall } from "@destiny/core/replica/execution/operation-runner";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import { readFailure } from "@destiny/core/service/failure-details";

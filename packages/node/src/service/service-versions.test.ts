@@ -1,7 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { Schedule } from "@destiny/core/replica/time/schedule";
-import { PartEntries } from "@destiny/core/replica/tree-form";
-import { Part } from "@destiny/core/replica/tree-parts";
+import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { Schedule } from "@destiny/core/replica/execution/time/schedule";
+import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";

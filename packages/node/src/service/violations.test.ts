@@ -1,7 +1,7 @@
 import { randomFillSync } from "node:crypto";
 import { inspect } from "node:util";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
+import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";

@@ -6,7 +6,7 @@ import { errorText } from "@destiny/core/kernel/thrown";
 import { DamagedRecordError, type LogKey } from "@destiny/core/log/log-format";
 import { isMessage } from "@destiny/core/log/log-index";
 import { compareKeys } from "@destiny/core/log/log-reader";
-import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
+import { isTreeOnDisk, rootIn } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { findDamage } from "@destiny/core/state-tree/damage";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type InspectedAuditLog, inspectAuditLog } from "./audit/audit-log-check.ts";

@@ -1,8 +1,8 @@
 import type { Outbox } from "@destiny/core/effects/port";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import type { Driven } from "@destiny/core/replica/driven";
-import type { Identities } from "@destiny/core/replica/membership";
+import type { Driven } from "@destiny/core/replica/machine/driven";
+import type { Identities } from "@destiny/core/replica/state/members/membership";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Engine } from "../engine/engine.ts";

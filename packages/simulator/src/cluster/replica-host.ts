@@ -4,7 +4,7 @@ import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type Micros, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import { type Check, isLater } from "@destiny/core/wire/check";
 import { assignCheck, requestChecks } from "@destiny/core/wire/client-checks";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";

@@ -1,8 +1,8 @@
 import type { Outbox } from "@destiny/core/effects/port";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { InstanceId, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import type { Driven } from "@destiny/core/replica/driven";
-import type { Identities } from "@destiny/core/replica/membership";
+import type { Driven } from "@destiny/core/replica/machine/driven";
+import type { Identities } from "@destiny/core/replica/state/members/membership";
 import type { Message } from "@destiny/core/wire/messages";
 import type { Parcel, RuleHandle } from "../network/network.ts";
 import { World, type WorldOptions } from "./world.ts";

@@ -2,7 +2,7 @@ import type { LogRecord, SavedCheckpoint, Watermark } from "@destiny/core/effect
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Durability } from "@destiny/core/log/effect-gate";
-import type { RestoredCheckpoint } from "@destiny/core/replica/checkpointer";
+import type { RestoredCheckpoint } from "@destiny/core/replica/checkpoints/checkpointer";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import type { Piece } from "@destiny/core/wire/state-transfer";
 import { SimulatedNodes } from "./nodes.ts";

@@ -2,7 +2,7 @@ import { MESSAGES } from "@destiny/core/frames";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
 import { ReplicaSet } from "@destiny/core/kernel/replica-set";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import { MessageKind, Vote } from "@destiny/core/wire/messages";
 import type { Shipment, VoteCounter } from "./shipment.ts";
 

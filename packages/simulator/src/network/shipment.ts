@@ -1,5 +1,5 @@
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Notice } from "@destiny/core/wire/client-link";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { Message, MessageKind } from "@destiny/core/wire/messages";

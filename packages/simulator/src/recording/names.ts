@@ -1,6 +1,6 @@
 import { type InstanceId, ROOT, type TimerId } from "@destiny/core/kernel/ids";
 import { COMPOSITION, type OrderingProtocol } from "@destiny/core/ordering/orderer";
-import { ROOT_TIMER_NAMES } from "@destiny/core/replica/root-timers";
+import { ROOT_TIMER_NAMES } from "@destiny/core/replica/base/root-timers";
 import type { TimerName } from "../cluster/timers.ts";
 
 /** The name under which a recording of `n` replicas shows an instance. */

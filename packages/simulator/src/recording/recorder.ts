@@ -1,7 +1,7 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Delivery, OrderingProtocol } from "@destiny/core/ordering/orderer";
-import type { Driven } from "@destiny/core/replica/driven";
-import type { ReplicaStatus } from "@destiny/core/replica/replica-status";
+import type { Driven } from "@destiny/core/replica/machine/driven";
+import type { ReplicaStatus } from "@destiny/core/replica/wiring/replica-status";
 import type { HostProbe, Probe } from "../cluster/probe.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Address } from "../network/latency.ts";

@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
-import type { ReplicaStatus } from "@destiny/core/replica/replica-status";
+import type { ReplicaStatus } from "@destiny/core/replica/wiring/replica-status";
 import type { Draft, EventLog } from "./event-log.ts";
 import type { Mark, Step } from "./format.ts";
 import { StateChanges } from "./state-changes.ts";

@@ -3,7 +3,7 @@ import { type Configuration, configurationOf } from "@destiny/core/kernel/config
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
-import type { Identities } from "@destiny/core/replica/membership";
+import type { Identities } from "@destiny/core/replica/state/members/membership";
 import type { AdmissionApprovals } from "@destiny/core/wire/admission";
 import type { AdmissionCheck, Check, ClientCheck, IdentityCheck, ShareCheck } from "@destiny/core/wire/check";
 import { type Claim, isTrusted, schemeOf, statementOf, viewNamedBy } from "@destiny/core/wire/claim";

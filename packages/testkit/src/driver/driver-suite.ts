@@ -2,7 +2,7 @@ import type { Effect, LogRecord } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { ReplicaId, SequenceNumber, TimerId } from "@destiny/core/kernel/ids";
 import { ROOT } from "@destiny/core/kernel/ids";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { SlotClaim } from "@destiny/core/wire/claim";
 import { fromHex } from "@destiny/core/wire/hex";
 import { expect, test } from "vitest";

@@ -7,7 +7,7 @@ import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Preamble } from "@destiny/core/wire/statement";
 import { ModelScheme } from "@destiny/crypto/certificates/model";
 import { digestOf } from "@destiny/crypto/hash/sha256";

@@ -2,8 +2,8 @@ import type { Effect, Job, JobResult, LogRecord } from "@destiny/core/effects/ef
 import type { Outbox } from "@destiny/core/effects/port";
 import type { InstanceId, ReplicaId, TimerId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
-import type { RestoredCheckpoint } from "@destiny/core/replica/checkpointer";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { RestoredCheckpoint } from "@destiny/core/replica/checkpoints/checkpointer";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Check } from "@destiny/core/wire/check";
 import { toHex } from "@destiny/core/wire/hex";
 import { Certificate, type Message, MessageKind, Pull } from "@destiny/core/wire/messages";

@@ -1,8 +1,8 @@
 import { EventEmitter, once } from "node:events";
 import { CursorTooOldError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import { ALL_EVENTS, passes } from "@destiny/core/replica/events/event-questions";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
+import { ALL_EVENTS, passes } from "@destiny/core/replica/state/events/event-questions";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import type { Outcome } from "@destiny/core/wire/reply";

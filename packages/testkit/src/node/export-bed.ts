@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { Part } from "@destiny/core/replica/tree-parts";
+import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes, type NodeStore } from "@destiny/core/state-tree/node-store";
 import { Sealing } from "@destiny/core/state-tree/sealing";

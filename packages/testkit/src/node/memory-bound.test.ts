@@ -2,7 +2,7 @@ import { VALUES_PER_SLOT } from "@destiny/core/agreement/shared/slot-bodies";
 import { NEW_VIEWS_MAX } from "@destiny/core/agreement/shared/trusted/new-view-store";
 import { GROUP_BYTES_MAX } from "@destiny/core/log/write-ahead-log";
 import { defaultParameters } from "@destiny/core/parameters";
-import { CLIENT_BYTES_MAX, KEPT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { CLIENT_BYTES_MAX, KEPT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { DEFAULT_REPLICA_LIMITS as limits } from "@destiny/node/configuration/replica-settings";
 import { UNVERIFIED_BYTES_MAX } from "@destiny/node/host/driver/ingress";

@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { encodeShape, shapeBytes } from "@destiny/core/replica/state-transfer/shape";
+import { encodeShape, shapeBytes } from "@destiny/core/replica/checkpoints/released/shape";
 import { Anchor, pageLeaf } from "@destiny/core/wire/anchor";
 import { MerkleTree } from "@destiny/core/wire/merkle";
 import { CheckpointProof } from "@destiny/core/wire/progress";

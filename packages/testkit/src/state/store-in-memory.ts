@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { PartEntries } from "@destiny/core/replica/tree-form";
-import { Part } from "@destiny/core/replica/tree-parts";
+import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { failureText } from "@destiny/core/service/failure-text";
 import type { Invocation, ServiceEvent, StateSize } from "@destiny/core/service/invocation";
 import { KeyValue } from "@destiny/core/service/key-value";

@@ -1,7 +1,7 @@
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { ALL_EVENTS, passes } from "@destiny/core/replica/events/event-questions";
+import { ALL_EVENTS, passes } from "@destiny/core/replica/state/events/event-questions";
 import { toHex } from "@destiny/core/wire/hex";
 import type { StoreInMemory } from "./store-in-memory.ts";
 

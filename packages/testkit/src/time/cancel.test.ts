@@ -1,5 +1,5 @@
-import { INVOCATION_LIMITS } from "@destiny/core/replica/operations/limits";
-import { TIME_LIMITS } from "@destiny/core/replica/time/limits";
+import { INVOCATION_LIMITS } from "@destiny/core/replica/execution/invocation/limits";
+import { TIME_LIMITS } from "@destiny/core/replica/execution/time/limits";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import type { CommandContext } from "@destiny/core/service/context";
 import { defineService } from "@destiny/core/service/define-service";

@@ -1,4 +1,4 @@
-import { TIME_LIMITS } from "@destiny/core/replica/time/limits";
+import { TIME_LIMITS } from "@destiny/core/replica/execution/time/limits";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Request } from "@destiny/core/wire/request";
 import { describe, expect, test } from "vitest";

@@ -1,7 +1,7 @@
-import { encodeKeyedCommand, type KeyedCommand } from "@destiny/core/replica/idempotency/keyed-command";
-import { FORMER_RECEIPT } from "@destiny/core/replica/idempotency/keyed-runner";
-import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
-import { isTemporaryRefusal } from "@destiny/core/replica/idempotency/temporary-outcome";
+import { FORMER_RECEIPT } from "@destiny/core/replica/execution/keyed-runner";
+import { isTemporaryRefusal } from "@destiny/core/replica/execution/temporary-outcome";
+import { encodeKeyedCommand, type KeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";
+import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { DISK_ROUND } from "@destiny/core/wire/clock-reading";

@@ -1,9 +1,9 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { encodeEventRequest } from "@destiny/core/replica/events/event-questions";
-import { proveEntry } from "@destiny/core/replica/proven-entry";
-import type { AgreedTime } from "@destiny/core/replica/time/agreed-time";
-import { WORK_LIMITS } from "@destiny/core/replica/work/limits";
+import { proveEntry } from "@destiny/core/replica/checkpoints/proven-entry";
+import type { AgreedTime } from "@destiny/core/replica/execution/time/agreed-time";
+import { WORK_LIMITS } from "@destiny/core/replica/execution/time/work-limits";
+import { encodeEventRequest } from "@destiny/core/replica/state/events/event-questions";
 import { encodeGet, encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
 import {

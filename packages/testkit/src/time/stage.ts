@@ -1,13 +1,13 @@
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import type { Snapshot } from "@destiny/core/replica/checkpoints/transfer/snapshots";
 import {
   createExecutionState,
   type ExecutionState,
   type ExecutionStateOptions,
-} from "@destiny/core/replica/execution-state";
-import type { Snapshot } from "@destiny/core/replica/state-transfer/snapshots";
-import { TreeForm } from "@destiny/core/replica/tree-form";
+} from "@destiny/core/replica/execution/execution-state";
 import type { Service } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";

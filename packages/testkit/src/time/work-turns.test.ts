@@ -1,6 +1,6 @@
 import { defaultParameters } from "@destiny/core/parameters";
-import { RequestHandler } from "@destiny/core/replica/request-handler";
-import { WORK_LIMITS } from "@destiny/core/replica/work/limits";
+import { WORK_LIMITS } from "@destiny/core/replica/execution/time/work-limits";
+import { RequestHandler } from "@destiny/core/replica/intake/request-handler";
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";
 import type { Invocation } from "@destiny/core/service/invocation";

@@ -6,8 +6,8 @@ import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { type Digest, ROOT } from "../../kernel/ids.ts";
 import { HandoverShare } from "../../wire/handover.ts";
+import type { EpochState } from "../state/members/epoch-state.ts";
 import { EpochEnd } from "./epoch-end.ts";
-import type { EpochState } from "./epoch-state.ts";
 
 const STATE: Digest = "s".repeat(32);
 const BYTES = Uint8Array.of(1);

@@ -8,7 +8,7 @@ import { present } from "../../kernel/invariant.ts";
 import type { HandoverClaim } from "../../wire/claim.ts";
 import { type Handover, HandoverShare, handoverClaim } from "../../wire/handover.ts";
 import type { Hash } from "../../wire/value.ts";
-import type { EpochState } from "./epoch-state.ts";
+import type { EpochState } from "../state/members/epoch-state.ts";
 
 export interface EpochEndOptions {
   readonly self: ReplicaId;

@@ -7,11 +7,11 @@ import type { Message } from "../../wire/messages.ts";
 import { readyFields } from "../../wire/ready.ts";
 import type { Request } from "../../wire/request.ts";
 import { FetchNodes } from "../../wire/state-transfer.ts";
-import type { Checkpointer } from "../checkpointer.ts";
-import type { RequestHandler } from "../request-handler.ts";
-import { signHostRequest } from "../sign-host-request.ts";
+import { signHostRequest } from "../base/sign-host-request.ts";
+import type { Checkpointer } from "../checkpoints/checkpointer.ts";
+import type { RequestHandler } from "../intake/request-handler.ts";
+import type { PendingChange } from "../state/members/epoch-state.ts";
 import { EpochEnd, type EpochEndOptions } from "./epoch-end.ts";
-import type { PendingChange } from "./epoch-state.ts";
 
 const NO_CHANGE: Digest = "\0".repeat(DIGEST_BYTES);
 

@@ -1,7 +1,7 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { BatchObserver, Delivery } from "../../ordering/orderer.ts";
-import type { HistoryObserver } from "../history-observer.ts";
-import type { EpochState } from "./epoch-state.ts";
+import type { HistoryObserver } from "../base/history-observer.ts";
+import type { EpochState } from "../state/members/epoch-state.ts";
 
 /** An ordering's delivery, with its slot counted from the genesis. */
 export function fromGenesis(delivery: Delivery, { slotsBefore }: EpochState): Delivery {

@@ -4,12 +4,12 @@ import type { Parameters } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/client-reads.ts";
 import type { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
-import { type ClientPolicy, isAdmitted } from "../executor.ts";
-import { READ_TIMER } from "../root-timers.ts";
+import type { ReadSource } from "../base/read-source.ts";
+import { READ_TIMER } from "../base/root-timers.ts";
+import { type ClientPolicy, isAdmitted } from "../execution/executor.ts";
 import { TICK_MICROS } from "./read-budget.ts";
 import { ReadCollector, type ReadCollectorOptions } from "./read-collector.ts";
 import { ReadSigner } from "./read-signer.ts";
-import type { ReadSource } from "./read-source.ts";
 import { type ClientRead, WaitingReads } from "./waiting-reads.ts";
 
 export interface CertifiedReadsOptions extends ReadCollectorOptions {

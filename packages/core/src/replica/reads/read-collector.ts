@@ -5,9 +5,9 @@ import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { ReadClaim } from "../../wire/claim.ts";
 import type { CertifiedRead } from "../../wire/client-reads.ts";
 import { ANSWER_BYTES_MAX, ReadAsk, type ReadShare, subjectOf } from "../../wire/read-messages.ts";
+import type { ReadSource } from "../base/read-source.ts";
 import { costOf } from "./read-budget.ts";
 import type { ReadSignerOptions } from "./read-signer.ts";
-import type { ReadSource } from "./read-source.ts";
 
 /** The maximum size of the cache of certified answers, which other readers may ask for too: 16 MiB. */
 const CACHE_BYTES_MAX = 16_777_216;

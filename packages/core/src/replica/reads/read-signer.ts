@@ -6,8 +6,8 @@ import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { type ReadAsk, ReadShare, subjectOf } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
+import type { ReadSource } from "../base/read-source.ts";
 import { costOf, ReadBudget } from "./read-budget.ts";
-import type { ReadSource } from "./read-source.ts";
 
 /**
  * The units of work that one peer may cause per tick: twice the budget of a correct peer for its own readers.

@@ -13,8 +13,8 @@ import type { Service } from "../../service/service.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { Poll } from "../../wire/poll-messages.ts";
 import { OutcomeCode } from "../../wire/reply.ts";
-import { createExecutionState } from "../execution-state.ts";
-import type { TransferProgress } from "../state-transfer/state-transfer.ts";
+import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
+import { createExecutionState } from "../execution/execution-state.ts";
 import { END_OF_SLOT, type OrderPosition, START } from "./order-position.ts";
 import { type StateAnswer, StateQueries } from "./state-queries.ts";
 

@@ -5,10 +5,10 @@ import { rulesOf } from "../../kernel/rules.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import { isKeyValue } from "../../service/key-value.ts";
 import type { Outcome } from "../../wire/reply.ts";
-import type { Checkpointer } from "../checkpointer.ts";
-import type { ExecutionState } from "../execution-state.ts";
-import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
-import type { Schedule } from "../time/schedule.ts";
+import type { Checkpointer } from "../checkpoints/checkpointer.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import { OperationRunner, type OperationRunnerOptions } from "../execution/operation-runner.ts";
+import type { Schedule } from "../execution/time/schedule.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "./order-position.ts";
 import { type PollSource, Polls } from "./polls.ts";
 

@@ -3,9 +3,9 @@ import { type CertifiedRead, ReadRefusal } from "../../wire/client-reads.ts";
 import { subjectOf } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
+import type { ReadSource } from "../base/read-source.ts";
 import { ReadBudget } from "./read-budget.ts";
 import type { ReadCollector } from "./read-collector.ts";
-import type { ReadSource } from "./read-source.ts";
 
 /** The maximum number of reads that wait at one replica. */
 const WAITING_MAX = 16_384;

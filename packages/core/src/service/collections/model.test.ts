@@ -2,8 +2,8 @@
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
 import { present } from "../../kernel/invariant.ts";
-import { PartEntries } from "../../replica/tree-form.ts";
-import { Part } from "../../replica/tree-parts.ts";
+import { PartEntries } from "../../replica/checkpoints/forms/tree-form.ts";
+import { Part } from "../../replica/state/tree/tree-parts.ts";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../state-tree/node-store.ts";
 import { StateTree } from "../../state-tree/state-tree.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test, vi } from "vitest";
-import { Part, partKey } from "../../replica/tree-parts.ts";
+import { Part, partKey } from "../../replica/state/tree/tree-parts.ts";
 import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import { encodeDelete, encodeGet, encodePut, KeyValue } from "../key-value.ts";
 import { MalformedOperation } from "../service.ts";

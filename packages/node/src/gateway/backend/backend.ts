@@ -1,6 +1,6 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Receipt } from "@destiny/client/proofs/receipt";
-import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { BearerToken } from "../http/bearer-token.ts";

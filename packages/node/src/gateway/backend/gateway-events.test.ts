@@ -1,4 +1,4 @@
-import { encodeEventQuestion } from "@destiny/core/replica/events/event-questions";
+import { encodeEventQuestion } from "@destiny/core/replica/state/events/event-questions";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { ScriptedEvents } from "@destiny/testkit/client/scripted-events";
 import { expect, onTestFinished, test } from "vitest";

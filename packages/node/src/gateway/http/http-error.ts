@@ -8,7 +8,7 @@ import {
   RefusedError,
   SupersededError,
 } from "@destiny/client/client-errors";
-import { RestrictedProofError } from "@destiny/core/replica/events/restricted-reads";
+import { RestrictedProofError } from "@destiny/core/replica/state/events/restricted-reads";
 import type { FailureDetails } from "@destiny/core/service/failure-details";
 import { IMPORT_REASON, readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";

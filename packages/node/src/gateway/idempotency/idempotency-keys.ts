@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import type { Rules } from "@destiny/core/kernel/rules";
-import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
+import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { type Answer, errorAnswer } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
 import { type KeyOwner, noteOwner } from "./identities.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { Shape } from "@destiny/core/kernel/json-shape";
-import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
+import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { replaceFile } from "@destiny/system/files/replace-file";

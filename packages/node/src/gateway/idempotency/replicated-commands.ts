@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
-import { encodeKeyedCommand, KEY_DIGEST_BYTES } from "@destiny/core/replica/idempotency/keyed-command";
-import { FORMER_RECEIPT } from "@destiny/core/replica/idempotency/keyed-runner";
-import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
+import { FORMER_RECEIPT } from "@destiny/core/replica/execution/keyed-runner";
+import { encodeKeyedCommand, KEY_DIGEST_BYTES } from "@destiny/core/replica/state/idempotency/keyed-command";
+import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type Outcome, OutcomeCode, sameBytes } from "@destiny/core/wire/reply";

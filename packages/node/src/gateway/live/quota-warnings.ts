@@ -1,4 +1,4 @@
-import type { QuotaStatus } from "@destiny/core/replica/quota/quota-status";
+import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
 import { isLow } from "../../observability/disk-space.ts";
 import type { StatusReport } from "../../observability/status-report.ts";
 import { ownMemberOf } from "./epoch-of-status.ts";

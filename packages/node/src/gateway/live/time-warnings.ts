@@ -1,5 +1,5 @@
-import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
-import { CLOCK_LIMITS } from "@destiny/core/replica/time/local-clock";
+import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
+import { CLOCK_LIMITS } from "@destiny/core/replica/execution/time/local-clock";
 import type { StatusReport } from "../../observability/status-report.ts";
 import { ownMemberOf } from "./epoch-of-status.ts";
 import { formatDuration, formatReplicaNames } from "./wording.ts";

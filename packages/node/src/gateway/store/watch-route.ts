@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
 import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";

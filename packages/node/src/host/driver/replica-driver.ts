@@ -14,7 +14,7 @@ import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { asError } from "@destiny/core/kernel/thrown";
 import { type Traffic, trafficOf } from "@destiny/core/link/traffic";
 import { EffectGate } from "@destiny/core/log/effect-gate";
-import { type Driven, drivenQueries } from "@destiny/core/replica/driven";
+import { type Driven, drivenQueries } from "@destiny/core/replica/machine/driven";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { assignCheck } from "@destiny/core/wire/client-checks";
 import type { Notice } from "@destiny/core/wire/client-link";

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import type { BackgroundShare } from "@destiny/core/link/background-share";
-import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
+import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import type { Anchor } from "@destiny/core/wire/anchor";
 import { toHex } from "@destiny/core/wire/hex";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";

@@ -1,6 +1,6 @@
 import { decodeFrame } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
-import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
+import { isTreeOnDisk, rootIn } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Anchor } from "@destiny/core/wire/anchor";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";

@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { type ReadSource, ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { AuditLog, SlotExtent } from "../../store/audit/audit-log.ts";
 import {
   comparePositions,

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Delivery } from "@destiny/core/ordering/orderer";
-import type { ExecutedRequest } from "@destiny/core/replica/executor";
+import type { ExecutedRequest } from "@destiny/core/replica/execution/executor";
 import { OperationKind } from "@destiny/core/service/operation";
 import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { decodeOutcome } from "@destiny/core/wire/reply";

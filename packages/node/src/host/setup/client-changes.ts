@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
-import type { ClientChange, ClientLoss } from "@destiny/core/replica/epochs/client-change";
+import type { ClientChange, ClientLoss } from "@destiny/core/replica/state/members/client-change";
 import type { Change } from "@destiny/core/wire/change";
 import { toHex } from "@destiny/core/wire/hex";
 import { writablePrefixesOf } from "../../genesis/access-rules.ts";

@@ -1,5 +1,5 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { type ReadSource, ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service, ServiceId } from "@destiny/core/service/service";
 import type { ServiceDescription } from "@destiny/core/service/service-description";

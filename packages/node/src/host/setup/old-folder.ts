@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { memoryOriginOf, type SignerPast } from "@destiny/core/replica/epochs/memory-origin";
-import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
+import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
+import { memoryOriginOf, type SignerPast } from "@destiny/core/replica/machine/memory-origin";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { canReadmit } from "../../genesis/open-schemes.ts";

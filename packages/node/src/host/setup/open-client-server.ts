@@ -1,6 +1,6 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import type { Driven } from "@destiny/core/replica/driven";
-import { isAdmitted } from "@destiny/core/replica/executor";
+import { isAdmitted } from "@destiny/core/replica/execution/executor";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Replica } from "@destiny/core/replica/replica";
 import { toHex } from "@destiny/core/wire/hex";
 import { fromDigest } from "@destiny/core/wire/reader";

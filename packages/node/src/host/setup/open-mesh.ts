@@ -1,6 +1,6 @@
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { Driven } from "@destiny/core/replica/driven";
+import type { Driven } from "@destiny/core/replica/machine/driven";
 import { handshakesWithin, replicaRoom } from "../../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";

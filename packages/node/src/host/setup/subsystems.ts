@@ -1,4 +1,4 @@
-import type { Identities } from "@destiny/core/replica/membership";
+import type { Identities } from "@destiny/core/replica/state/members/membership";
 import type { GenesisMember } from "@destiny/core/wire/admission";
 import type { AdmissionCheck } from "@destiny/core/wire/check";
 import { fromHex } from "@destiny/core/wire/hex";

@@ -1,6 +1,6 @@
+import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
+import { CLOCK_LIMITS } from "@destiny/core/replica/execution/time/local-clock";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
-import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
-import { CLOCK_LIMITS } from "@destiny/core/replica/time/local-clock";
 import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { HostLog } from "../../observability/host-log.ts";

@@ -3,7 +3,7 @@ import { uptime } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import type { SignerPast } from "@destiny/core/replica/epochs/memory-origin";
+import type { SignerPast } from "@destiny/core/replica/machine/memory-origin";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Binding } from "@destiny/signer/counters/binding";
 import type { ThreshSignState } from "@destiny/signer/counters/threshsign";

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { createExecutionState } from "@destiny/core/replica/execution-state";
+import { createExecutionState } from "@destiny/core/replica/execution/execution-state";
 import { KeyValue } from "@destiny/core/service/key-value";
 import {
   Admission,

@@ -1,8 +1,8 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ROOT } from "@destiny/core/kernel/ids";
-import { EpochState } from "@destiny/core/replica/epochs/epoch-state";
-import { Membership } from "@destiny/core/replica/membership";
-import { findPart } from "@destiny/core/replica/tree-parts";
+import { EpochState } from "@destiny/core/replica/state/members/epoch-state";
+import { Membership } from "@destiny/core/replica/state/members/membership";
+import { findPart } from "@destiny/core/replica/state/tree/tree-parts";
 import { PAGE_BYTES_LIMIT } from "@destiny/core/state-tree/node";
 import { Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";

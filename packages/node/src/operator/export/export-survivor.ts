@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
+import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";

@@ -9,7 +9,7 @@ import { encodeFrame, STATE_KINDS } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { BackgroundShare } from "@destiny/core/link/background-share";
-import { savedTree } from "@destiny/core/replica/tree-form";
+import { savedTree } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { toHex } from "@destiny/core/wire/hex";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";

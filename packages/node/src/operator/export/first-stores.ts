@@ -2,7 +2,7 @@ import { constants } from "node:fs";
 import { copyFile, open } from "node:fs/promises";
 import { setTimeout } from "node:timers/promises";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { savedTree } from "@destiny/core/replica/tree-form";
+import { savedTree } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { dataPath, METADATA_KEYS, nodesPath } from "../../store/file/layout.ts";
 import type { StoredAccount } from "../../store/file/unit.ts";

@@ -2,7 +2,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { hasSameProofKeys, lastSlotOf, mayVouch } from "@destiny/client/epochs/vouching";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
+import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";

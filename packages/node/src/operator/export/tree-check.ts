@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { Part } from "@destiny/core/replica/tree-parts";
+import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { type ChildSummary, decodeBranch, spanOf } from "@destiny/core/state-tree/node";
 import { type Entry, entriesOf } from "@destiny/core/state-tree/page-bytes";
 import { DecodeError } from "@destiny/core/wire/reader";

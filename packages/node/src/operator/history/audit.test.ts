@@ -10,9 +10,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
-import { createExecutionState } from "@destiny/core/replica/execution-state";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
-import { TreeForm } from "@destiny/core/replica/tree-form";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { createExecutionState } from "@destiny/core/replica/execution/execution-state";
 import type { Service } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";

@@ -1,5 +1,5 @@
 import { ProofVerifier } from "@destiny/client/proof-verifier";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { Check } from "@destiny/core/wire/check";
 import { lastingOf } from "@destiny/core/wire/statement";
 import type { Verdicts } from "@destiny/core/wire/verdicts";

@@ -1,6 +1,6 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { Identities } from "@destiny/core/replica/membership";
+import type { Identities } from "@destiny/core/replica/state/members/membership";
 import { handoverFile } from "../../configuration/chain-files.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { canReadmit } from "../../genesis/open-schemes.ts";

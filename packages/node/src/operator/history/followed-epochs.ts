@@ -7,7 +7,7 @@ import { lastSlotOf } from "@destiny/client/epochs/vouching";
 import { verifyRead } from "@destiny/client/reads/certified-reader";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { saveHandover } from "../../configuration/chain-files.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";

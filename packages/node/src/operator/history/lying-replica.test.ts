@@ -1,4 +1,4 @@
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { type ReadScript, ScriptedEvents } from "@destiny/testkit/client/scripted-events";
 import { expect, onTestFinished, test } from "vitest";

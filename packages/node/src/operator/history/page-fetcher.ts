@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import { readNewest } from "@destiny/client/reads/read-newest";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { comparePositions, decodeSpan, encodeRequest, type Position } from "../../host/history/questions.ts";

@@ -1,12 +1,12 @@
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { savedTree, TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import {
   createExecutionState,
   type ExecutionState,
   type ExecutionStateOptions,
-} from "@destiny/core/replica/execution-state";
-import type { ExecutedRequest } from "@destiny/core/replica/executor";
-import { savedTree, TreeForm } from "@destiny/core/replica/tree-form";
+} from "@destiny/core/replica/execution/execution-state";
+import type { ExecutedRequest } from "@destiny/core/replica/execution/executor";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { toHex } from "@destiny/core/wire/hex";
 import {

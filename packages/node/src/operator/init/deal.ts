@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
-import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import { fromHex, toHex } from "@destiny/core/wire/hex";

@@ -3,8 +3,8 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const TIME = "docs/adr/agreed-time.md";
 const READS = "docs/adr/certified-reads.md";
 const STORE = "docs/key-value.md";
-const AGREED_TIME = "packages/core/src/replica/time/agreed-time.ts";
-const EVENT_SOURCE = "packages/core/src/replica/events/event-source.ts";
+const AGREED_TIME = "packages/core/src/replica/execution/time/agreed-time.ts";
+const EVENT_SOURCE = "packages/core/src/replica/state/events/event-source.ts";
 const READ_LOG = "packages/client/src/events/read-log.ts";
 const STATE_READS = "docs/adr/ordered-reads.md";
 const POLLS = "packages/core/src/replica/reads/polls.ts";
@@ -24,7 +24,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "applications-time-stale": {
     title: "gives a request the last agreed time, however old, instead of beginning a round",
     source: TIME,
-    file: "packages/core/src/replica/time/request-runner.ts",
+    file: "packages/core/src/replica/execution/request-runner.ts",
     find: "time?.isAvailable === true ? null : NO_TIME",
     replace: "time?.isAvailable === true ? time.now || null : NO_TIME",
     oracle: "S15 agreed time",
@@ -40,7 +40,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "applications-scheduled-twice": {
     title: "leaves a scheduled command in the state: a replica runs it again after a restart",
     source: TIME,
-    file: "packages/core/src/replica/time/schedule.ts",
+    file: "packages/core/src/replica/execution/time/schedule.ts",
     find: "this.#entries.delete(key);",
     oracle: "S16 schedule",
   },
@@ -55,7 +55,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "applications-schedule-waits": {
     title: "reads the clock only for requests: in an idle cluster no lease expires",
     source: TIME,
-    file: "packages/core/src/replica/time/clock-reader.ts",
+    file: "packages/core/src/replica/clock/clock-reader.ts",
     find: "!time.isAwaited || !clock.isUsable",
     replace: "time.deferred.size === 0 || !clock.isUsable",
     oracle: "L11 schedule",

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const MEMBERSHIP = "packages/core/src/replica/membership.ts";
+const MEMBERSHIP = "packages/core/src/replica/state/members/membership.ts";
 const ADMISSION = "packages/core/src/wire/admission.ts";
 const APPROVAL = "packages/core/src/wire/approval.ts";
 const CLIENT_CHECKS = "packages/core/src/wire/client-checks.ts";
@@ -29,7 +29,7 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "signer-approvals-not-sent": {
     title: "a replica asks for the admission of its new signer without the approvals",
     source,
-    file: "packages/core/src/replica/readmission.ts",
+    file: "packages/core/src/replica/epochs/readmission.ts",
     find: ", identities.approved);",
     replace: ");",
     test: [INTRUDER, "a lost external signer is replaced"],

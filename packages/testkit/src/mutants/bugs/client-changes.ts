@@ -3,14 +3,14 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const SOURCE = "docs/adr/client-changes.md";
 const TESTS = "packages/testkit/src/epochs/client-changes.test.ts";
 const FOLLOWING = "packages/client/src/epochs/following.test.ts";
-const RUNNER = "packages/core/src/replica/time/request-runner.ts";
+const RUNNER = "packages/core/src/replica/execution/request-runner.ts";
 
 /** Changes of clients and of access rules. */
 export const CLIENT_CHANGE_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "removal-not-executed": {
     title: "executes the requests of a removed key where anyone may submit",
     source: SOURCE,
-    file: "packages/core/src/replica/executor.ts",
+    file: "packages/core/src/replica/execution/executor.ts",
     find: "if (clientPolicy.removed?.has(identityOf(client)) === true) return false;",
     test: [TESTS, "a removed key loses its leases and its requests"],
   },
@@ -39,7 +39,7 @@ export const CLIENT_CHANGE_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "removal-waits-for-all": {
     title: "lets one member hold up a change of clients",
     source: SOURCE,
-    file: "packages/core/src/replica/epochs/epoch-state.ts",
+    file: "packages/core/src/replica/state/members/epoch-state.ts",
     find: "ready >= clients.readyNeeded",
     replace: "ready > clients.readyNeeded",
     test: [TESTS, "a change of clients does not wait for member"],

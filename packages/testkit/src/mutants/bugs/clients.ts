@@ -45,7 +45,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "session-evicted-without-floor": {
     ...SESSIONS,
     title: "evicts a session without raising its identity's floor, so its requests execute again",
-    file: "packages/core/src/replica/client-table.ts",
+    file: "packages/core/src/replica/state/clients/client-table.ts",
     find: "evicted.last = Math.max(evicted.last, floor);",
   },
   "client-takes-newest-from-one": {

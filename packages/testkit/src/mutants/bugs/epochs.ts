@@ -1,24 +1,24 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const SOURCE = "docs/adr/epochs.md";
-const EPOCH_STATE = "packages/core/src/replica/epochs/epoch-state.ts";
+const EPOCH_STATE = "packages/core/src/replica/state/members/epoch-state.ts";
 const LIES = "packages/testkit/src/epochs/lies.test.ts";
-const STEPS = "packages/core/src/replica/epochs/machine-steps.ts";
-const LEARNER = "packages/core/src/replica/epochs/learner.ts";
+const STEPS = "packages/core/src/replica/machine/machine-steps.ts";
+const LEARNER = "packages/core/src/replica/machine/learner.ts";
 
 /** Bugs that `destiny check --changes` has to notice. */
 const SIMULATED = plant("single-hybster", 3, {
   "epoch-rest-of-batch": {
     title: "executes the requests that follow the last Ready in its batch",
     source: "E1",
-    file: "packages/core/src/replica/executor.ts",
+    file: "packages/core/src/replica/execution/executor.ts",
     find: "if (this.#hasEnded) break;",
   },
   "epoch-state-not-final": {
     title: "signs a handover of the newest saved state, also if that is not the final one",
     source: "E1",
     protocol: "destiny",
-    file: "packages/core/src/replica/checkpointer.ts",
+    file: "packages/core/src/replica/checkpoints/checkpointer.ts",
     find: "return this.#isFinal(this.#checkpoint.seq) && form",
     replace: "return form",
     oracle: "E1 one end",
@@ -83,7 +83,7 @@ const SIMULATED = plant("single-hybster", 3, {
   "epoch-clients-forgotten": {
     title: "begins an epoch with an empty client table: a repeated request executes again",
     source: "S10, S11",
-    file: "packages/core/src/replica/execution-state.ts",
+    file: "packages/core/src/replica/execution/execution-state.ts",
     find: "    time.enterEpoch();",
     replace: "    time.enterEpoch();\n    clients.loadRecords([]);",
   },
@@ -192,15 +192,15 @@ const TESTED = plant("destiny", 3, {
   "epoch-stale-ready-held": {
     title: "keeps a Ready that is no longer awaited: its host's request for readmission is never proposed",
     source: "a real bug",
-    file: "packages/core/src/replica/host-requests.ts",
+    file: "packages/core/src/replica/intake/host-requests.ts",
     find: "if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);",
-    test: ["packages/core/src/replica/request-handler.test.ts", "a Ready that is no longer awaited"],
+    test: ["packages/core/src/replica/intake/request-handler.test.ts", "a Ready that is no longer awaited"],
   },
   "epoch-ready-served-by-old-request": {
     title:
       "ends the wait for a Ready at any request of its host: a primary blocks a change with old requests",
     source: "a real bug",
-    file: "packages/core/src/replica/host-request-waits.ts",
+    file: "packages/core/src/replica/intake/host-request-waits.ts",
     find: "request.withClient(name)",
     replace: "request",
     test: [
@@ -244,7 +244,7 @@ const TESTED = plant("destiny", 3, {
   "epoch-false-expiry": {
     title: "signs that any event has expired: after a change, a lying member makes a reader skip events",
     source: "S17",
-    file: "packages/core/src/replica/events/event-source.ts",
+    file: "packages/core/src/replica/state/events/event-source.ts",
     find: '(question.type === "expired" ? expired : count)',
     replace: "count",
     test: [LIES, "false clocks, bursts and false answers to reads"],

@@ -5,8 +5,8 @@ const RULES = `${TRUSTED}/readmission.test.ts`;
 const KEY_TABLES = "packages/node/src/host/driver/key-tables.ts";
 const CLUSTER = "packages/testkit/src/faults/readmission.test.ts";
 const TWO_IDENTITIES = "packages/testkit/src/faults/two-identities.test.ts";
-const MEMBERSHIP = "packages/core/src/replica/membership.ts";
-const MEMBERSHIP_TEST = "packages/core/src/replica/membership.test.ts";
+const MEMBERSHIP = "packages/core/src/replica/state/members/membership.ts";
+const MEMBERSHIP_TEST = "packages/core/src/replica/state/members/membership.test.ts";
 
 /** Trusted subsystems that lost their memory, and how they come back. */
 export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybster", 3, {

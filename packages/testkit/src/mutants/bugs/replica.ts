@@ -1,13 +1,13 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const EXECUTOR = "packages/core/src/replica/executor.ts";
-const CLIENT_TABLE = "packages/core/src/replica/client-table.ts";
-const REPLIES = "packages/core/src/replica/replies.ts";
-const CHECKPOINTS = "packages/core/src/replica/checkpoints.ts";
-const ANCHORS = "packages/core/src/replica/anchors.ts";
-const PROOFS = "packages/core/src/replica/execution-proofs.ts";
-const SUPERIOR = "packages/core/src/replica/superior.ts";
-const PROOFS_TEST = "packages/core/src/replica/execution-proofs.test.ts";
+const EXECUTOR = "packages/core/src/replica/execution/executor.ts";
+const CLIENT_TABLE = "packages/core/src/replica/state/clients/client-table.ts";
+const REPLIES = "packages/core/src/replica/replies/replies.ts";
+const CHECKPOINTS = "packages/core/src/replica/checkpoints/checkpoints.ts";
+const ANCHORS = "packages/core/src/replica/checkpoints/anchors.ts";
+const PROOFS = "packages/core/src/replica/replies/execution-proofs.ts";
+const SUPERIOR = "packages/core/src/replica/wiring/superior.ts";
+const PROOFS_TEST = "packages/core/src/replica/replies/execution-proofs.test.ts";
 const FIRST_VIEW = "packages/testkit/src/attacks/first-view.test.ts";
 
 /** Execution, clients, proofs and checkpoints. */
@@ -39,13 +39,16 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "H10; H13",
     file: CLIENT_TABLE,
     find: "if (nonce <= this.nonce(client)) return false;",
-    test: ["packages/core/src/replica/client-table.test.ts", "an assignment needs a higher nonce"],
+    test: [
+      "packages/core/src/replica/state/clients/client-table.test.ts",
+      "an assignment needs a higher nonce",
+    ],
   },
   "client-table-not-in-state": {
     title:
       "a page of the client table says nothing of the last timestamps: after a restart commands execute again",
     source: "H10; S13",
-    file: "packages/core/src/replica/client-record.ts",
+    file: "packages/core/src/replica/state/clients/client-record.ts",
     find: "writeClient(out, client).u48(record.last).u48(record.nonce);",
     replace: "writeClient(out, client).u48(0).u48(record.nonce);",
   },
@@ -75,7 +78,10 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: ANCHORS,
     find: "for (const seq of this.#openings.keys()) if (seq <= anchor.seq) newest = Math.max(newest, seq);",
     replace: "for (const seq of this.#openings.keys()) newest = Math.max(newest, seq);",
-    test: ["packages/core/src/replica/anchors.test.ts", "a peer's anchor covers the earlier own checkpoints"],
+    test: [
+      "packages/core/src/replica/checkpoints/anchors.test.ts",
+      "a peer's anchor covers the earlier own checkpoints",
+    ],
   },
   "checkpoint-share-lost": {
     title:
@@ -84,7 +90,10 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CHECKPOINTS,
     find: "      if (checkpoint.age <= 1) continue;",
     replace: "      if (checkpoint.age >= 1) continue;",
-    test: ["packages/core/src/replica/checkpoints.test.ts", "if a collector withholds the proof, the share"],
+    test: [
+      "packages/core/src/replica/checkpoints/checkpoints.test.ts",
+      "if a collector withholds the proof, the share",
+    ],
     protocol: "single-linear-hybster",
   },
   "checkpoint-collectors-differ": {
@@ -93,7 +102,10 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CHECKPOINTS,
     find: "      if (collectors.includes(collector)) continue;",
     replace: "      if (collectors.includes(collector) || this.#silentCollectors.has(collector)) continue;",
-    test: ["packages/core/src/replica/checkpoints.test.ts", "is asked together with the next one"],
+    test: [
+      "packages/core/src/replica/checkpoints/checkpoints.test.ts",
+      "is asked together with the next one",
+    ],
     protocol: "single-pbft",
   },
   "execution-share-lost": {
@@ -129,14 +141,14 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "status-for-status": {
     title: "answers a peer's status with its own",
     source: "L8",
-    file: "packages/core/src/replica/status-exchange.ts",
+    file: "packages/core/src/replica/peers/status-exchange.ts",
     find: "this.#orderer.pursue(from, status);",
     replace: "this.#orderer.pursue(from, status);\n    this.announce();",
   },
   "assign-to-nobody": {
     title: "lets a client move to a coordinator that does not exist",
     source: "DQBFT 3.2.6; S11",
-    file: "packages/core/src/replica/executor.ts",
+    file: "packages/core/src/replica/execution/executor.ts",
     find: "if (request.valid !== true || request.coordinator >= n ||",
     replace: "if (request.valid !== true ||",
   },
@@ -161,12 +173,12 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "statuses-kept": {
     title: "keeps every status that a peer sends",
     source: "S14",
-    file: "packages/core/src/replica/status-exchange.ts",
+    file: "packages/core/src/replica/peers/status-exchange.ts",
     find: "readonly #pulls = new Map<ReplicaId, number>();",
     replace: "readonly #pulls = new Map<ReplicaId, number>();\n  readonly #kept: Status[] = [];",
     more: [
       {
-        file: "packages/core/src/replica/status-exchange.ts",
+        file: "packages/core/src/replica/peers/status-exchange.ts",
         find: "this.#executedByPeer.set(from, status.executed);",
         replace: "this.#executedByPeer.set(from, status.executed);\n    this.#kept.push(status);",
       },

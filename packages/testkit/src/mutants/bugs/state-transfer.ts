@@ -1,14 +1,14 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const TRANSFER = "packages/core/src/replica/state-transfer";
+const TRANSFER = "packages/core/src/replica/checkpoints/transfer";
 const NEED = `${TRANSFER}/transfer-trigger.ts`;
-const GATHERING = `${TRANSFER}/gathering.ts`;
-const MANIFEST = `${TRANSFER}/manifest.ts`;
+const GATHERING = "packages/core/src/replica/checkpoints/released/gathering.ts";
+const MANIFEST = "packages/core/src/replica/checkpoints/released/manifest.ts";
 const TREE_TRANSFER = `${TRANSFER}/tree-collecting.ts`;
 const TREE = "packages/core/src/state-tree/state-tree.ts";
 const HOT_NODES = "packages/core/src/state-tree/hot-nodes.ts";
-const PARTS = "packages/core/src/replica/tree-parts.ts";
-const CHECKPOINTER = "packages/core/src/replica/checkpointer.ts";
+const PARTS = "packages/core/src/replica/state/tree/tree-parts.ts";
+const CHECKPOINTER = "packages/core/src/replica/checkpoints/checkpointer.ts";
 const DQBFT = "packages/core/src/ordering/dqbft/dqbft.ts";
 const SEQUENCER = "packages/core/src/ordering/dqbft/sequencer.ts";
 
@@ -26,7 +26,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "S10, installed state = certified state",
     file: GATHERING,
     find: "if (pageLeaf(index, bytes, this.#hash) !== digest) return false;",
-    test: ["packages/core/src/replica/state-transfer/gathering.test.ts", "a wrong page"],
+    test: ["packages/core/src/replica/checkpoints/released/gathering.test.ts", "a wrong page"],
   },
   "digests-unchecked": {
     title: "believes a peer's list of page digests",
@@ -35,7 +35,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "return rootFromPath(subtree, place, path, this.#hash) === this.anchor.proof.root;",
     replace:
       "return rootFromPath(subtree, place, path, this.#hash).length === this.anchor.proof.root.length;",
-    test: ["packages/core/src/replica/state-transfer/state-transfer.test.ts", "a liar is named"],
+    test: ["packages/core/src/replica/checkpoints/transfer/state-transfer.test.ts", "a liar is named"],
   },
   "node-unchecked": {
     title: "takes over parts of a state's tree that it has not compared with their digests",
@@ -57,7 +57,10 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "dqbft.md 5, a checkpoint is of the state after its slot",
     file: TREE,
     find: "if (page.owner !== this.#owner) return pageBytes.hasBytesAt(bytes, start, value);",
-    test: ["packages/core/src/replica/tree-form.test.ts", "a checkpoint has the state of its start"],
+    test: [
+      "packages/core/src/replica/checkpoints/forms/tree-form.test.ts",
+      "a checkpoint has the state of its start",
+    ],
   },
   "disk-believed": {
     title: "believes what the disk gives back of the state's tree",
@@ -72,7 +75,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/state-tree/garbage.ts",
     find: "if (id >= end) free.push(id);",
     replace: "free.push(id);",
-    test: ["packages/core/src/replica/tree-form.test.ts", "of an older checkpoint"],
+    test: ["packages/core/src/replica/checkpoints/forms/tree-form.test.ts", "of an older checkpoint"],
   },
   "node-shared": {
     title: "lets two places of the state's tree share what lies on the disk once",

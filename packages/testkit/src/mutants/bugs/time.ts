@@ -1,9 +1,9 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const AGREED_TIME = "packages/core/src/replica/time/agreed-time.ts";
-const AGREEMENT = "packages/core/src/replica/time/agreement.ts";
-const CLOCK_READER = "packages/core/src/replica/time/clock-reader.ts";
-const LOCAL_CLOCK = "packages/core/src/replica/time/local-clock.ts";
+const AGREED_TIME = "packages/core/src/replica/execution/time/agreed-time.ts";
+const AGREEMENT = "packages/core/src/replica/execution/time/agreement.ts";
+const CLOCK_READER = "packages/core/src/replica/clock/clock-reader.ts";
+const LOCAL_CLOCK = "packages/core/src/replica/execution/time/local-clock.ts";
 const LEASES = "packages/testkit/src/time/leases.test.ts";
 const READS = "docs/adr/certified-reads.md";
 const SOURCE = "docs/adr/agreed-time.md";
@@ -47,7 +47,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "deferred-request-ordered-again": {
     title: "takes a deferred request for a new one when its client repeats it",
     source: "S4",
-    file: "packages/core/src/replica/executor.ts",
+    file: "packages/core/src/replica/execution/executor.ts",
     find: "time?.deferred.lastOf(client) ?? 0",
     replace: "0",
     test: [EXECUTION, "a client's bundled and pipelined commands"],
@@ -55,14 +55,14 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "time-not-in-checkpoint": {
     title: "leaves the round and the deferred requests out of checkpoints",
     source: "S13",
-    file: "packages/core/src/replica/tree-form.ts",
+    file: "packages/core/src/replica/checkpoints/forms/tree-form.ts",
     find: "for (const each of this.#directParts) each.flush?.();",
     test: [CLUSTERS, "run once across a restart"],
   },
   "reading-awaited-alone": {
     title: "lets only its own replica wait for a reading: a primary that leaves it out keeps its view",
     source: SOURCE,
-    file: "packages/core/src/replica/time/reading-routes.ts",
+    file: "packages/core/src/replica/clock/reading-routes.ts",
     find: "if (repeats > 0) return port.broadcast(new Forward(request));",
     test: [CLUSTERS, "a primary that leaves out the reading"],
     protocol: "single-linear-hybster",
@@ -109,7 +109,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "time-stops-after-set-back": {
     title: "lets the elapsed time wait for clocks that were set back while the replicas were down",
     source: SOURCE,
-    file: "packages/core/src/replica/time/elapsed-time.ts",
+    file: "packages/core/src/replica/execution/time/elapsed-time.ts",
     find: "this.isSetBack(clock - offset) ? clock - this.#now : offset;",
     replace: "offset;",
     test: [LEASES, "the pending leases of a cluster of level 3"],

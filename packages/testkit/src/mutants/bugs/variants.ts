@@ -1,9 +1,9 @@
 import { type Edit, type PlantedBug, plant } from "../planted-bug.ts";
 
 const PARAMETERS = "packages/core/src/parameters.ts";
-const CLIENT_TABLE = "packages/core/src/replica/client-table.ts";
-const EXECUTOR = "packages/core/src/replica/executor.ts";
-const CHECKPOINTS = "packages/core/src/replica/checkpoints.ts";
+const CLIENT_TABLE = "packages/core/src/replica/state/clients/client-table.ts";
+const EXECUTOR = "packages/core/src/replica/execution/executor.ts";
+const CHECKPOINTS = "packages/core/src/replica/checkpoints/checkpoints.ts";
 const SEQUENCER = "packages/core/src/ordering/dqbft/sequencer.ts";
 const WATCH = "packages/core/src/ordering/suspicion/watch.ts";
 const TIMER = "packages/core/src/agreement/shared/view-change-timer.ts";

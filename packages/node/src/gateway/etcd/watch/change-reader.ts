@@ -1,6 +1,6 @@
 import { CursorTooOldError } from "@destiny/client/client-errors";
 import { invariant } from "@destiny/core/kernel/invariant";
-import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import {
   contains,
   type Interval,

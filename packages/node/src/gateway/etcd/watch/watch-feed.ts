@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import type { Interval } from "@destiny/core/service/key-value/bytes";
 import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
 import type { EtcdStore } from "../etcd-store.ts";

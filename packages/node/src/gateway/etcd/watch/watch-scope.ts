@@ -1,4 +1,4 @@
-import { passes } from "@destiny/core/replica/events/event-questions";
+import { passes } from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import { type Interval, intervalOfPrefix, joinBytes } from "@destiny/core/service/key-value/bytes";
 

@@ -1,4 +1,4 @@
-import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
 import type { EtcdStore } from "../etcd-store.ts";
 import type { WatchEvent } from "../messages.ts";

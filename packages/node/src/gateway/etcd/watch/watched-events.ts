@@ -1,4 +1,4 @@
-import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
 import type { GatewayEvents } from "../../backend/gateway-events.ts";
 import { etcdError } from "../errors.ts";

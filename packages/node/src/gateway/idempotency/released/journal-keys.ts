@@ -1,4 +1,4 @@
-import { isTemporaryRefusal } from "@destiny/core/replica/idempotency/temporary-outcome";
+import { isTemporaryRefusal } from "@destiny/core/replica/execution/temporary-outcome";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { type Answer, errorAnswer } from "../../http/answer.ts";
 import { HttpError, httpErrorOf } from "../../http/http-error.ts";

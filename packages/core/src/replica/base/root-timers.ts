@@ -1,0 +1,27 @@
+import type { TimerId } from "../../kernel/ids.ts";
+
+// The timers of a replica and of a learner.
+
+/** The status timer is always armed: an idle replica also reports its progress to its peers. */
+export const STATUS_TIMER: TimerId = 1;
+/** Expires when the replica should retransmit for the proofs that are still missing. */
+export const HELP_TIMER: TimerId = 2;
+export const BATCH_TIMER: TimerId = 3;
+export const TRANSFER_TIMER: TimerId = 4;
+/** Expires when the replica should do the next slice of the work of taking or serving a checkpoint. */
+export const TAKING_TIMER: TimerId = 5;
+/** Expires when the replica should read its clock for the agreed time. */
+export const TIME_TIMER: TimerId = 6;
+/** Expires when the replica should check the certified reads that are waiting. */
+export const READ_TIMER: TimerId = 7;
+
+/** The names under which recordings of simulations show these timers, by timer id. */
+export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
+  [STATUS_TIMER]: "status",
+  [HELP_TIMER]: "help",
+  [BATCH_TIMER]: "batch delay",
+  [TRANSFER_TIMER]: "state transfer",
+  [TAKING_TIMER]: "checkpoint",
+  [TIME_TIMER]: "clock reading",
+  [READ_TIMER]: "waiting reads",
+};

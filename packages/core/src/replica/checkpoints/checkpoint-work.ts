@@ -1,0 +1,75 @@
+import type { SequenceNumber } from "../../kernel/ids.ts";
+
+/**
+ * A command counts as at least this many bytes, because small commands take about as long to execute as
+ * commands of this size.
+ */
+const COMMAND_BYTES_MIN = 512;
+/**
+ * A background step counts as 4 MiB. A checkpoint hashes the pages that the steps have changed, and clients
+ * wait meanwhile.
+ */
+const STEP_BYTES = 4_194_304;
+/** A requested checkpoint comes at least this many slots after the previous checkpoint, whoever asks. */
+const REQUESTED_SLOTS_MIN = 16;
+
+/** What the disks demand of checkpoints. */
+interface DiskDemand {
+  hasDiskRefusal: boolean;
+  readonly account?: { readonly checkpointBytes: number } | undefined;
+}
+
+/**
+ * Measures the work that has executed since the last checkpoint, so that a busy cluster takes the next
+ * checkpoint before the period ends. This bounds the batches that replicas hold in memory and execute again
+ * after a restart. Every replica executes the same entries and resumes only from checkpoints, so all replicas
+ * find a checkpoint due after the same slot.
+ */
+export class CheckpointWork {
+  readonly #bytesMax: number;
+  readonly #quota: DiskDemand | undefined;
+  #bytes = 0;
+  #batchBytes = 0;
+  #slots = 0;
+  #lastSlot: SequenceNumber = 0;
+  #isRequested = false;
+
+  /** Without `bytesMax`, only requests and small disks make a checkpoint due. */
+  constructor(bytesMax: number = Number.POSITIVE_INFINITY, quota?: DiskDemand) {
+    this.#quota = quota;
+    this.#bytesMax = bytesMax;
+  }
+
+  get isCheckpointDue(): boolean {
+    if (this.#batchBytes >= (this.#quota?.account?.checkpointBytes ?? Number.POSITIVE_INFINITY)) return true;
+    return this.#bytes >= this.#bytesMax || (this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN);
+  }
+
+  /** Notes a client's request, which holds until the next checkpoint (docs/adr/requested-checkpoints.md). */
+  request(): void {
+    this.#isRequested = true;
+  }
+
+  /**
+   * Counts an executed entry: the size of its batch, and the numbers of commands and background steps that it
+   * ran.
+   */
+  add(batchBytes: number, commands: number, steps: number, slot: SequenceNumber): void {
+    if (slot !== this.#lastSlot) this.#slots += 1;
+    this.#lastSlot = slot;
+    this.#batchBytes += batchBytes;
+    this.#bytes += Math.max(batchBytes, commands * COMMAND_BYTES_MIN) + steps * STEP_BYTES;
+    if (this.#quota?.hasDiskRefusal !== true) return;
+    // Only checkpoints free deleted state, so an entry with a write that full disks have refused counts like a step.
+    this.#quota.hasDiskRefusal = false;
+    this.#bytes += STEP_BYTES;
+  }
+
+  /** Called when this replica takes a checkpoint, or installs the state of one. */
+  reset(): void {
+    this.#bytes = 0;
+    this.#batchBytes = 0;
+    this.#slots = 0;
+    this.#isRequested = false;
+  }
+}

@@ -1,0 +1,396 @@
+import type { Effect, Watermark } from "../../effects/effects.ts";
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import { InvariantViolation, invariant, present } from "../../kernel/invariant.ts";
+import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { Transit } from "../../kernel/transit.ts";
+import type { Orderer, Saved } from "../../ordering/orderer.ts";
+import type { Parameters } from "../../parameters.ts";
+import { HotNodes } from "../../state-tree/hot-nodes.ts";
+import type { NodeStore } from "../../state-tree/node-store.ts";
+import { Anchor } from "../../wire/anchor.ts";
+import type { Message } from "../../wire/messages.ts";
+import { CheckpointProof, CheckpointSig } from "../../wire/progress.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
+import type { HistoryObserver } from "../base/history-observer.ts";
+import { Anchors } from "./anchors.ts";
+import { Checkpoints } from "./checkpoints.ts";
+import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./forms/state-form.ts";
+import { isTreeOnDisk, TreeForm } from "./forms/tree-form.ts";
+import { type ProvenEntry, proveEntry } from "./proven-entry.ts";
+import { FlatForm } from "./released/flat-form.ts";
+import { StateForms, type StateFormsOptions } from "./state-forms.ts";
+import type { Collecting } from "./transfer/collecting.ts";
+import { Snapshots } from "./transfer/snapshots.ts";
+import { StateTransfer, type TransferProgress } from "./transfer/state-transfer.ts";
+import { TransferTrigger } from "./transfer/transfer-trigger.ts";
+import { TransferBase } from "./transfer-base.ts";
+
+/**
+ * Bytes of a checkpoint that are hashed and written in one slice, which takes one or two milliseconds. Slices
+ * are small because a command needs many consecutive events, and a slice can delay each of them.
+ */
+const SLICE_BYTES = 131_072;
+/** The slice size for writing changes early, between checkpoints. No timer drives those slices. */
+const EARLY_WRITE_BYTES = 524_288;
+/** Queued commands of at most this size are proposed even while the disk is behind. */
+const SMALL_QUEUE_BYTES = 16_384;
+/** Delay until the next slice, unless another event comes first. */
+const SLICE_DELAY = 1_000;
+
+export interface CheckpointerOptions extends StateFormsOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  readonly parameters: Parameters;
+  /** The store that holds the nodes of the state tree. */
+  readonly nodes: NodeStore;
+  readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
+  readonly jobs: Jobs;
+  /** Peers that have sent no status for two periods. */
+  readonly unheard: ReadonlySet<ReplicaId>;
+  readonly transit?: Transit | undefined;
+  readonly timer: TimerId;
+  /** The timer that continues a partly hashed checkpoint, or a partly read answer to a peer. */
+  readonly takingTimer: TimerId;
+  readonly history?: HistoryObserver | undefined;
+  readonly orderer: () => Orderer;
+  readonly push: (effect: Effect) => void;
+  /** Called when the slots up to `seq` are executed here and covered by a stable checkpoint. */
+  readonly covered: (seq: SequenceNumber) => void;
+  /**
+   * Called after a state transfer has set the client table and the service to their state after this slot.
+   */
+  readonly installed: (seq: SequenceNumber) => void;
+}
+
+/** A state to restart from, as an {@link Effect} of type `save-checkpoint` has saved it. */
+export interface RestoredCheckpoint {
+  readonly seq: SequenceNumber;
+  readonly pages: readonly Uint8Array[];
+  /** Earlier checkpoints that the disk still holds, oldest first. */
+  readonly older?: readonly OlderCheckpoint[];
+}
+
+/** A checkpoint whose digest is not known yet. */
+interface PendingCheckpoint {
+  readonly seq: SequenceNumber;
+  readonly part: Uint8Array;
+  readonly taking: Taking;
+}
+
+/**
+ * Manages checkpoints and state transfer (dqbft.md 5). `take` hashes and saves the state in slices.
+ * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of the proof, and `settle` truncates
+ * the log. `Snapshots` serves saved states. When `TransferTrigger` finds this replica too far behind,
+ * `StateTransfer` fetches a state.
+ */
+export class Checkpointer {
+  readonly #options: CheckpointerOptions;
+  readonly #nodes: HotNodes;
+  readonly #forms: StateForms;
+  #pending: PendingCheckpoint | null = null;
+  #isTimerSet = false;
+  #isBusy = false;
+  readonly #checkpoints: Checkpoints;
+  readonly #anchors: Anchors;
+  readonly #snapshots: Snapshots;
+  readonly #transfer: StateTransfer;
+  readonly #base: TransferBase;
+  readonly #trigger: TransferTrigger;
+  #checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null } = { seq: 0, root: null };
+  /** The orderer's part of a restored state. `start` hands it to the orderer. */
+  #restoredPart: Uint8Array | null = null;
+
+  constructor(options: CheckpointerOptions) {
+    const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard, transit } = options;
+    this.#options = options;
+    this.#nodes = new HotNodes(hash, options.nodes);
+    this.#forms = new StateForms(this.#nodes, options);
+    this.#base = new TransferBase({ hash, store: options.nodes, nodes: this.#nodes, forms: this.#forms });
+    this.#anchors = new Anchors(port, hash);
+    const proven = (proof: CheckpointProof): void => this.#anchors.onProof(proof);
+    const { orderWindow: window, checkpointPeriod: period } = parameters;
+    this.#checkpoints = new Checkpoints({ self, faults, port, jobs, window, period, unheard, proven });
+    const newest = (): Anchor | null => this.#anchors.newest;
+    this.#snapshots = new Snapshots({ port, newest, links: transit?.links, later: () => this.#setTimer() });
+    this.#trigger = new TransferTrigger(window, transit);
+    this.#transfer = new StateTransfer({
+      ...{ self, n: faults.n, port, timer, newest, transit },
+      delay: parameters.pullDelay,
+      executed: () => orderer().executed,
+      abandon: ({ written }) => this.#base.onAbandoned(written),
+      isBehind: () => options.nodes.isBehind,
+      collect: (anchor, before) => this.#base.collect(anchor, before, this.#checkpoint.seq),
+      install: (anchor, collected) => this.#install(anchor, collected),
+    });
+  }
+
+  /** Newest checkpoint taken here, or installed, and its digest. */
+  get checkpoint(): { readonly seq: SequenceNumber; readonly root: Digest | null } {
+    return this.#checkpoint;
+  }
+
+  /** The slot of the newest local checkpoint at or below a stable checkpoint. */
+  get settled(): SequenceNumber {
+    return this.#checkpoints.settled;
+  }
+
+  /**
+   * The digest of the tree with which the epoch has ended; null until a checkpoint at or after the end is
+   * saved.
+   */
+  get finalState(): Digest | null {
+    const form = this.#forms.current;
+    return this.#isFinal(this.#checkpoint.seq) && form instanceof TreeForm
+      ? (form.saved?.digest ?? null)
+      : null;
+  }
+
+  get anchors(): Anchors {
+    return this.#anchors;
+  }
+
+  /** The progress of the running state transfer; null if none runs. */
+  get transfer(): TransferProgress | null {
+    return this.#transfer.progress;
+  }
+
+  /** Whether a state transfer is running and has recently made progress. */
+  get isFetching(): boolean {
+    return this.#transfer.isMoving;
+  }
+
+  /** Proves a key's value at the newest stable checkpoint; null if that state is no map in a local tree. */
+  prove(key: Uint8Array): ProvenEntry | null {
+    const { service, hash } = this.#options;
+    const anchor = this.#anchors.newest;
+    if (service.moveInto === undefined || anchor === null) return null;
+    return proveEntry(key, anchor, this.#snapshots.at(anchor.seq), hash);
+  }
+
+  /** Whether `bytes` of queued commands must wait, because the disk is behind with writing the state. */
+  holds(bytes: number): boolean {
+    return bytes > SMALL_QUEUE_BYTES && this.#options.nodes.isBehind;
+  }
+
+  /**
+   * Whether a stable checkpoint proves that peers have executed more slots than this replica, or the next one
+   * is awaited to skip them.
+   */
+  get behind(): boolean {
+    if (this.#trigger.isReplayPaused) return true;
+    return Math.max(this.#checkpoints.settled, this.#anchors.stable) > this.#options.orderer().executed;
+  }
+
+  /** Whether a local checkpoint is not stable yet. */
+  get waiting(): boolean {
+    return this.#checkpoints.waiting;
+  }
+
+  /** Whether {@link settle} has work to do even after an event of the orderer that executes nothing. */
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
+  /** Begins the checkpoint after the executed slot `seq`. `part` is the orderer's part of the state. */
+  take(seq: SequenceNumber, part: Uint8Array): void {
+    this.#isBusy = true;
+    this.#hashSlice(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
+    this.#options.history?.onCheckpoint(seq, part);
+    const form = this.#forms.at(seq);
+    if (form instanceof TreeForm) form.forget(this.#base.takeOrphanIds());
+    this.#pending = { seq, part, taking: form.take(part) };
+    this.#hashSlice(SLICE_BYTES);
+  }
+
+  /**
+   * Does the next slice of the pending checkpoint, and of the answers to peers. Called when `takingTimer`
+   * expires.
+   */
+  proceed(): void {
+    this.#isTimerSet = false;
+    this.#snapshots.proceed();
+    this.#hashSlice(SLICE_BYTES);
+  }
+
+  /** Loads the saved state, directly after construction. Throws DecodeError if the state is invalid. */
+  restore({ seq, pages, older = [] }: RestoredCheckpoint): void {
+    const isFlat = this.#forms.current instanceof FlatForm && !isTreeOnDisk(pages);
+    const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#forms.restoreTree(seq, pages);
+    for (const each of isFlat && this.#forms.isTree(seq) ? [] : older) {
+      const form = this.#forms.isTree(each.seq) ? this.#forms.current : this.#forms.flat();
+      this.#snapshots.onSaved(each.seq, form.olderSnapshot(each, pages));
+    }
+    this.#snapshots.onSaved(seq, taken.snapshot);
+    // The checkpoint at slot 0 is the previous epoch's final state. Its orderer's part is void in this epoch.
+    if (seq === 0) return;
+    this.#restoredPart = part;
+    this.#checkpoint = { seq, root: taken.root };
+    this.#anchors.onTaken(seq, { part, ...taken.opening }, null);
+  }
+
+  /** Restores an anchor from this replica's log. */
+  recover(anchor: Anchor): void {
+    this.#forms.check(anchor);
+    this.#anchors.recover(anchor);
+  }
+
+  /** Signs a share for the restored checkpoint, and returns the state that the orderer restarts from. */
+  start(): Omit<Saved, "records"> {
+    const { seq, root } = this.#checkpoint;
+    if (root !== null) this.#checkpoints.startFrom(seq, root);
+    const part = this.#restoredPart;
+    this.#restoredPart = null;
+    return { part, anchor: this.#anchors.newest };
+  }
+
+  /** Handles a message of checkpointing or state transfer. Returns false for any other message. */
+  receive(from: ReplicaId, message: Message): boolean {
+    if (message instanceof Anchor) this.#onAnchor(from, message);
+    else if (message instanceof CheckpointSig) this.#checkpoints.onCheckpointSig(from, message);
+    else if (message instanceof CheckpointProof) this.#checkpoints.onCheckpointProof(message);
+    else if (message instanceof FetchState || message instanceof FetchNodes)
+      this.#snapshots.onFetch(from, message);
+    else if (message instanceof StateDigests || message instanceof StatePages)
+      this.#transfer.onAnswer(from, message);
+    else return false;
+    return true;
+  }
+
+  /** Called when an instance skips to a stable checkpoint above the executed slots. */
+  onOutrun(anchor: Anchor): void {
+    this.#isBusy = true;
+    if (this.#anchors.onAnchor(anchor)) this.#trigger.onOutrun(anchor);
+  }
+
+  /** Called when the timer of the state transfer expires. */
+  tick(): void {
+    this.#transfer.tick();
+  }
+
+  /** Resends the shares of checkpoints that are not stable yet. */
+  help(): void {
+    this.#checkpoints.tick();
+  }
+
+  /** Called once per status period, to do the periodic work of serving and fetching states. */
+  renew(): void {
+    this.#trigger.tick(this.#options.orderer().executed, this.#anchors.newest);
+    this.#snapshots.tick();
+    this.#transfer.renew();
+  }
+
+  /**
+   * Runs after events, outside any call of an instance: continues hashing, truncates the log below stable
+   * checkpoints, and starts a state transfer if one is needed.
+   */
+  settle(): void {
+    const { orderer, transit } = this.#options;
+    this.#nodes.check();
+    this.#forms.prepare(orderer().executed, EARLY_WRITE_BYTES);
+    if (this.#pending === null) this.#forms.current.writeEarly(EARLY_WRITE_BYTES);
+    else this.#hashSlice(SLICE_BYTES);
+    for (let coverage = this.#anchors.takeCoverage(); coverage; coverage = this.#anchors.takeCoverage()) {
+      this.#retireLog(orderer().stabilise(coverage.anchor, coverage.part));
+      this.#options.covered(coverage.seq);
+    }
+    const { executed } = orderer();
+    const isBehind = this.#anchors.stable > executed;
+    this.#isBusy = isBehind || this.#pending !== null || this.#forms.isWriting;
+    if (isBehind && this.#trigger.isUrgent(executed, this.#anchors.newest)) this.#transfer.start();
+    if (transit === undefined) return;
+    if (transit.missedBytes.size > 0) this.#weighReplay(executed);
+    transit.isFetchingState = this.#trigger.isReplayPaused || (isBehind && this.isFetching);
+  }
+
+  #weighReplay(executed: SequenceNumber): void {
+    const form = this.#forms.current;
+    if (form instanceof TreeForm && !this.#transfer.active)
+      this.#trigger.weigh(executed, this.#anchors.stable, form.saved?.length ?? 0);
+  }
+
+  /** Restores numbered pages, and converts them to a tree if `treeFrom` was since set at or below `seq`. */
+  #restoreFlat(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
+    const restored = this.#forms.current.restore(pages);
+    if (!this.#forms.isTree(seq)) return restored;
+    const taken = present(
+      this.#forms.at(seq).take(restored.part).advance(Number.POSITIVE_INFINITY),
+      "all of it",
+    );
+    this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...taken.saved, kept: [] } });
+    return { part: restored.part, taken };
+  }
+
+  #hashSlice(bytes: number): void {
+    if (this.#pending === null) return;
+    const { seq, part, taking } = this.#pending;
+    const taken = taking.advance(bytes);
+    if (taken === null) return this.#setTimer();
+    this.#pending = null;
+    this.#options.history?.onRoot(seq, taken.root);
+    this.#save(seq, taken, this.#isFinal(seq));
+    this.#checkpoints.onTaken(seq, taken.root);
+    this.#anchors.onTaken(seq, { part, ...taken.opening }, this.#checkpoints.proof);
+  }
+
+  #isFinal(seq: SequenceNumber): boolean {
+    return seq >= (this.#options.finalSeq?.() ?? Number.POSITIVE_INFINITY);
+  }
+
+  #setTimer(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
+    this.#options.port.setTimer(this.#options.takingTimer, SLICE_DELAY);
+  }
+
+  #save(seq: SequenceNumber, { root, saved, snapshot }: TakenState, first = false): void {
+    if (this.#transfer.progress === null) this.#base.release();
+    const kept = this.#snapshots.onSaved(seq, snapshot, this.#base.seq);
+    this.#checkpoint = { seq, root };
+    const loose = [...this.#transfer.written];
+    const nodes = loose.length > 0 && saved.nodes !== undefined && { nodes: { ...saved.nodes, loose } };
+    this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...saved, ...nodes, kept, first } });
+  }
+
+  #onAnchor(from: ReplicaId, anchor: Anchor): void {
+    if (!this.#anchors.onAnchor(anchor)) return this.#options.port.report(from, Misbehaviour.BadCertificate);
+    this.#checkpoints.onCheckpointProof(anchor.proof);
+  }
+
+  /**
+   * Installs a fetched state. Every page was verified against the certified root, so a failure here is a bug.
+   * The state is saved atomically before any record that depends on it: a crash leaves the old state or the
+   * new one.
+   */
+  #install(anchor: Anchor, collected: Collecting): void {
+    const { seq, proof, part } = anchor;
+    this.#pending = null;
+    const taken = this.#installState(anchor, collected);
+    invariant(taken.root === proof.root, `the state installed at slot ${seq} is not the certified one`);
+    this.#options.history?.onInstalled(seq);
+    this.#save(seq, taken, true);
+    this.#trigger.onInstalled();
+    this.#options.installed(seq);
+    this.#anchors.onTaken(seq, { part, ...taken.opening }, proof);
+    this.#retireLog(this.#options.orderer().stabilise(anchor, null));
+    this.#checkpoints.onInstalled(proof);
+  }
+
+  #installState(anchor: Anchor, collected: Collecting): TakenState {
+    try {
+      return this.#forms.of(anchor).install(anchor, collected);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      // f + 1 replicas certified these bytes, so the fault is in this software.
+      throw new InvariantViolation(`a certified state that this replica cannot read: ${error.message}`);
+    }
+  }
+
+  #retireLog(watermarks: readonly Watermark[]): void {
+    if (watermarks.length > 0) this.#options.push({ type: "retire", watermarks });
+  }
+}

@@ -1,0 +1,360 @@
+import { invariant } from "../../../kernel/invariant.ts";
+import type { Rules } from "../../../kernel/rules.ts";
+import type { PagedState } from "../../../service/service.ts";
+import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
+import { Branch, childrenOf, type Node } from "../../../state-tree/node.ts";
+import type { SavedNodes } from "../../../state-tree/node-store.ts";
+import type { Entry } from "../../../state-tree/page-bytes.ts";
+import { Sealing } from "../../../state-tree/sealing.ts";
+import { type Entries, type Replaced, StateTree, type TreeView } from "../../../state-tree/state-tree.ts";
+import { type Anchor, pageLeaf } from "../../../wire/anchor.ts";
+import { MerkleTree } from "../../../wire/merkle.ts";
+import { DecodeError, Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import type { ClientTable } from "../../state/clients/client-table.ts";
+import type { StateQuota } from "../../state/quota/state-quota.ts";
+import {
+  ClientPart,
+  type CopiedPart,
+  type DirectPart,
+  findPart,
+  PagedPart,
+  Part,
+  partKey,
+} from "../../state/tree/tree-parts.ts";
+import type { Collecting } from "../transfer/collecting.ts";
+import type { Snapshot } from "../transfer/snapshots.ts";
+import { TreeCollecting } from "../transfer/tree-collecting.ts";
+import { TreeSnapshot } from "../transfer/tree-snapshot.ts";
+import type { OlderCheckpoint, RestoredState, StateForm, TakenState, Taking } from "./state-form.ts";
+
+/** A saved checkpoint has two pages: the orderer's part, and a record with the id of the tree's root. */
+const OWN_PAGES = 2;
+/** Leaves under a checkpoint's root: the orderer's part and the tree. The flat form has many more. */
+export const TREE_LEAVES = 2;
+/** The first four bytes of page 1. In the flat form they hold the page count, which is never 0. */
+const TREE_MARK = 0;
+/**
+ * Changed nodes are written to the disk ahead of the next checkpoint once they exceed this size: 64 MiB. A
+ * higher limit takes more memory, but fewer branches are written twice.
+ */
+const CHANGED_BYTES_MAX = 67_108_864;
+/**
+ * Sealing proceeds at least this many times as fast as commands change pages. Otherwise large batches outrun
+ * the slices, unsealed pages pile up in memory, and the next checkpoint has to seal them all at once.
+ */
+const SEALED_PER_CHANGED = 2;
+
+/** Entries copied per slice during the migration from the flat form: a few milliseconds of work. */
+const ENTRIES_PER_SLICE = 256;
+
+const REUSED_KEY_BYTES_MAX = 64;
+/**
+ * The maximum size of a service's key and value below feature level 5. A larger entry fails its command, so
+ * the limit decides results.
+ */
+const EARLIER_ENTRY_BYTES_MAX = 524_278;
+
+/** The parts of the replicated state other than the orderer's part. */
+export interface StateParts {
+  readonly clients: ClientTable;
+  readonly members: PagedState;
+  readonly service: PagedState;
+  readonly direct?: readonly DirectPart[] | undefined;
+  readonly quota?: StateQuota | undefined;
+  /** Level 1 if absent. */
+  readonly rules?: Rules | undefined;
+}
+
+/**
+ * The state as a tree of small pages. The cost of hashing, saving and transferring a checkpoint is
+ * proportional to the changes. A checkpoint's root covers two leaves: the orderer's part and the tree.
+ */
+export class TreeForm implements StateForm {
+  readonly #nodes: HotNodes;
+  readonly #tree: StateTree;
+  readonly #parts: readonly CopiedPart[];
+  readonly #directParts: readonly DirectPart[];
+  readonly #service: PagedState;
+  /** The part of the tree that holds the service's entries, if the service's state is a map. */
+  readonly #serviceEntries: PartEntries;
+  /** The root of the tree at the newest checkpoint. */
+  #checkpointRoot: Branch | null = null;
+  /** Nodes that were replaced since the newest checkpoint. The next checkpoint lists them as dropped. */
+  #replacedNodes: readonly Replaced[] = [];
+  /** Ids of nodes that are on the disk but in no tree. */
+  #orphanIds: readonly number[] = [];
+  /** The running early write of changes, ahead of the next checkpoint. */
+  #earlyWrite: Sealing | null = null;
+  /** The tree's `changedBytes` at the previous slice of sealing. */
+  #changedAtSlice = 0;
+
+  /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
+  constructor(
+    nodes: HotNodes,
+    { clients, members, service, direct = [], quota, rules }: StateParts,
+    isNext = false,
+  ) {
+    this.#nodes = nodes;
+    this.#tree = new StateTree(nodes);
+    this.#directParts = quota === undefined ? direct : [...direct, quota];
+    this.#service = service;
+    const entryBytesMax = rules?.largeValues ? undefined : EARLIER_ENTRY_BYTES_MAX;
+    this.#serviceEntries = new PartEntries(this.#tree, Part.Map, entryBytesMax);
+    quota?.attach(this.#tree, this.#serviceEntries);
+    const parts: CopiedPart[] = [
+      new ClientPart(clients, this.#tree),
+      new PagedPart(Part.Members, members, this.#tree),
+    ];
+    if (service.moveInto === undefined) parts.push(new PagedPart(Part.Pages, service, this.#tree));
+    this.#parts = parts;
+    if (!isNext) this.begin();
+  }
+
+  /** Copies a slice of the service's entries into the tree before the switch, so that the switch is short. */
+  prepare(bytes: number): void {
+    this.#service.copyInto?.(this.#serviceEntries, ENTRIES_PER_SLICE);
+    this.writeEarly(bytes);
+  }
+
+  /** Switches the service to keeping its entries in the tree. */
+  begin(): void {
+    this.#service.moveInto?.(this.#serviceEntries);
+    this.#openDirectParts();
+  }
+
+  /** The root of the tree at the newest checkpoint; null before the first. */
+  get saved(): Branch | null {
+    return this.#checkpointRoot;
+  }
+
+  take(part: Uint8Array): Taking {
+    this.#earlyWrite = null;
+    for (const each of this.#parts) each.copyToTree(this.#checkpointRoot === null);
+    for (const each of this.#directParts) each.flush?.();
+    const root = this.#captureRoot();
+    const replaced = this.#replacedNodes;
+    this.#replacedNodes = [];
+    const orphanIds = this.#orphanIds;
+    this.#orphanIds = [];
+    const sealing = new Sealing(root, this.#nodes);
+    return {
+      advance: (bytes) =>
+        sealing.advance(this.#paced(bytes))
+          ? this.#takenState(part, root, { dropped: idsOf(replaced).concat(orphanIds) })
+          : null,
+    };
+  }
+
+  /**
+   * Writes about `bytes` bytes of changes to the disk, once the changes have exceeded `CHANGED_BYTES_MAX`.
+   */
+  writeEarly(bytes: number): void {
+    const slice = this.#paced(bytes);
+    if (this.#earlyWrite === null && this.#tree.changedBytes > CHANGED_BYTES_MAX)
+      this.#earlyWrite = new Sealing(this.#captureRoot(), this.#nodes);
+    if (this.#earlyWrite?.advance(slice) === true) this.#earlyWrite = null;
+  }
+
+  /** Whether {@link writeEarly} has begun to write changes and has not finished. */
+  get isWritingEarly(): boolean {
+    return this.#earlyWrite !== null;
+  }
+
+  /** Marks unreferenced nodes on the disk, so that the next checkpoint drops them. */
+  forget(ids: readonly number[]): void {
+    this.#orphanIds = [...this.#orphanIds, ...ids];
+  }
+
+  restore(pages: readonly Uint8Array[]): RestoredState {
+    const [part, record] = pages;
+    if (part === undefined || record === undefined || !isTreeOnDisk(pages))
+      throw new DecodeError("a state that is no tree");
+    const root = this.#nodes.rootAt(rootIn(record));
+    this.#adoptRoot(root);
+    return { part, taken: this.#takenState(part, root, { dropped: [] }) };
+  }
+
+  olderSnapshot({ pages }: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot {
+    const [, record = newest[1]] = [...pages].map((page) => page ?? undefined);
+    if (record === undefined) throw new DecodeError("a state that is no tree");
+    return new TreeSnapshot(this.#nodes.rootAt(rootIn(record)), this.#nodes);
+  }
+
+  install({ part }: Anchor, collected: Collecting): TakenState {
+    invariant(collected instanceof TreeCollecting, "the collected state must be a tree");
+    const { root } = collected;
+    this.#earlyWrite = null;
+    this.#replacedNodes = [];
+    this.#orphanIds = [];
+    this.#adoptRoot(root);
+    return this.#takenState(part, root, keepOnly(collected, this.#nodes));
+  }
+
+  /**
+   * The size of the next slice of sealing: `bytes`, or more if commands have changed many pages since the
+   * previous slice.
+   */
+  #paced(bytes: number): number {
+    const growth = this.#tree.changedBytes - this.#changedAtSlice;
+    this.#changedAtSlice = this.#tree.changedBytes;
+    return Math.max(bytes, SEALED_PER_CHANGED * growth);
+  }
+
+  #captureRoot(): Branch {
+    this.#changedAtSlice = 0;
+    const { root, replaced } = this.#tree.capture();
+    this.#replacedNodes = this.#replacedNodes.concat(replaced);
+    return root;
+  }
+
+  #adoptRoot(root: Branch): void {
+    this.#tree.adopt(root);
+    for (const each of this.#parts) each.load(findPart(this.#tree.part(each.part)));
+    this.#openDirectParts();
+  }
+
+  #openDirectParts(): void {
+    for (const each of this.#directParts) each.open(new PartEntries(this.#tree, each.part));
+  }
+
+  #takenState(part: Uint8Array, root: Branch, gone: Pick<SavedNodes, "dropped" | "only">): TakenState {
+    invariant(root.digest !== null, "the tree must be sealed");
+    const tree = new MerkleTree([pageLeaf(0, part, this.#nodes.hash), root.digest], this.#nodes.hash);
+    this.#checkpointRoot = root;
+    return {
+      root: tree.root,
+      opening: { pageCount: TREE_LEAVES, path: tree.path(0) },
+      saved: savedTree(part, root.id, { end: this.#nodes.end, ...gone }),
+      snapshot: new TreeSnapshot(root, this.#nodes),
+    };
+  }
+}
+
+/** Builds the data that the disk must save for a checkpoint whose tree has the root `rootId`. */
+export function savedTree(part: Uint8Array, rootId: number, nodes: SavedNodes): TakenState["saved"] {
+  const pages = [part, new Writer(10).u32(TREE_MARK).u48(rootId).finish()];
+  return { pages: pages.map((bytes, index) => ({ index, bytes })), pageCount: OWN_PAGES, nodes };
+}
+
+/**
+ * Builds the data that the disk must save for a fetched tree. `before` is the saved tree whose nodes the
+ * transfer has reused, if no other node was written since. The cost is then proportional to the difference
+ * between the two trees.
+ */
+export function savedTransfer(
+  part: Uint8Array,
+  collected: TreeCollecting,
+  before: Branch | null,
+  nodes: HotNodes,
+): TakenState["saved"] {
+  const gone = before === null ? keepOnly(collected, nodes) : { dropped: unusedBy(collected, before, nodes) };
+  return savedTree(part, collected.root.id, { end: nodes.end, ...gone });
+}
+
+/**
+ * The nodes of the tree `before`, and the nodes that the transfer has written, which the fetched tree does
+ * not contain.
+ */
+function unusedBy({ root, written }: TreeCollecting, before: Branch, nodes: HotNodes): number[] {
+  const unused = new Set(written);
+  const shared = new Set<number>();
+  walk(nodes, root, ({ id }) => {
+    const isWritten = unused.delete(id);
+    if (!isWritten) shared.add(id);
+    return isWritten;
+  });
+  walk(nodes, before, ({ id }) => {
+    if (!shared.has(id)) unused.add(id);
+    return !shared.has(id);
+  });
+  return [...unused];
+}
+
+/** Tells the disk to keep only the nodes of the fetched tree. */
+function keepOnly({ numbers, root }: TreeCollecting, nodes: HotNodes): Pick<SavedNodes, "dropped" | "only"> {
+  return { dropped: [], only: numbers ?? idsBelow(nodes, root) };
+}
+
+/** Whether the pages of a saved checkpoint are in the tree form, and not in the flat form. */
+export function isTreeOnDisk([, record]: readonly Uint8Array[]): boolean {
+  return record !== undefined && record.length >= 4 && new Reader(record).u32() === TREE_MARK;
+}
+
+/** Reads the id of the tree's root from page 1 of a saved checkpoint. Throws {@link DecodeError}. */
+export function rootIn(record: Uint8Array): number {
+  const input = new Reader(record);
+  if (input.u32() !== TREE_MARK) throw new DecodeError("a state that is no tree");
+  const id = input.u48();
+  input.end();
+  return id;
+}
+
+function idsOf(nodes: readonly Replaced[]): number[] {
+  return nodes.map((node) => (typeof node === "number" ? node : node.id)).filter((id) => id > 0);
+}
+
+/** The ids of all nodes of a tree, ascending. */
+function idsBelow(nodes: HotNodes, root: Branch): Float64Array {
+  const ids: number[] = [];
+  walk(nodes, root, ({ id }) => ids.push(id) > 0);
+  return Float64Array.from(ids).sort();
+}
+
+/** Visits a node, and its descendants if `visit` returns true. */
+function walk(nodes: HotNodes, node: Node, visit: (node: Node) => boolean): void {
+  if (!visit(node) || !(node instanceof Branch)) return;
+  for (const [, child] of childrenOf(nodes.cellsOf(node), node.depth)) walk(nodes, child, visit);
+}
+
+/**
+ * A view of the tree's entries that belong to one part of the state. Its keys lack the part's prefix byte.
+ */
+export class PartEntries implements Entries {
+  readonly tree: TreeView;
+  /** Called before each write while a quota watches the entries. `value` is undefined for a deletion. */
+  onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null = null;
+  readonly #tree: StateTree;
+  readonly #part: Part;
+  readonly #entryBytesMax: number;
+  /** One array for each length of a short key, because making an array takes longer than filling it. */
+  readonly #reusedKeys = new Array<Uint8Array | undefined>(REUSED_KEY_BYTES_MAX + 1);
+
+  constructor(tree: StateTree, part: Part, entryBytesMax: number = Number.POSITIVE_INFINITY) {
+    this.#tree = tree;
+    this.#entryBytesMax = entryBytesMax;
+    this.#part = part;
+    this.tree = tree.viewOf(part);
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    return this.#tree.get(this.#keyOf(key));
+  }
+
+  put(key: Uint8Array, value: Uint8Array): boolean {
+    if (key.length + value.length > this.#entryBytesMax) invariant(false, "an entry must fit into a page");
+    this.onWrite?.(key, value);
+    return this.#tree.put(this.#keyOf(key), value);
+  }
+
+  delete(key: Uint8Array): boolean {
+    this.onWrite?.(key, undefined);
+    return this.#tree.delete(this.#keyOf(key));
+  }
+
+  *entries(): Generator<Entry> {
+    for (const { key, value } of this.#tree.part(this.#part)) yield { key: key.subarray(1), value };
+  }
+
+  /**
+   * The key in the tree. The result is valid until the next call, which suffices because the tree copies what
+   * it keeps.
+   */
+  #keyOf(key: Uint8Array): Uint8Array {
+    if (key.length > REUSED_KEY_BYTES_MAX) return partKey(this.#part, key);
+    const full = this.#reusedKeys[key.length] ?? partKey(this.#part, key);
+    this.#reusedKeys[key.length] = full;
+    for (let i = 0; i < key.length; i += 1) full[1 + i] = key[i] as number;
+    return full;
+  }
+}

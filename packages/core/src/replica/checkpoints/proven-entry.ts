@@ -1,0 +1,85 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { DELETION_KEY } from "../../service/key-value/pending-deletion.ts";
+import { findEntry } from "../../state-tree/page-bytes.ts";
+import { type EntryProof, verifyProof } from "../../state-tree/proof.ts";
+import { type Anchor, pageLeaf } from "../../wire/anchor.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { rootFromPath } from "../../wire/merkle.ts";
+import { CheckpointProof } from "../../wire/progress.ts";
+import { DecodeError, Reader } from "../../wire/reader.ts";
+import type { Hash } from "../../wire/value.ts";
+import { Writer } from "../../wire/writer.ts";
+import { Part, partKey } from "../state/tree/tree-parts.ts";
+import type { Snapshot } from "./transfer/snapshots.ts";
+import { TreeSnapshot } from "./transfer/tree-snapshot.ts";
+
+/** Upper bound on the number of branches between the root and a page. */
+const BRANCHES_MAX = 64;
+
+/**
+ * An entry of the replicated state at a stable checkpoint, with a proof that the cluster's public keys
+ * verify.
+ */
+export interface ProvenEntry {
+  readonly checkpoint: CheckpointProof;
+  /**
+   * The digest of the orderer's part. The checkpoint's root covers this digest and the root of the state
+   * tree.
+   */
+  readonly part: Digest;
+  readonly entry: EntryProof;
+}
+
+/**
+ * Proves the service's value for a key at a stable checkpoint; null if the snapshot is missing or not a tree,
+ * or still has keys that the store has deleted.
+ */
+export function proveEntry(
+  key: Uint8Array,
+  anchor: Anchor,
+  snapshot: Snapshot | null,
+  hash: Hash,
+): ProvenEntry | null {
+  if (!(snapshot instanceof TreeSnapshot)) return null;
+  const deletion = partKey(Part.Map, DELETION_KEY);
+  if (findEntry(snapshot.prove(deletion).page, deletion) >= 0) return null;
+  const part = pageLeaf(0, anchor.part, hash);
+  return { checkpoint: anchor.proof, part, entry: snapshot.prove(partKey(Part.Map, key)) };
+}
+
+export function encodeProvenEntry({ checkpoint, part, entry }: ProvenEntry): Uint8Array {
+  const { seq, root, aggregate } = checkpoint;
+  const out = new Writer(4_096).u48(seq).digest(root).bytes(aggregate).digest(part);
+  out.u32(entry.branches.length);
+  for (const branch of entry.branches) out.bytes(branch);
+  return out.bytes(entry.page).finish();
+}
+
+/** Throws {@link DecodeError}. */
+export function decodeProvenEntry(bytes: Uint8Array): ProvenEntry {
+  const input = new Reader(bytes);
+  const [seq, root] = [input.u48(), input.digest()];
+  const checkpoint = new CheckpointProof({ seq, root, aggregate: input.bytes(LIMITS.certificateBytesMax) });
+  const part = input.digest();
+  const branches = Array.from({ length: input.count(BRANCHES_MAX, 4) }, () => input.bytes(input.remaining));
+  const page = input.bytes(input.remaining);
+  input.end();
+  return { checkpoint, part, entry: { branches, page } };
+}
+
+/**
+ * Returns the proven value for a key of the service, or undefined if the key is proven absent. Throws {@link
+ * DecodeError} if the proof is invalid. The caller must verify the checkpoint's certificate.
+ */
+export function openProvenEntry(
+  { checkpoint, part, entry }: ProvenEntry,
+  key: Uint8Array,
+  hash: Hash,
+): Uint8Array | undefined {
+  const [top] = entry.branches;
+  if (top === undefined) throw new DecodeError("a proof without a tree");
+  const root = hash(top);
+  if (rootFromPath(root, { index: 1, count: 2 }, [part], hash) !== checkpoint.root)
+    throw new DecodeError("a proof of another checkpoint");
+  return verifyProof(entry, partKey(Part.Map, key), { root, hash });
+}

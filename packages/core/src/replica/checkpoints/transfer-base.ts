@@ -1,0 +1,69 @@
+import type { SequenceNumber } from "../../kernel/ids.ts";
+import type { HotNodes } from "../../state-tree/hot-nodes.ts";
+import type { Branch } from "../../state-tree/node.ts";
+import type { NodeStore } from "../../state-tree/node-store.ts";
+import type { Anchor } from "../../wire/anchor.ts";
+import type { Hash } from "../../wire/value.ts";
+import { TreeForm } from "./forms/tree-form.ts";
+import { FlatForm } from "./released/flat-form.ts";
+import type { StateForms } from "./state-forms.ts";
+import type { Collecting } from "./transfer/collecting.ts";
+import { indexLeft } from "./transfer/left-nodes.ts";
+import { TreeCollecting } from "./transfer/tree-collecting.ts";
+
+interface TransferBaseOptions {
+  readonly hash: Hash;
+  readonly store: NodeStore;
+  readonly nodes: HotNodes;
+  readonly forms: StateForms;
+}
+
+/** The local nodes that a state transfer need not fetch: those of a checkpoint, and of earlier attempts. */
+export class TransferBase {
+  readonly #options: TransferBaseOptions;
+  /** The local checkpoint at the start of the transfer. */
+  #checkpoint: { readonly seq: SequenceNumber; readonly root: Branch | null } | null = null;
+  /** Ids of nodes on the disk that belong to no checkpoint, left by an unfinished transfer. */
+  #orphanIds: readonly number[];
+
+  constructor(options: TransferBaseOptions) {
+    this.#options = options;
+    this.#orphanIds = options.store.left;
+  }
+
+  /** The slot of the checkpoint that must stay on the disk, because the new state reuses its nodes. */
+  get seq(): SequenceNumber | null {
+    return this.#checkpoint?.seq ?? null;
+  }
+
+  /**
+   * Prepares to fetch an anchor's state. `seq` is the slot of the newest local checkpoint. The local form is
+   * not switched yet, as execution continues.
+   */
+  collect(anchor: Anchor, before: Collecting | null, seq: SequenceNumber): Collecting {
+    const { hash, store, nodes, forms } = this.#options;
+    const form = forms.current;
+    if (before === null) this.#checkpoint = { seq, root: form instanceof TreeForm ? form.saved : null };
+    if (form instanceof FlatForm && !forms.isTreeAt(anchor)) return form.collect(anchor, before);
+    const ids = this.takeOrphanIds();
+    const left = { ids, found: indexLeft(store, ids, hash) };
+    return new TreeCollecting({ anchor, before, nodes, own: this.#checkpoint?.root ?? null, left });
+  }
+
+  /** Allows the checkpoint to be deleted. Called while no transfer runs. */
+  release(): void {
+    this.#checkpoint = null;
+  }
+
+  /** Remembers the nodes that an abandoned transfer has written. */
+  onAbandoned(written: readonly number[]): void {
+    this.#orphanIds = written;
+  }
+
+  /** Returns the nodes of an unfinished transfer once. The caller reuses or deletes them. */
+  takeOrphanIds(): readonly number[] {
+    const ids = this.#orphanIds;
+    this.#orphanIds = [];
+    return ids;
+  }
+}

@@ -1,0 +1,276 @@
+import { hash } from "node:crypto";
+import { ModelState, pagesOf } from "@destiny/testkit/state/model-state";
+import { expect, test } from "vitest";
+import type { Effect } from "../../../effects/effects.ts";
+import { Port } from "../../../effects/port.ts";
+import { ROOT } from "../../../kernel/ids.ts";
+import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import { UNMEASURED_LINKS } from "../../../kernel/peer-links.ts";
+import type { Transit } from "../../../kernel/transit.ts";
+import { DIGESTS_MAX, FetchState, StateDigests, StatePages } from "../../../wire/state-transfer.ts";
+import { FlatCollecting } from "../released/flat-collecting.ts";
+import { StateTransfer } from "./state-transfer.ts";
+
+const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
+
+const TIMER = 4;
+
+interface Asked {
+  readonly to: number;
+  readonly request: FetchState;
+}
+
+/** A replica that fetches, with its peers played by the test. */
+class Stage {
+  readonly transfer: StateTransfer;
+  readonly installed: { seq: number; pages: readonly string[] }[] = [];
+  newest: ModelState;
+  executed = 0;
+  own: ModelState | null = null;
+  readonly #asked: Asked[] = [];
+  readonly #accused: number[] = [];
+
+  constructor(state: ModelState, n = 4, transit?: Transit) {
+    this.newest = state;
+    const port = new Port({ push: (effect) => this.#onEffect(effect) }, ROOT);
+    this.transfer = new StateTransfer({
+      ...{ self: 0, n, port, timer: TIMER, delay: 200_000, transit },
+      executed: () => this.executed,
+      newest: () => this.newest.anchor,
+      collect: (anchor, before) =>
+        new FlatCollecting({
+          anchor,
+          before,
+          hash: digestOf,
+          own: (index) => this.own?.pages[index] ?? null,
+        }),
+      install: ({ seq }, collected) => {
+        this.installed.push({ seq, pages: (collected as FlatCollecting).pages().map(digestOf) });
+        this.executed = seq;
+      },
+    });
+  }
+
+  /** What was asked since the last time. */
+  asked(): Asked[] {
+    return this.#asked.splice(0);
+  }
+
+  /** Who was accused since the last time. */
+  accused(): number[] {
+    return this.#accused.splice(0);
+  }
+
+  answer({ to, request }: Asked, state: ModelState = this.newest): void {
+    const { seq, ticket, first, pieces } = request;
+    if (pieces.length === 0) this.transfer.onAnswer(to, state.digests(ticket, first));
+    else this.transfer.onAnswer(to, new StatePages({ seq, ticket, pieces: state.pieces(pieces) }));
+  }
+
+  /** Answers whatever is asked, until nothing is. */
+  answerAll(state: ModelState = this.newest): number {
+    let answered = 0;
+    for (let asked = this.asked(); asked.length > 0; asked = this.asked()) {
+      for (const each of asked) this.answer(each, state);
+      answered += asked.length;
+    }
+    return answered;
+  }
+
+  decline({ to, request }: Asked): void {
+    const { seq, ticket, first } = request;
+    const nothing = { digests: [], path: [], shape: new Uint8Array(0) };
+    this.transfer.onAnswer(to, new StateDigests({ seq, ticket, first, ...nothing }));
+  }
+
+  ticks(count: number): void {
+    for (let i = 0; i < count; i += 1) this.transfer.tick();
+  }
+
+  expectInstalled(state: ModelState): void {
+    expect(this.transfer.progress).toBeNull();
+    expect(this.installed.map(({ seq }) => seq)).toEqual([state.seq]);
+    const differing = state.pages.filter(
+      (bytes, index) => this.installed[0]?.pages[index] !== digestOf(bytes),
+    );
+    expect(differing).toHaveLength(0);
+  }
+
+  #onEffect(effect: Effect): void {
+    if (effect.type === "report") {
+      expect(effect.reason).toBe(Misbehaviour.WrongState);
+      this.#accused.push(effect.peer);
+    } else if (effect.type === "send" && effect.message instanceof FetchState) {
+      this.#asked.push({ to: effect.to, request: effect.message });
+    }
+  }
+}
+
+const small = new ModelState(digestOf, 8, pagesOf(6, 100));
+const large = new ModelState(digestOf, 8, pagesOf(2 * DIGESTS_MAX + 10, 2_000));
+
+test.each([
+  ["small", small],
+  ["large", large],
+])("a %s state is fetched and installed once, as a whole", (_name, state) => {
+  const stage = new Stage(state);
+  stage.transfer.start();
+  expect(stage.transfer.progress).toEqual({ seq: 8, pagesDone: 0, pages: 0 });
+  stage.answerAll();
+  stage.expectInstalled(state);
+  expect(stage.transfer.progress).toBeNull();
+});
+
+test("pages that the replica has are not fetched, and an equal state needs only digests", () => {
+  const stage = new Stage(small);
+  stage.own = small;
+  stage.transfer.start();
+  expect(stage.answerAll()).toBeLessThanOrEqual(3);
+  stage.expectInstalled(small);
+});
+
+test("nothing is fetched that is not ahead of us, and the transfer ends when logs were quicker", () => {
+  const stage = new Stage(small);
+  stage.executed = 8;
+  stage.transfer.start();
+  expect(stage.transfer.active).toBe(false);
+  stage.executed = 3;
+  stage.transfer.start();
+  expect(stage.transfer.active).toBe(true);
+  stage.executed = 8;
+  stage.ticks(1);
+  expect(stage.transfer.active).toBe(false);
+  expect(stage.installed).toEqual([]);
+});
+
+test("several sources share a transfer, and pages that one withholds are requested from another", () => {
+  const stage = new Stage(large);
+  stage.transfer.start();
+  const sources = new Set<number>();
+  let silent = 0;
+  for (let round = 0; round < 400 && stage.transfer.active; round += 1) {
+    for (const asked of stage.asked()) {
+      sources.add(asked.to);
+      if (asked.to === 2 && asked.request.pieces.length > 0) silent += 1;
+      else stage.answer(asked);
+    }
+    stage.transfer.renew();
+    if (round % 4 === 3) stage.ticks(1);
+  }
+  expect([...sources].sort()).toEqual([1, 2, 3]);
+  expect(silent).toBeGreaterThan(1);
+  stage.expectInstalled(large);
+});
+
+test("a late answer is accepted, and an unrequested answer is not", () => {
+  const stage = new Stage(small, 2);
+  stage.transfer.start();
+  const [first] = stage.asked() as [Asked];
+  stage.transfer.onAnswer(1, small.digests(first.request.ticket + 1));
+  stage.transfer.onAnswer(3, small.digests(first.request.ticket));
+  expect(stage.asked()).toEqual([]);
+  stage.ticks(6);
+  stage.answer(first);
+  stage.answerAll();
+  stage.expectInstalled(small);
+});
+
+test("a liar is named, and not asked again while there is anybody else", () => {
+  const stage = new Stage(small);
+  stage.transfer.start();
+  const asked = stage.asked();
+  const [liar] = asked as [Asked];
+  const digests = small.leaves.with(3, "x".repeat(32));
+  stage.transfer.onAnswer(liar.to, new StateDigests({ ...small.digests(liar.request.ticket), digests }));
+  expect(stage.accused()).toEqual([liar.to]);
+  for (const other of asked.slice(1)) stage.answer(other);
+  const next = stage.asked();
+  expect(next.map(({ to }) => to)).not.toContain(liar.to);
+  const [pages] = next as [Asked];
+  const { seq, ticket } = pages.request;
+  stage.transfer.onAnswer(pages.to, new StatePages({ seq, ticket, pieces: [] }));
+  expect(stage.accused()).toEqual([pages.to]);
+  expect(stage.installed).toEqual([]);
+  stage.transfer.renew();
+  stage.ticks(1);
+  stage.answerAll();
+  stage.expectInstalled(small);
+});
+
+test("if no source has the state, the transfer turns to a newer one and reuses the fetched pages", () => {
+  const stage = new Stage(large, 3);
+  stage.transfer.start();
+  for (const asked of stage.asked()) stage.answer(asked);
+  for (let round = 0; round < 2; round += 1) for (const asked of stage.asked()) stage.answer(asked);
+  const done = stage.transfer.progress?.pagesDone ?? 0;
+  expect(done).toBeGreaterThan(500);
+  const next = new ModelState(digestOf, 16, large.pages.slice(2).with(5, new Uint8Array(9)));
+  stage.newest = next;
+  for (const asked of stage.asked()) stage.decline(asked);
+  expect(stage.transfer.progress?.seq).toBe(16);
+  let pieces = 0;
+  for (let asked = stage.asked(); asked.length > 0; asked = stage.asked()) {
+    for (const each of asked) {
+      pieces += each.request.pieces.length;
+      stage.answer(each);
+    }
+  }
+  expect(pieces).toBeLessThan(large.pages.length - done + 50);
+  stage.expectInstalled(next);
+});
+
+test("as long as somebody has it, and sends of it, no newer one is aimed at", () => {
+  const stage = new Stage(large, 3);
+  stage.transfer.start();
+  for (const asked of stage.asked()) stage.answer(asked);
+  stage.newest = new ModelState(digestOf, 16, pagesOf(3, 5));
+  for (let round = 0; round < 6; round += 1) {
+    const asked = stage.asked();
+    stage.ticks(3);
+    for (const each of asked.slice(0, 1)) stage.answer(each, large);
+    expect(stage.transfer.progress?.seq).toBe(8);
+  }
+  stage.ticks(300); // Silence.
+  expect(stage.transfer.progress?.seq).toBe(16);
+});
+
+test("the timer runs while something is fetched, and only then", () => {
+  const stage = new Stage(small, 2);
+  const effects: Effect[] = [];
+  const port = new Port({ push: (effect) => void effects.push(effect) }, ROOT);
+  const options = { self: 0, n: 2, port, timer: TIMER, delay: 7 };
+  let executed = 0;
+  const transfer = new StateTransfer({
+    ...options,
+    executed: () => executed,
+    newest: () => stage.newest.anchor,
+    collect: (anchor, before) => new FlatCollecting({ anchor, before, hash: digestOf, own: () => null }),
+    install: ({ seq }) => {
+      executed = seq;
+    },
+  });
+  transfer.start();
+  const timers = (): Effect[] => effects.splice(0).filter(({ type }) => type.endsWith("timer"));
+  expect(timers()).toEqual([{ type: "set-timer", instance: ROOT, timer: TIMER, delay: 7 }]);
+  transfer.tick();
+  expect(timers()).toHaveLength(1);
+  transfer.onAnswer(1, small.digests(1));
+  transfer.onAnswer(1, new StatePages({ seq: 8, ticket: 2, pieces: small.pages.slice(2) }));
+  expect(timers()).toEqual([{ type: "cancel-timer", instance: ROOT, timer: TIMER }]);
+  expect(executed).toBe(8);
+});
+
+test.each([true, false])("a late request is repeated only if its source is not sending: %s", (isSending) => {
+  const links = {
+    ...UNMEASURED_LINKS,
+    of: (peer: number) => ({ ...UNMEASURED_LINKS.of(peer), incomingBytes: 1 }),
+  };
+  const stage = new Stage(new ModelState(digestOf, 8, []), 4, {
+    links,
+    isSending: (_) => isSending,
+  } as Transit);
+  stage.transfer.start();
+  stage.asked();
+  for (let tick = 0; tick < 20; tick += 1) stage.transfer.tick();
+  expect([stage.asked().length === 0, stage.transfer.isMoving]).toEqual([isSending, isSending]);
+});

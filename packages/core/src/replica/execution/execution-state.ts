@@ -1,0 +1,179 @@
+import type { Effect } from "../../effects/effects.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
+import type { Parameters } from "../../parameters.ts";
+import type { BackgroundWork } from "../../service/background-work.ts";
+import { isKeyValue } from "../../service/key-value.ts";
+import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
+import type { Change } from "../../wire/change.ts";
+import type { ReadSource } from "../base/read-source.ts";
+import type { StateParts } from "../checkpoints/forms/tree-form.ts";
+import { ClientTable } from "../state/clients/client-table.ts";
+import { EventLog } from "../state/events/event-log.ts";
+import { EventSource } from "../state/events/event-source.ts";
+import { restrictHistory } from "../state/events/restricted-reads.ts";
+import { KeyTable } from "../state/idempotency/key-table.ts";
+import { EpochState, type EpochStateOptions } from "../state/members/epoch-state.ts";
+import { type Identities, Membership } from "../state/members/membership.ts";
+import { StateQuota } from "../state/quota/state-quota.ts";
+import { KeptReplies } from "../state/retention/kept-replies.ts";
+import { Shares } from "../state/retention/shares.ts";
+import { Executor, type ExecutorOptions } from "./executor.ts";
+import { KeyedRunner } from "./keyed-runner.ts";
+import { numberAtRestore } from "./restore-numbers.ts";
+import { AgreedTime } from "./time/agreed-time.ts";
+import { WorkTurns } from "./time/work-turns.ts";
+
+type RequiredOption = "self" | "clientPolicy" | "replies" | "hash" | "service";
+type OptionalOption =
+  | "explainsFailures"
+  | "onCall"
+  | "onResults"
+  | "observer"
+  | "evicted"
+  | "taken"
+  | "onScheduledFailure";
+
+export interface ExecutionStateOptions
+  extends Pick<ExecutorOptions, RequiredOption | OptionalOption>,
+    Pick<EpochStateOptions, "epoch" | "clientChangeOf"> {
+  /**
+   * As in {@link EpochStateOptions}. The function also gets the scheduled commands, which the next version
+   * must be able to run.
+   */
+  readonly convert?: ((change: Change, scheduled?: PendingCommands) => boolean) | undefined;
+  readonly faults: FaultModel;
+  readonly parameters: Parameters;
+  /**
+   * Whether each client has its own coordinator (`Routing.partitioned`). This is a function, first called
+   * during execution, because a replica makes its orderer after this state.
+   */
+  readonly isPartitioned: () => boolean;
+  /** The identities of the replicas; absent if the cluster does not support readmission. */
+  readonly identities?: Identities | undefined;
+  /**
+   * The host key of each replica, under which the replica signs readings of its clock. Without them there is
+   * no agreed time.
+   */
+  readonly hostKeys?: readonly Digest[] | undefined;
+  /**
+   * Lowers the limit on the kept replies of all clients, so that simulations reach it. It must be the same at
+   * every replica.
+   */
+  readonly keptBytesMax?: number | undefined;
+  /** Lowers the share of the room for idempotency keys in the same way. */
+  readonly keyShareBytes?: number | undefined;
+  /** The driver's sources of certified reads. */
+  readonly readSources?: readonly ReadSource[] | undefined;
+  /** Emits the effects that follow when a replica's new trusted subsystem is admitted. */
+  readonly push: (effect: Effect) => void;
+}
+
+/** The callbacks by which the execution state reaches the replica that owns it. */
+export type StateHooks = Pick<ExecutionStateOptions, "isPartitioned" | "push" | "evicted" | "taken">;
+
+/** All parts of the replicated state except the orderer's part, and the executor that changes them. */
+export interface ExecutionState extends StateParts {
+  /** The page with the roster and the pending change. */
+  readonly members: EpochState;
+  readonly roster: Membership;
+  readonly time: AgreedTime;
+  readonly events: EventLog;
+  readonly keys: KeyTable;
+  readonly executor: Executor;
+  /** The sources of certified reads that answer from this state, and the driver's. */
+  readonly sources: readonly ReadSource[];
+  /**
+   * The background work of the service's collections; undefined for other states, and after the end of the
+   * epoch.
+   */
+  background(): BackgroundWork | undefined;
+  /** Begins an epoch. `restore` must load the final state of the previous epoch into the parts. */
+  enterEpoch(restore: () => void): void;
+}
+
+/**
+ * Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries
+ * on the same state.
+ */
+export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
+  const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
+  const { clients, keys, events, shares } = retainedPartsOf(options, () => quota);
+  const administrators = options.epoch?.administrators;
+  const members = new Membership({ self, hash, identities, administrators, push });
+  const convert = (change: Change): boolean => options.convert?.(change, time.pendingCommands) ?? true;
+  const epoch = new EpochState({ ...options, members, convert });
+  const hostKeys = rulesOf(parameters).applications ? (options.hostKeys ?? []) : [];
+  // After the end of an epoch, the service's state may be that of the next version.
+  const background = (): BackgroundWork | undefined =>
+    epoch.hasEnded ? undefined : service.state.background;
+  const turns = new WorkTurns();
+  const time = new AgreedTime({
+    turns: rulesOf(parameters).workLimits ? turns : undefined,
+    ...{ faults, parameters, hash, hostKeys, keys, isForLeases: isKeyValue(service) },
+    hasBackgroundWork:
+      isKeyValue(service) || service.state.background || rulesOf(parameters).storageAccount
+        ? (): boolean => background()?.isPending() === true || (!epoch.hasEnded && quota?.needsTrim === true)
+        : undefined,
+  });
+  const sources = readSourcesOf(options, events, time);
+  const accounted = { clients, keys, events, shares, schedule: time.commands };
+  const quota: StateQuota | undefined = rulesOf(parameters).stateQuota
+    ? new StateQuota({ ...options, ...accounted, hostKeys, isStore: isKeyValue(service) })
+    : undefined;
+  const executor = new Executor({
+    ...options,
+    quota,
+    ...{ n: faults.n, clients, members, epoch, time, events, schedule: time.commands },
+    keyed: rulesOf(parameters).idempotencyKeys
+      ? new KeyedRunner(keys, time, hash, rulesOf(parameters).keyedPositions)
+      : undefined,
+    get partitioned() {
+      return isPartitioned();
+    },
+  });
+  const enterEpoch = (restore: () => void): void => {
+    epoch.enter(restore);
+    time.enterEpoch();
+    quota?.enterEpoch();
+    const restoredAt = options.epoch?.restoredAt;
+    if (restoredAt === undefined) return;
+    events.renumberAfter(numberAtRestore(restoredAt, events.count));
+    time.commands.skipNumbers(events.restoreMark);
+    time.forgetAgreedTime();
+  };
+  const parts = {
+    clients,
+    members: epoch,
+    service: service.state,
+    // Each part that keeps its entries directly in the state tree must be listed here.
+    direct: [events, time, keys, turns],
+    quota,
+    rules: rulesOf(parameters),
+  };
+  return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
+}
+
+/** The parts whose size the quota's account limits, from feature level 6. */
+function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuota | undefined) {
+  const { faults, parameters } = options;
+  const shares = new Shares(parameters);
+  const applied = rulesOf(parameters).storageAccount ? shares : undefined;
+  const replies = new KeptReplies(options.keptBytesMax, applied);
+  return {
+    shares,
+    clients: new ClientTable(faults.n, parameters.pipeline, replies, parameters.clientsMax),
+    keys: new KeyTable(options.keyShareBytes, applied, () => quotaOf()?.account?.limits.idempotency),
+    events: new EventLog(parameters),
+  };
+}
+
+function readSourcesOf(options: ExecutionStateOptions, events: EventLog, time: AgreedTime): ReadSource[] {
+  const { parameters, service, epoch, clientPolicy: policy, readSources = [] } = options;
+  const ofDriver = readSources.map((source) => restrictHistory(source, events, epoch?.administrators?.keys));
+  // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
+  if (parameters.treeFrom !== 0) return ofDriver;
+  const clients = rulesOf(parameters).eventReaders ? { epoch: epoch?.number ?? 0, policy } : undefined;
+  return [new EventSource(events, service, time, clients), ...ofDriver];
+}

@@ -1,0 +1,390 @@
+import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
+import { rulesOf } from "../../kernel/rules.ts";
+import type { BatchObserver, Delivery } from "../../ordering/orderer.ts";
+import { OperationKind } from "../../service/operation.ts";
+import { admissionOf } from "../../wire/admission.ts";
+import { requestsOf } from "../../wire/batch.ts";
+import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../../wire/client-id.ts";
+import { Control } from "../../wire/control-operations.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { MerkleTree } from "../../wire/merkle.ts";
+import type { AssignRequest } from "../../wire/messages.ts";
+import { encodeOutcome, OutcomeCode, requestLeaf, sameBytes } from "../../wire/reply.ts";
+import { isSupported, type Request } from "../../wire/request.ts";
+import type { Hash } from "../../wire/value.ts";
+import { isTooFarAhead } from "../state/clients/client-eviction.ts";
+import type { ClientTable } from "../state/clients/client-table.ts";
+import type { EpochState } from "../state/members/epoch-state.ts";
+import type { Membership } from "../state/members/membership.ts";
+import type { KeptReply } from "../state/retention/kept-replies.ts";
+import {
+  type ExecutedRequest,
+  end,
+  RequestRunner,
+  type RequestRunnerOptions,
+  type RunningEntry,
+} from "./request-runner.ts";
+import type { AgreedTime } from "./time/agreed-time.ts";
+
+export type { ExecutedRequest };
+
+/** The policy for which clients may submit requests, as the epoch's description sets it. */
+export type ClientPolicy = {
+  /** The names of keys. A removed key keeps its name for the commands that it has scheduled. */
+  readonly names?: ReadonlyMap<Digest, string> | undefined;
+} & (
+  | {
+      readonly type: "anyone";
+      readonly clientsMax: number;
+      readonly removed?: ReadonlySet<Digest> | undefined;
+    }
+  | { readonly type: "list"; readonly clients: ReadonlySet<Digest> }
+);
+
+/**
+ * Whether the policy admits a client's key. Where anyone may submit, the client table may still lack room.
+ */
+export function isAdmitted(policy: ClientPolicy, client: ClientId): boolean {
+  const identity = identityOf(client);
+  return policy.type === "list" ? policy.clients.has(identity) : policy.removed?.has(identity) !== true;
+}
+
+/**
+ * How clients are answered. `proven`: one replica replies, with a proof that enough others agree
+ * (linear-hybster.md 5). `plain`: every replica replies without a proof, and the client waits for
+ * `oneCorrect` equal replies (pbft.md 10.1).
+ */
+export type ReplyStyle = "proven" | "plain";
+
+export interface ExecutorOptions extends RequestRunnerOptions {
+  readonly self: ReplicaId;
+  readonly n: number;
+  /** If true, a request executes only if its client's coordinator has proposed it. */
+  readonly partitioned: boolean;
+  readonly clientPolicy: ClientPolicy;
+  readonly replies: ReplyStyle;
+  /**
+   * Called with the results of each entry before they are recorded or sent. If it throws, the replica must
+   * stop.
+   */
+  readonly onResults?: ((delivery: Delivery, executed: readonly ExecutedRequest[]) => void) | undefined;
+  readonly clients: ClientTable;
+  readonly members: Membership;
+  readonly epoch?: EpochState | undefined;
+  readonly observer?: Pick<BatchObserver, "onExecuting"> | undefined;
+  /** Called after clients were evicted, with the evicted clients whose coordinator has changed. */
+  readonly evicted?: (moved: readonly Digest[]) => void;
+}
+
+const CACHED_RESULT_BYTES_MAX = 64;
+
+/** An executed request whose client must be answered. */
+export interface Answered {
+  readonly client: Digest;
+  readonly timestamp: number;
+  /**
+   * The reply to send, held here because the client table may evict it first. Null if other replicas answer
+   * and the table has the results.
+   */
+  readonly reply: KeptReply | null;
+  /** Whether the request has waited for the agreed time, so that its coordinator need not be the entry's. */
+  readonly wasDeferred?: boolean | undefined;
+}
+
+/** The outcome of executing one entry. */
+export interface Execution {
+  readonly root: Digest;
+  readonly answered: readonly Answered[];
+}
+
+/**
+ * Applies ordered entries to the service. Whether a request is skipped depends only on the decided bytes and
+ * the replicated state, so all replicas skip the same requests (dqbft.md 4.4).
+ *
+ * `execute` passes each new request of an entry to `RequestRunner`, which runs the request or defers it until
+ * there is an agreed time. `OperationRunner` calls the service for each operation and encodes the outcome.
+ * `execute` then builds a Merkle tree over the outcomes, stores each reply with its path in the
+ * `ClientTable`, and returns the root, for which `ExecutionProofs` collects a proof.
+ */
+export class Executor {
+  /**
+   * Requests for a checkpoint since the start. Their outcome is `Malformed`, as at levels that ignore them.
+   */
+  checkpointRequests = 0;
+  readonly #options: ExecutorOptions;
+  readonly #runner: RequestRunner;
+  /** Commands executed since the start, for status reports. */
+  #commands = 0;
+  /** The number of clients above which the client table evicts clients; null if eviction is off. */
+  readonly #evictsAbove: number | null;
+
+  constructor(options: ExecutorOptions) {
+    this.#options = options;
+    this.#runner = new RequestRunner(options);
+    const { clientPolicy, parameters = {} } = options;
+    const evicts = clientPolicy.type === "anyone" && rulesOf(parameters).clientEviction;
+    this.#evictsAbove = evicts ? clientPolicy.clientsMax : null;
+  }
+
+  get commands(): number {
+    return this.#commands;
+  }
+
+  /** Background steps run since the start. */
+  get steps(): number {
+    return this.#runner.steps;
+  }
+
+  /** Whether the client may submit, as long as the client table has room. */
+  admits(client: Digest): boolean {
+    return isAdmitted(this.#options.clientPolicy, client);
+  }
+
+  /**
+   * Executes an entry. Returns null if no request got a result, so that there is nothing to prove. Must not
+   * be called after the epoch has ended.
+   */
+  execute(delivery: Delivery): Execution | null {
+    this.#options.observer?.onExecuting?.(delivery);
+    const executed = this.#runAll(delivery);
+    this.#options.onResults?.(delivery, executed);
+    const execution = executed.length === 0 ? null : this.#record(delivery, executed);
+    const { clients, quota } = this.#options;
+    if (quota?.account !== undefined) clients.trimReplies(quota.account.limits.replies);
+    return execution;
+  }
+
+  /** Stores the replies of an entry. */
+  #record(delivery: Delivery, executed: readonly ExecutedRequest[]): Execution {
+    const { self, hash, clients, replies } = this.#options;
+    const answers = replies === "plain" || delivery.coordinator === self;
+    const tree = new MerkleTree(
+      executed.map(({ request, results }) => leafOf(request, results, hash)),
+      hash,
+    );
+    const answered = executed.map(({ request, results, wasDeferred }, index): Answered => {
+      const { client, timestamp, digest } = request;
+      const { seq, entry } = delivery;
+      const reply: KeptReply = {
+        timestamp,
+        request: digest,
+        seq,
+        entry,
+        index,
+        count: executed.length,
+        path: tree.path(index),
+        // Reuses the results cached on the request, if any, to save memory: a reply is kept per request.
+        results: request.outcome?.results ?? results,
+      };
+      const isUnkept = request.firstKind === OperationKind.Read && this.#onlyReads(request);
+      clients.record(client, isUnkept ? { ...reply, path: [], results: [] } : reply);
+      this.#commands += results.length;
+      if (wasDeferred === true) return { client, timestamp, reply, wasDeferred };
+      return { client, timestamp, reply: answers || isUnkept ? reply : null };
+    });
+    this.#evict();
+    return { root: tree.root, answered };
+  }
+
+  /**
+   * Whether the request is a readmission signed with a replica's host key. Client limits and coordinators do
+   * not apply to such a request.
+   */
+  isAdmission(request: Request): boolean {
+    const admission = admissionOf(request);
+    return admission !== null && this.#options.members.recognizes(admission, request.client);
+  }
+
+  /** Whether the request would readmit a replica if it executed at this slot in the current state. */
+  wouldAdmit(request: Request, seq: SequenceNumber): boolean {
+    const admission = admissionOf(request);
+    return admission !== null && this.#options.members.admits(admission, request.client, seq);
+  }
+
+  /** Executes a client's reassignment request. Returns whether the request took effect. */
+  assign(request: AssignRequest): boolean {
+    const { n, clients } = this.#options;
+    invariant(
+      request.valid !== null,
+      "the edge has looked at every signature before a value is decided here",
+    );
+    if (request.valid !== true || request.coordinator >= n || !this.wants(request)) return false;
+    const moved = clients.assign(request.client, request.coordinator, request.nonce);
+    this.#evict();
+    return moved;
+  }
+
+  /**
+   * Whether a reassignment request should be ordered. This includes a request whose nonce is at or below the
+   * client table's floor: it changes nothing, but replicas that accepted it earlier wait for the primary to
+   * order it.
+   */
+  wants({ client, nonce }: AssignRequest): boolean {
+    if (hasSession(client) && !rulesOf(this.#options.parameters).clientSessions) return false;
+    if (client.endsWith(EVICTED_SESSIONS)) return false;
+    const isNew = nonce > this.#options.clients.nonce(client);
+    return isNew && this.maySubmit(client) && !this.isTooFarAhead(client, nonce);
+  }
+
+  /**
+   * Whether a timestamp or nonce is too far above the client's latest one. Always false if eviction is off.
+   */
+  isTooFarAhead(client: Digest, timestamp: number): boolean {
+    if (this.#evictsAbove === null || timestamp <= CLOCK_TIMESTAMP_MAX) return false;
+    return isTooFarAhead(timestamp, this.#options.clients.latest(client));
+  }
+
+  /** Whether the client policy lets this client submit requests in the current state. */
+  maySubmit(client: Digest): boolean {
+    const { clientPolicy, clients } = this.#options;
+    if (clientPolicy.type === "list") return clientPolicy.clients.has(identityOf(client));
+    if (clientPolicy.removed?.has(identityOf(client)) === true) return false;
+    return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
+  }
+
+  /**
+   * Runs the requests of an entry, and the deferred work that becomes due when the entry advances the agreed
+   * time. Returns the requests that have finished.
+   */
+  #runAll(delivery: Delivery): readonly ExecutedRequest[] {
+    const { clients, time } = this.#options;
+    const entry: RunningEntry = { delivery, executed: [], bytes: 0 };
+    const requests = this.#requestsOf(delivery);
+    // Latest timestamp of each client within this batch. A batch of one request needs no such map.
+    const lastInBatch = requests.length > 1 ? new Map<Digest, number>() : null;
+    for (const request of requests) {
+      if (this.#hasEnded) break;
+      if (this.#isBeyondLimit(request, entry) || this.#executeHostRequest(request, delivery.seq)) continue;
+      const last = lastInBatch?.get(request.client) ?? lastOrdered(request.client, clients, time);
+      if (!this.#isNext(request, last) || !this.#isEffective(request, delivery.coordinator)) continue;
+      lastInBatch?.set(request.client, request.timestamp);
+      this.#run(request, entry);
+    }
+    this.#runner.endEntry(entry);
+    return entry.executed;
+  }
+
+  #onlyReads({ operations }: Request): boolean {
+    const { unkeptReads } = rulesOf(this.#options.parameters);
+    return unkeptReads && operations.every((operation) => operation[0] === OperationKind.Read);
+  }
+
+  /** Whether the request may follow its client's latest timestamp. A readmission waits for no predecessor. */
+  #isNext(request: Request, last: number): boolean {
+    return request.timestamp > last && (request.predecessor <= last || this.isAdmission(request));
+  }
+
+  /**
+   * Earlier versions cannot decode a batch in which a request names a predecessor or a session. At their
+   * levels, that batch is a no-op.
+   */
+  #requestsOf({ value }: Delivery): readonly Request[] {
+    const { hash, parameters = {} } = this.#options;
+    const requests = requestsOf(value, hash);
+    const rules = rulesOf(parameters);
+    return rules.clientSessions || requests.every((request) => isSupported(request, rules)) ? requests : [];
+  }
+
+  /**
+   * Whether the request is skipped because the entry's results have reached their limit: small requests can
+   * have large results. The request can be ordered again. A reading is not skipped, or a primary could stop
+   * the agreed time with large results.
+   */
+  #isBeyondLimit(request: Request, entry: RunningEntry): boolean {
+    if (entry.bytes < LIMITS.entryResultsBytesMax) return false;
+    const { parameters = {}, time } = this.#options;
+    return !(rulesOf(parameters).protectedRounds && time?.isReading(request) === true);
+  }
+
+  get #hasEnded(): boolean {
+    return this.#options.epoch?.hasEnded === true;
+  }
+
+  /**
+   * Executes the request if it is a reading of a clock or a `Ready`, which get no reply. Returns whether it
+   * is one of these.
+   */
+  #executeHostRequest(request: Request, seq: SequenceNumber): boolean {
+    if (!request.mayBeControl) return false;
+    const { epoch, taken } = this.#options;
+    if (this.#runner.takeReading(request)) return true;
+    if (epoch?.isReady(request) !== true) return false;
+    if (request.valid !== true) return true;
+    epoch.executeReady(request, seq);
+    taken?.(request.client, request.timestamp);
+    return true;
+  }
+
+  #evict(): void {
+    const { clients, evicted } = this.#options;
+    const ended = clients.evictSessions();
+    if (ended !== null) evicted?.(ended);
+    if (this.#evictsAbove === null || clients.size <= this.#evictsAbove) return;
+    const moved = clients.evict(this.#evictsAbove);
+    evicted?.(moved);
+  }
+
+  #isEffective(request: Request, coordinator: ReplicaId): boolean {
+    const { partitioned, clients } = this.#options;
+    invariant(
+      request.valid !== null,
+      "the edge has looked at every signature before a value is decided here",
+    );
+    if (this.isTooFarAhead(request.client, request.timestamp)) return false;
+    if (request.valid !== true) return false;
+    if (request.mayBeControl && this.isAdmission(request)) return true;
+    if (!this.maySubmit(request.client)) return false;
+    return !partitioned || clients.coordinator(request.client) === coordinator;
+  }
+
+  #run(request: Request, entry: RunningEntry): void {
+    if (!request.mayBeControl) return this.#runner.run(request, entry);
+    const { epoch, parameters } = this.#options;
+    if (request.soleOperation?.[0] === Control.Checkpoint && rulesOf(parameters).requestedCheckpoints)
+      this.checkpointRequests += 1;
+    const isChange = epoch?.accepts(request) === true;
+    if (!isChange && !this.isAdmission(request)) return this.#runner.run(request, entry);
+    // The same key may have deferred requests, and a client's replies are recorded in the order of their timestamps.
+    this.#runner.release(request.client, entry);
+    if (isChange) epoch.propose(request);
+    const isDone = isChange || this.#admit(request, entry.delivery.seq);
+    const result = new Uint8Array(0);
+    const outcome = encodeOutcome(isDone ? { ok: true, result } : { ok: false, code: OutcomeCode.Malformed });
+    end(entry, { request, results: [outcome] });
+  }
+
+  #admit(request: Request, seq: SequenceNumber): boolean {
+    const admission = admissionOf(request);
+    invariant(
+      admission !== null && admission.valid !== null,
+      "the edge has looked at every admission before a value is decided here",
+    );
+    const admitted = this.#options.members.admit(admission, request.client, seq);
+    if (admitted) this.#options.epoch?.onReadmitted(request.client);
+    return admitted;
+  }
+}
+
+/** The timestamp up to which a client's requests have executed, are deferred, or never execute. */
+export function lastOrdered(client: Digest, clients: ClientTable, time: AgreedTime | undefined): number {
+  return Math.max(clients.last(client), time?.deferred.lastOf(client) ?? 0);
+}
+
+/**
+ * The Merkle leaf of a request and its results. The leaf is cached on the request, so that replicas that
+ * share the object in one process hash equal results only once.
+ */
+function leafOf(request: Request, results: readonly Uint8Array[], hash: Hash): Digest {
+  const { outcome } = request;
+  if (outcome !== null && sameResults(outcome.results, results)) return outcome.leaf;
+  const leaf = requestLeaf(request, results, hash);
+  // Only a single short result is cached, to keep the memory cost negligible.
+  const short = results.length === 1 && (results[0]?.length ?? 0) <= CACHED_RESULT_BYTES_MAX;
+  request.outcome = short ? { results, leaf } : null;
+  return leaf;
+}
+
+function sameResults(a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean {
+  return a.length === b.length && a.every((result, index) => sameBytes(result, b[index] as Uint8Array));
+}

@@ -1,0 +1,282 @@
+import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../../kernel/ids.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
+import { checkReaders, NO_READERS } from "../../../service/event-readers.ts";
+import {
+  type Invocation,
+  type ServiceEvent,
+  type StateSize,
+  TimeNeeded,
+} from "../../../service/invocation.ts";
+import { WORK, type WorkMeter } from "../../../service/work.ts";
+import { pooledBytes } from "../../../wire/pooled-bytes.ts";
+import type { Outcome } from "../../../wire/reply.ts";
+import { encodeUtf8 } from "../../../wire/utf8.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { Writer } from "../../../wire/writer.ts";
+import type { StateQuota } from "../../state/quota/state-quota.ts";
+import { INVOCATION_LIMITS } from "./limits.ts";
+import { ScheduleChanges, type ScheduleSink } from "./schedule-changes.ts";
+
+/** Takes the events of each command that has returned, in the order of execution. */
+export interface EventSink {
+  /** The value of `Invocation.restoreMark`. */
+  readonly restoreMark?: number;
+  /** The event is within {@link INVOCATION_LIMITS}, and its arrays belong to the sink. Must not throw. */
+  append(event: ServiceEvent, writer: Digest): void;
+}
+
+/**
+ * Determines the result of `now()`: a number is returned, null throws {@link TimeNeeded}, a text is thrown as
+ * an error.
+ */
+export type TimeAnswer = number | null | string;
+
+/** The error message of `now()` and `schedule()` in a cluster without an agreed time. */
+export const NO_TIME = "this cluster has no agreed time";
+
+/** The circumstances of an operation: its caller, its position in the order, and the agreed time. */
+export interface Occasion {
+  readonly caller: Digest;
+  /**
+   * The digest of the request, or a digest that only this scheduled command has. Null for a query outside the
+   * order.
+   */
+  readonly origin: Digest | null;
+  readonly isScheduled: boolean;
+  readonly seq: SequenceNumber;
+  readonly entry: number;
+  readonly time: TimeAnswer;
+  /** What `now()` returns in place of a numeric `time`: the elapsed time, for the key-value store. */
+  readonly serviceTime?: number | undefined;
+  /** The size of a scheduled command. */
+  readonly scheduledBytes?: number | undefined;
+}
+
+export interface InvocationOptions {
+  readonly hash: Hash;
+  readonly clientPolicy?: object & { readonly names?: ReadonlyMap<Digest, string> | undefined };
+  /** Receives the emitted events. Without a sink, events are validated and then dropped. */
+  readonly events?: EventSink | undefined;
+  readonly schedule?: ScheduleSink | undefined;
+  /** Absent below feature level 5. */
+  readonly quota?: StateQuota | undefined;
+  /** The cluster's feature level; level 1 if absent. */
+  readonly parameters?: { readonly featureLevel?: number | undefined };
+}
+
+const ID_PREFIX = encodeUtf8("destiny operation id");
+const SEED_PREFIX = encodeUtf8("destiny operation seed");
+const NO_OCCASION: Occasion = { caller: "", origin: "", isScheduled: false, seq: 0, entry: 0, time: NO_TIME };
+/** The error is created once and reused, because capturing a stack trace costs more than most commands. */
+const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
+
+/**
+ * The `Invocation` that the service gets with the running operation. One object is reused for all operations,
+ * and computes ids and seeds only on demand.
+ */
+export class RunningInvocation implements Invocation {
+  readonly work: WorkMeter = { units: 0 };
+  isBundled = false;
+  readonly #options: InvocationOptions;
+  readonly #eventsBytesMax: number;
+  #occasion: Occasion = NO_OCCASION;
+  #operationIndex = 0;
+  #isInCommand = false;
+  #needsTime = false;
+  #repetition: "none" | "requested" | "running" = "none";
+  #events: ServiceEvent[] = [];
+  #eventBytes = 0;
+  #scheduleChanges: ScheduleChanges | null = null;
+
+  constructor(options: InvocationOptions, eventsBytesMax: number = INVOCATION_LIMITS.eventsBytesMax) {
+    this.#eventsBytesMax = eventsBytesMax;
+    this.#options = options;
+  }
+
+  get caller(): Digest {
+    return this.#occasion.caller;
+  }
+
+  get clientName(): string | undefined {
+    return this.#options.clientPolicy?.names?.get(this.#occasion.caller);
+  }
+
+  get isScheduled(): boolean {
+    return this.#occasion.isScheduled;
+  }
+
+  get restoreMark(): number {
+    return this.#options.events?.restoreMark ?? 0;
+  }
+
+  get featureLevel(): number | undefined {
+    return this.#options.parameters?.featureLevel;
+  }
+
+  get reserve(): Invocation["reserve"] {
+    const { quota } = this.#options;
+    if (!(this.#isInCommand && quota?.isActive === true && quota.isPaged)) return undefined;
+    return (bytes) => quota.reserve(bytes, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0);
+  }
+
+  get requestStep(): Invocation["requestStep"] {
+    if (!this.#isInCommand || this.#options.schedule?.runsSteps !== true) return undefined;
+    return () => {
+      this.#changesOfSchedule().wantsStep = true;
+    };
+  }
+
+  /** Whether `now` or `id` has thrown {@link TimeNeeded} in this operation. */
+  get needsTime(): boolean {
+    return this.#needsTime;
+  }
+
+  /** Begins the operation with this index in its request. */
+  begin(occasion: Occasion, index: number, isBundled = false): void {
+    this.#occasion = occasion;
+    this.isBundled = isBundled;
+    this.#operationIndex = index;
+    this.#needsTime = false;
+    this.#repetition = "none";
+  }
+
+  repeat(): boolean {
+    if (this.#repetition === "running") return false;
+    this.#repetition = "requested";
+    return true;
+  }
+
+  /** Begins the operation again if {@link repeat} has asked for that, and returns whether it has. */
+  beginRepetition(): boolean {
+    if (this.#repetition !== "requested") return false;
+    this.#repetition = "running";
+    this.#needsTime = false;
+    return true;
+  }
+
+  provisionalTime(): number | undefined {
+    const { time, origin } = this.#occasion;
+    if (typeof time === "number" || origin === null || this.#repetition === "running") return undefined;
+    return this.#options.schedule?.latestTime ?? 0;
+  }
+
+  /** Allows events and scheduled commands until {@link endCommand}. */
+  beginCommand(): void {
+    this.#isInCommand = true;
+    const { quota } = this.#options;
+    if (quota?.isActive === true) quota.begin();
+  }
+
+  /**
+   * Passes the command's events and scheduled commands on if the command has returned and fits the quota, and
+   * drops them otherwise. Returns the outcome of a command that the quota refuses.
+   */
+  endCommand(hasReturned: boolean): Outcome | null {
+    const { quota } = this.#options;
+    let refusal: Outcome | null = null;
+    if (this.#isInCommand && quota?.isActive === true)
+      refusal = hasReturned
+        ? quota.commit(this.caller, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0)
+        : quota.abort();
+    this.#isInCommand = false;
+    if (this.#events.length === 0 && this.#scheduleChanges === null) return refusal;
+    const [events, scheduleChanges] = [this.#events, this.#scheduleChanges];
+    this.#events = [];
+    this.#scheduleChanges = null;
+    this.#eventBytes = 0;
+    if (!hasReturned || refusal !== null) return refusal;
+    for (const event of events) this.#options.events?.append(event, this.#occasion.caller);
+    scheduleChanges?.commit();
+    return null;
+  }
+
+  stateSize(): StateSize | undefined {
+    return this.#options.quota?.size;
+  }
+
+  id(): Digest {
+    const origin = this.#occasion.origin ?? this.#postpone();
+    const out = new Writer(64).raw(ID_PREFIX).digest(origin).u32(this.#operationIndex);
+    return this.#options.hash(out.finish());
+  }
+
+  seed(): Digest {
+    const { seq, entry } = this.#occasion;
+    return this.#options.hash(new Writer(64).raw(SEED_PREFIX).digest(this.id()).u48(seq).u16(entry).finish());
+  }
+
+  now(): number {
+    const { time, serviceTime } = this.#occasion;
+    if (typeof time === "number") return serviceTime ?? time;
+    if (time !== null) throw new Error(time);
+    return this.#postpone();
+  }
+
+  /** Interrupts the operation, which must run again when the order has given it what it lacks. */
+  #postpone(): never {
+    this.#needsTime = true;
+    throw TIME_NEEDED;
+  }
+
+  check(): void {
+    if (this.#needsTime) throw TIME_NEEDED;
+  }
+
+  emit({ type, key, data, readers: named }: ServiceEvent): void {
+    const { eventsMax, eventTypeLengthMax } = INVOCATION_LIMITS;
+    if (!this.#isInCommand) throw new Error("only a command can emit events, and a query cannot");
+    if (typeof type !== "string" || type.length > eventTypeLengthMax || /\p{Surrogate}/u.test(type))
+      throw new Error(`the type of an event must be a text of at most ${eventTypeLengthMax} characters`);
+    if (!(key instanceof Uint8Array && data instanceof Uint8Array))
+      throw new Error("the key and the data of an event must be Uint8Arrays");
+    if (this.#events.length >= eventsMax) throw new Error(`a command can emit at most ${eventsMax} events`);
+    let bytes = this.#eventBytes + type.length + key.length + data.length;
+    let readers: string[] | undefined;
+    if (named !== undefined) {
+      if (!rulesOf(this.#options.parameters).eventReaders) throw new Error(NO_READERS);
+      readers = checkReaders(named);
+      // The log stores each reader after its length.
+      for (const reader of readers) bytes += 4 + encodeUtf8(reader).length;
+    }
+    if (bytes > this.#eventsBytesMax)
+      throw new Error(`the events of a command can have at most ${this.#eventsBytesMax} bytes together`);
+
+    this.work.units += WORK.event + (bytes - this.#eventBytes) / WORK.storedBytesPerUnit;
+    this.#eventBytes = bytes;
+    const copy = pooledBytes(data.length);
+    copy.set(data);
+    this.#events.push({ type, key: new Uint8Array(key), data: copy, readers });
+  }
+
+  schedule(at: number, command: Uint8Array): number | undefined {
+    const { scheduledBytesMax } = INVOCATION_LIMITS;
+    if (!this.#isInCommand) throw new Error("only a command can schedule commands, and a query cannot");
+    if (!Number.isFinite(at) || at > COUNTER_MAX)
+      throw new Error(
+        `the time of a scheduled command must be milliseconds since 1970, up to ${COUNTER_MAX}`,
+      );
+    if (!(command instanceof Uint8Array) || command.length > scheduledBytesMax)
+      throw new Error(`a scheduled command can have at most ${scheduledBytesMax} bytes`);
+    this.work.units += WORK.event + command.length / WORK.storedBytesPerUnit;
+    const number = this.#changesOfSchedule().add(Math.ceil(at), new Uint8Array(command));
+    return this.#canCancel ? number : undefined;
+  }
+
+  cancel(number: number): boolean {
+    if (!this.#isInCommand) throw new Error("only a command can cancel commands, and a query cannot");
+    if (!this.#canCancel) throw new Error("cancel needs a cluster of feature level 4: run destiny upgrade");
+    return this.#changesOfSchedule().cancel(number);
+  }
+
+  get #canCancel(): boolean {
+    return rulesOf(this.#options.parameters).cancellation;
+  }
+
+  #changesOfSchedule(): ScheduleChanges {
+    const { schedule } = this.#options;
+    if (schedule === undefined) throw new Error(NO_TIME);
+    const { caller, scheduledBytes } = this.#occasion;
+    this.#scheduleChanges ??= new ScheduleChanges(schedule, caller, scheduledBytes);
+    return this.#scheduleChanges;
+  }
+}

@@ -1,0 +1,232 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
+import { withDetails } from "../../service/failure-details.ts";
+import { failureText } from "../../service/failure-text.ts";
+import { DeletionPending } from "../../service/key-value/pending-deletion.ts";
+import { isKeyValue } from "../../service/key-value.ts";
+import { encodeOperation, OperationKind } from "../../service/operation.ts";
+import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
+import { WORK, type WorkMeter } from "../../service/work.ts";
+import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/reply.ts";
+import { type InvocationOptions, type Occasion, RunningInvocation } from "./invocation/running-invocation.ts";
+import { isKeyed, type KeyedRunner } from "./keyed-runner.ts";
+
+/** One run of a command or query. Its arrays are valid only while the observer runs. */
+export interface ObservedCall {
+  /** The `OperationKind`, followed by the bytes that the service got. */
+  readonly operation: Uint8Array;
+  readonly occasion: Occasion;
+  /** Null if the run was discarded, and is repeated when the order has given it a time. */
+  readonly outcome: Outcome | null;
+  /** What the service threw. Unlike the outcome, it may differ between replicas. */
+  readonly error: unknown;
+}
+
+export interface OperationRunnerOptions extends InvocationOptions {
+  readonly service: Service;
+  /** Runs commands with idempotency keys; absent below feature level 5. */
+  readonly keyed?: KeyedRunner | undefined;
+  /**
+   * Whether a failed command's reply includes the message that the service threw. Must be equal at all
+   * replicas, because replies are part of the replicated state.
+   */
+  readonly explainsFailures?: boolean | undefined;
+  /** Called after each run of a command or query. Must neither throw nor change anything that it gets. */
+  readonly onCall?: ((call: ObservedCall) => void) | undefined;
+}
+
+/** Maximum UTF-8 bytes per UTF-16 code unit. */
+const UTF8_BYTES_MAX = 3;
+const TOO_LARGE: Outcome = { ok: false, code: OutcomeCode.ResultTooLarge };
+const MALFORMED: Outcome = { ok: false, code: OutcomeCode.Malformed };
+
+/** What the next operation of a request waits for: the agreed time, or a turn of its identity. */
+export type Awaited = "time" | "turn";
+
+/**
+ * Passes operations to the service, and turns what the service returns or throws into outcomes that are equal
+ * at all replicas.
+ */
+export class OperationRunner {
+  /** The work of the last call of `run`. `runOne` adds to the count. */
+  readonly work: WorkMeter;
+  readonly #options: OperationRunnerOptions;
+  /** The invocation that the service gets with each operation; undefined below feature level 3. */
+  readonly #invocation: RunningInvocation | undefined;
+  readonly #operationBytesMax: number;
+  readonly #resultBytesMax: number;
+  /** What the last operation of `run` waits for, if it has no outcome. */
+  #awaited: Awaited = "time";
+  #lastEncoded: Uint8Array = new Uint8Array(0);
+
+  constructor(options: OperationRunnerOptions) {
+    this.#options = options;
+    const rules = rulesOf(options.parameters);
+    const large = rules.largeValues && isKeyValue(options.service) ? LIMITS.largeBytesMax : undefined;
+    this.#operationBytesMax = large ?? LIMITS.operationBytesMax;
+    this.#resultBytesMax = large ?? LIMITS.resultBytesMax;
+    this.#invocation = rules.applications ? new RunningInvocation(options, large) : undefined;
+    this.work = this.#invocation?.work ?? { units: 0 };
+  }
+
+  /**
+   * Runs the operations of one request that have no result in `results` yet, and appends their encoded
+   * outcomes. Stops before an operation that must wait for the agreed time, or once the work has reached
+   * `workMax`. Returns null if all have run. The results must fit into one reply, so an outcome that exceeds
+   * the remaining space is reduced to an error code.
+   */
+  run(
+    operations: readonly Uint8Array[],
+    occasion: Occasion,
+    results: Uint8Array[],
+    workMax: number = Number.POSITIVE_INFINITY,
+  ): Awaited | null {
+    const { work } = this;
+    work.units = 0;
+    this.#awaited = "time";
+    let room: number = LIMITS.requestResultsBytesMax;
+    for (const result of results) room -= result.length;
+    for (let index = results.length; index < operations.length; index += 1) {
+      if (work.units >= workMax) return "turn";
+      const outcome = this.runOne(operations[index] as Uint8Array, occasion, index, operations.length > 1);
+      if (outcome === null) return this.#awaited;
+      work.units += outcome.ok
+        ? WORK.operation + outcome.result.length / WORK.scannedBytesPerUnit
+        : WORK.failure;
+      const bytes = this.#encode(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
+      room -= bytes.length;
+      results.push(bytes);
+    }
+    return null;
+  }
+
+  /**
+   * Encodes an outcome. Consecutive equal outcomes share one array: results are kept for a long time, a small
+   * array has hundreds of bytes of overhead, and the results of writes are mostly equal.
+   */
+  #encode(outcome: Outcome): Uint8Array {
+    if (!isEncodingOf(this.#lastEncoded, outcome)) this.#lastEncoded = encodeOutcome(outcome);
+    return this.#lastEncoded;
+  }
+
+  /**
+   * Runs one operation. Returns null if the operation must wait for the agreed time or a deletion; nothing
+   * has changed then.
+   */
+  runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
+    if (operation.length > this.#operationBytesMax) return MALFORMED;
+    if (operation[0] === OperationKind.Read && rulesOf(this.#options.parameters).unkeptReads)
+      return this.runOne(
+        encodeOperation(OperationKind.Query, operation.subarray(1)),
+        occasion,
+        index,
+        isBundled,
+      );
+    if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
+      return this.#runKeyed(operation, occasion, index, isBundled);
+    this.#invocation?.begin(occasion, index, isBundled);
+    const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
+    return isForReceipt
+      ? this.#callForReceipt(operation.subarray(1), occasion)
+      : this.#call(operation, occasion);
+  }
+
+  #runKeyed(operation: Uint8Array, occasion: Occasion, index: number, isBundled: boolean): Outcome | null {
+    const { keyed, quota } = this.#options;
+    if (keyed === undefined) return MALFORMED;
+    return keyed.run(operation, occasion, quota?.areDisksFull === true, (plain) =>
+      this.runOne(plain, occasion, index, isBundled),
+    );
+  }
+
+  /**
+   * Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed.
+   */
+  runUnordered(operation: Uint8Array, caller: Digest): Outcome | null {
+    if (operation[0] !== OperationKind.Query) return MALFORMED;
+    this.work.units = 0;
+    const occasion = { caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
+    this.#invocation?.begin(occasion, 0);
+    const outcome = this.#call(operation, occasion);
+    if (this.#invocation?.needsTime === true) return null;
+    // The result is copied, because a service may use its buffer again before the answer has left.
+    return outcome?.ok === true ? { ok: true, result: new Uint8Array(outcome.result) } : outcome;
+  }
+
+  /**
+   * Runs a command or a query for a receipt, and stamps the outcome with the operation's digest and the
+   * agreed time. Returns null while the time is not agreed. An outcome without a stamp means that nothing has
+   * run.
+   */
+  #callForReceipt(operation: Uint8Array, occasion: Occasion): Outcome | null {
+    const { time } = occasion;
+    if (operation[0] !== OperationKind.Command && operation[0] !== OperationKind.Query) return MALFORMED;
+    if (time === null) return null;
+    if (typeof time === "string") return { ok: false, code: OutcomeCode.ServiceFailed, text: time };
+    const outcome = this.#call(operation, occasion);
+    return outcome && { ...outcome, stamp: { operation: this.#options.hash(operation), time } };
+  }
+
+  /** Passes a command or a query to the service. */
+  #call(operation: Uint8Array, occasion: Occasion): Outcome | null {
+    const { service, onCall } = this.#options;
+    const invocation = this.#invocation;
+    const isCommand = operation[0] === OperationKind.Command;
+    if (!isCommand && operation[0] !== OperationKind.Query) return MALFORMED;
+    const body = operation.subarray(1);
+    const { units } = this.work;
+    let result: Uint8Array;
+    if (isCommand) invocation?.beginCommand();
+    try {
+      result = isCommand ? service.apply(body, invocation) : service.query(body, invocation);
+    } catch (error) {
+      return this.#endFailed(operation, occasion, error, units);
+    }
+    // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
+    const outcome: Outcome =
+      invocation?.endCommand(true) ??
+      (result.length > this.#resultBytesMax ? TOO_LARGE : { ok: true, result });
+    onCall?.({ operation, occasion, outcome, error: undefined });
+    return outcome;
+  }
+
+  /** Ends a run that has thrown. `units` is the work before that run. */
+  #endFailed(operation: Uint8Array, occasion: Occasion, error: unknown, units: number): Outcome | null {
+    const failure = this.#invocation?.endCommand(false) ?? this.#failure(error);
+    const repeats = this.#invocation?.beginRepetition() === true;
+    this.#options.onCall?.({ operation, occasion, outcome: repeats ? null : failure, error });
+    if (!repeats) return failure;
+    // Other replicas may need only one run, and all must count the same work.
+    this.work.units = units;
+    return this.#call(operation, occasion);
+  }
+
+  #failure(error: unknown): Outcome | null {
+    // Damage to this replica's own disk stops the replica. It must not become an outcome, which other
+    // replicas lack.
+    if (error instanceof DamagedStateError) throw error;
+    if (this.#invocation?.needsTime === true) return null;
+    if (error instanceof DeletionPending) {
+      this.#awaited = "turn";
+      this.work.units += WORK.failure;
+      return null;
+    }
+    if (error instanceof MalformedOperation) return MALFORMED;
+    const { explainsFailures, parameters = {} } = this.#options;
+    const message = explainsFailures === true ? failureText(error) : "";
+    const text = rulesOf(parameters).failureDetails ? withDetails(message, error) : message;
+    const code = error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
+    return { ok: false, code, text };
+  }
+}
+
+/** Upper bound on the bytes of content that an outcome adds to a reply. */
+function sizeOf(outcome: Outcome): number {
+  return outcome.ok ? outcome.result.length : (outcome.text ?? "").length * UTF8_BYTES_MAX;
+}
+
+function withoutContent(outcome: Outcome): Outcome {
+  return { ok: false, code: outcome.ok ? OutcomeCode.ResultTooLarge : outcome.code };
+}

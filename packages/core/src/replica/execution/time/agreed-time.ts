@@ -1,0 +1,374 @@
+import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
+import { CLOCK_TOLERANCE } from "../../../parameters.ts";
+import type { PendingCommands } from "../../../service/versions/scheduled-commands.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { type ClockReading, readingOf } from "../../../wire/clock-reading.ts";
+import type { Request } from "../../../wire/request.ts";
+import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
+import type { AgreedTimeOptions } from "./agreed-time-options.ts";
+import { agreementOf, type CountedReading } from "./agreement.ts";
+import { CommandScheduler } from "./command-scheduler.ts";
+import { DeferredRequests } from "./deferred-requests.ts";
+import { ElapsedTime } from "./elapsed-time.ts";
+import { LeaseTime } from "./lease-time.ts";
+import { decodeTime, encodeTime, readRecord, type TimeParts, writeRecord } from "./time-record.ts";
+import type { WorkTurns } from "./work-turns.ts";
+
+/**
+ * The replicated state of the agreed time (docs/adr/agreed-time.md): the current round with its readings, the
+ * deferred requests and the scheduled commands.
+ *
+ * A command that reads the time is deferred by `RequestRunner`, which begins a round. Each replica's
+ * `ClockReader` then submits a reading of its clock as an ordered request. The round ends when f + 1 readings
+ * lie within the tolerance. The lowest of these readings becomes the time, and `RequestRunner` runs the
+ * scheduled commands that are due and then the deferred requests.
+ */
+export class AgreedTime implements DirectPart {
+  readonly part: Part = Part.Time;
+  readonly commands: CommandScheduler;
+  readonly elapsed: ElapsedTime;
+  /** Present for the key-value store from feature level 5. */
+  readonly leaseTime: LeaseTime | undefined;
+  readonly toleranceMillis: number;
+  /** Whether the service reads the elapsed time, and readings may name one. */
+  readonly hasElapsedTime: boolean;
+  /** Undefined while work is not limited. A turn needs rounds, and so a cluster with an agreed time. */
+  turns: WorkTurns | undefined;
+  readonly #options: AgreedTimeOptions;
+  /**
+   * This part's entries in the state tree; null until the state is a tree, and in a cluster without host
+   * keys.
+   */
+  #entries: Entries | null = null;
+  #deferred: DeferredRequests;
+  #now = 0;
+  #round = 1;
+  /** The round whose readings gave `#now`. */
+  #agreedRound = 0;
+  /** The newest reading of each replica in this round. */
+  readonly #readings = new Map<ReplicaId, CountedReading>();
+  /** The timestamp of each replica's last executed reading, of any round. */
+  readonly #timestamps = new Map<ReplicaId, number>();
+  #changeCount = 0;
+  #flushedChanges = 0;
+  /**
+   * Whether the current round began during the entry that is executing. If so, no correct replica has read
+   * its clock for this round yet, so further requests of the entry can join the round.
+   */
+  #isRoundNew = false;
+  /**
+   * Whether a deferred request has begun the current round, and so has discarded the readings of the round
+   * before.
+   */
+  #isRoundRestarted = false;
+  #hasNewReading = false;
+  #lastAgreement = { round: 0, clock: 0 };
+
+  constructor(options: AgreedTimeOptions) {
+    this.#options = options;
+    this.commands = new CommandScheduler(options, this);
+    this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
+    this.elapsed = new ElapsedTime(this.toleranceMillis);
+    this.hasElapsedTime = options.isForLeases && rulesOf(options.parameters).elapsedTime;
+    const hasLeaseTime = options.isForLeases && rulesOf(options.parameters).leaseTime;
+    this.leaseTime = hasLeaseTime ? new LeaseTime(this.toleranceMillis) : undefined;
+    this.#deferred = this.#noDeferredRequests();
+  }
+
+  /** Whether the cluster has an agreed time: false without host keys, and while the state is not a tree. */
+  get isAvailable(): boolean {
+    return this.#entries !== null;
+  }
+
+  /** The agreed time in milliseconds since 1970; 0 until the first round has ended. */
+  get now(): number {
+    return this.#now;
+  }
+
+  /** The time that the service reads, and by which its commands are scheduled. */
+  get serviceTime(): number {
+    return this.hasElapsedTime ? (this.leaseTime ?? this.elapsed).now : this.#now;
+  }
+
+  /**
+   * The last round whose end this replica has executed, and the clock on which that round has agreed. It is
+   * not replicated.
+   */
+  get lastAgreement(): { readonly round: number; readonly clock: number } {
+    return this.#lastAgreement;
+  }
+
+  get round(): number {
+    return this.#round;
+  }
+
+  /**
+   * The round that gave {@link now}. Requests deferred to that round or to an earlier one may use that time.
+   */
+  get agreedRound(): number {
+    return this.#agreedRound;
+  }
+
+  get readings(): ReadonlyMap<ReplicaId, CountedReading> {
+    return this.#readings;
+  }
+
+  /** The number of readings that can end a round. */
+  get readingsNeeded(): number {
+    return this.#options.faults.oneCorrect;
+  }
+
+  get deferred(): DeferredRequests {
+    return this.#deferred;
+  }
+
+  get scheduled(): number {
+    return this.commands.pending?.size ?? 0;
+  }
+
+  /** Undefined in a cluster without an agreed time. */
+  get pendingCommands(): PendingCommands | undefined {
+    return this.commands.pending ?? undefined;
+  }
+
+  /**
+   * Whether a request, a scheduled command, an idempotency key or a background step waits for the end of a
+   * round.
+   */
+  get isAwaited(): boolean {
+    return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork || this.isDeleting;
+  }
+
+  /** Whether the service has collections, or the state has retentions that rounds enforce. */
+  get mayHaveBackgroundWork(): boolean {
+    return this.#options.hasBackgroundWork !== undefined;
+  }
+
+  get hasBackgroundWork(): boolean {
+    return this.#options.hasBackgroundWork?.() === true;
+  }
+
+  /** Whether each round runs steps of the store's pending deletion. No scheduled command is due meanwhile. */
+  get isDeleting(): boolean {
+    return typeof this.turns?.deleter === "string";
+  }
+
+  /** Whether a limit of work has left steps, due commands or requests for later entries. */
+  get hasBacklog(): boolean {
+    const hasWaiting = this.turns !== undefined && this.turns.waiting.size > 0;
+    return hasWaiting || this.isDeleting || this.hasDueCommand || this.hasBackgroundWork;
+  }
+
+  get hasDueCommand(): boolean {
+    return this.#nextDueTime <= this.serviceTime;
+  }
+
+  /**
+   * Whether the time and the requests that read it wait for due commands. Renewals must not wait while many
+   * other leases expire.
+   */
+  get awaitsDueCommands(): boolean {
+    return this.leaseTime === undefined && this.hasDueCommand;
+  }
+
+  /** A number that grows with every change of this state. It is not replicated. */
+  get changes(): number {
+    return this.#changeCount;
+  }
+
+  get #hasTimedWork(): boolean {
+    return this.scheduled > 0 || this.#options.keys?.isEmpty === false;
+  }
+
+  get #nextDueTime(): number {
+    if (this.isDeleting) return Number.POSITIVE_INFINITY;
+    return this.commands.pending?.due ?? Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Whether the request is a reading under a replica's host key. Client limits and coordinators do not apply
+   * to such a request.
+   */
+  isReading(request: Request): boolean {
+    const reading = readingOf(request);
+    if (reading === null || (reading.elapsed !== undefined && !this.hasElapsedTime)) return false;
+    return this.isAvailable && this.#options.hostKeys.includes(request.client);
+  }
+
+  /**
+   * The timestamp of the last executed reading under this host key. Only readings with higher timestamps
+   * execute.
+   */
+  lastReading(key: Digest): number {
+    return this.#timestamps.size === 0 ? 0 : (this.#timestamps.get(this.#options.hostKeys.indexOf(key)) ?? 0);
+  }
+
+  /**
+   * How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and
+   * infinite if none waits.
+   */
+  millisUntilWanted(
+    { clock, offset }: CountedReading,
+    isAsked: boolean = this.#deferred.size > 0 || this.isDeleting,
+  ): number {
+    if (isAsked) return 0;
+    const due = Math.min(
+      this.#nextDueTime,
+      this.#options.keys?.dueTime(this.serviceTime) ?? this.#nextDueTime,
+    );
+    if (!this.hasElapsedTime) return due - clock;
+    const elapsed = clock - offset;
+    const { leaseTime } = this;
+    if (this.#hasTimedWork && this.elapsed.isSetBack(elapsed)) return 0;
+    if (leaseTime === undefined) return due - elapsed;
+    if (this.hasDueCommand) return 0;
+    return Math.min(due, leaseTime.nextRound(this.#nextDueTime)) + leaseTime.pausedMillis - elapsed;
+  }
+
+  /** Executes an authentic request for which {@link isReading} holds. */
+  executeReading(request: Request): void {
+    if (request.timestamp <= this.lastReading(request.client)) return;
+    const replica = this.#options.hostKeys.indexOf(request.client);
+    const { round, clock, elapsed } = readingOf(request) as ClockReading;
+    this.#timestamps.set(replica, request.timestamp);
+    this.#changeCount += 1;
+    const reading = { clock, offset: elapsed === undefined ? this.elapsed.offset : clock - elapsed };
+    if (round !== this.#round || (this.millisUntilWanted(reading) > 0 && !this.hasBackgroundWork)) return;
+
+    this.#readings.set(replica, reading);
+    this.#hasNewReading = true;
+  }
+
+  /** Defers a request until the end of a round whose readings are all taken after the current entry. */
+  defer(request: Request, results: readonly Uint8Array[], needsTime: boolean): void {
+    // A client can empty the deferred requests at will, by exceeding its limit. If every restart were allowed, no round would end.
+    const mayRestart = !(this.#isRoundRestarted && rulesOf(this.#options.parameters).protectedRounds);
+    if (this.#deferred.size === 0 && mayRestart) {
+      // A new round begins, because readings taken for a scheduled command may be older than this request.
+      this.#beginRound();
+      this.#isRoundNew = true;
+      this.#isRoundRestarted = true;
+    }
+    const round = this.#isRoundNew ? this.#round : this.#round + 1;
+    this.#deferred.add({ request, round, results, needsTime });
+    this.#changeCount += 1;
+  }
+
+  /** Notes that deferred requests have run, or that the scheduled commands have changed. */
+  onChange(): void {
+    this.#changeCount += 1;
+  }
+
+  /** To be called after the requests of each entry. Returns whether the entry has ended a round. */
+  endEntry(): boolean {
+    this.#isRoundNew = false;
+    if (!this.#hasNewReading) return false;
+    this.#hasNewReading = false;
+    const agreed = this.agreement();
+    if (agreed === null || agreed === "offsets differ") return this.#endRoundWithoutTime();
+
+    // The agreed time does not advance until all commands and requests that are due at the current time have
+    // run. That backlog is finite.
+    if (!this.#hasBacklog()) {
+      this.#now = Math.max(this.#now, agreed.clock);
+      if (this.hasElapsedTime) this.elapsed.advance(agreed);
+      if (this.turns?.isBetweenSteps === true) this.leaseTime?.standStill(this.elapsed.now);
+      else this.leaseTime?.advance(this.elapsed.now, this.commands.pending?.due ?? Number.POSITIVE_INFINITY);
+      this.#options.keys?.advance(this.serviceTime);
+      this.#agreedRound = this.#round;
+      this.#lastAgreement = { round: this.#round, clock: agreed.clock };
+    }
+    this.#beginRound();
+    return true;
+  }
+
+  /** What the readings of the current round agree on. */
+  agreement(): ReturnType<typeof agreementOf> {
+    const { readingsNeeded: needed, toleranceMillis } = this;
+    return agreementOf(this.#readings.values(), { needed, toleranceMillis, offset: this.elapsed.offset });
+  }
+
+  /**
+   * Lets a restored cluster take its time from its own clocks, even if the time of its export was ahead.
+   * Leases keep their elapsed time.
+   */
+  forgetAgreedTime(): void {
+    this.#now = 0;
+    this.#agreedRound = 0;
+    this.#changeCount += 1;
+  }
+
+  /** Discards the readings of the previous epoch, because replica ids may differ in the new epoch. */
+  enterEpoch(): void {
+    if (this.#timestamps.size === 0) return;
+    this.#timestamps.clear();
+    this.#beginRound();
+    this.#changeCount += 1;
+  }
+
+  open(entries: Entries): void {
+    if (this.#options.hostKeys.length === 0) return;
+    this.#entries = entries;
+    this.turns = this.#options.turns;
+    this.commands.open(entries);
+    this.#deferred = this.#noDeferredRequests();
+    const record = readRecord(entries);
+    // A tree without the record is from before the first use of the time, so the fields keep their initial
+    // values.
+    if (record === null) return;
+    const counters = decodeTime(record, this.#parts);
+    [this.#now, this.#round, this.#agreedRound] = [counters.now, counters.round, counters.agreedRound];
+    [this.commands.lastNumber, this.#isRoundRestarted] = [counters.lastNumber, counters.isRoundRestarted];
+    this.#changeCount += 1;
+    this.#flushedChanges = this.#changeCount;
+  }
+
+  /**
+   * Writes this state to the tree, before a checkpoint. It is not written earlier, because most requests are
+   * deferred for milliseconds only.
+   */
+  flush(): void {
+    if (this.#entries === null || this.#flushedChanges === this.#changeCount) return;
+    this.#flushedChanges = this.#changeCount;
+    const { now, round, agreedRound } = this;
+    const { lastNumber } = this.commands;
+    const counters = { now, round, agreedRound, lastNumber, isRoundRestarted: this.#isRoundRestarted };
+    writeRecord(this.#entries, encodeTime(counters, this.#parts, rulesOf(this.#options.parameters)));
+  }
+
+  get #parts(): TimeParts {
+    const { deferred, elapsed, leaseTime } = this;
+    return { readings: this.#readings, timestamps: this.#timestamps, deferred, elapsed, leaseTime };
+  }
+
+  #noDeferredRequests(): DeferredRequests {
+    const { hash, parameters } = this.#options;
+    return new DeferredRequests(hash, parameters.pipeline, rulesOf(parameters).clientShares);
+  }
+
+  /**
+   * Ends a round that only turns or a background step wait for, so that these also run while the clocks
+   * disagree.
+   */
+  #endRoundWithoutTime(): boolean {
+    const hasTurns = (this.turns?.waiting.size ?? 0) > 0 || this.isDeleting;
+    if (this.#readings.size < this.readingsNeeded || !(hasTurns || this.hasBackgroundWork)) return false;
+    const isAsked = [...this.#deferred.all()].some(({ needsTime }) => needsTime || !hasTurns);
+    if ([...this.#readings.values()].some((reading) => this.millisUntilWanted(reading, isAsked) <= 0))
+      return false;
+    this.#beginRound();
+    return true;
+  }
+
+  #beginRound(): void {
+    this.#round += 1;
+    this.#isRoundRestarted = false;
+    this.#readings.clear();
+  }
+
+  #hasBacklog(): boolean {
+    const oldest = this.#deferred.oldestExcept(this.turns?.waiting);
+    return this.awaitsDueCommands || (oldest !== undefined && oldest.round <= this.#agreedRound);
+  }
+}

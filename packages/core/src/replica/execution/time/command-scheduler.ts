@@ -1,0 +1,113 @@
+import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
+import { earlyCheckOf } from "../../../service/key-value/early-check.ts";
+import { LEASE_LIMITS } from "../../../service/key-value/limits.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import type { ClientChange } from "../../state/members/client-change.ts";
+import { NO_TIME } from "../invocation/running-invocation.ts";
+import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../invocation/schedule-changes.ts";
+import type { AgreedTimeOptions } from "./agreed-time-options.ts";
+import type { LeaseTime } from "./lease-time.ts";
+import { Schedule } from "./schedule.ts";
+import type { WorkTurns } from "./work-turns.ts";
+
+/** What the scheduler uses of `AgreedTime`. */
+interface SchedulerTime {
+  readonly serviceTime: number;
+  readonly leaseTime: LeaseTime | undefined;
+  readonly turns: WorkTurns | undefined;
+  onChange(): void;
+}
+
+/** Gives scheduled commands their numbers and times, and keeps them in the {@link Schedule}. */
+export class CommandScheduler implements ScheduleSink {
+  /** The commands that have not run; null while the cluster has no agreed time. */
+  pending: Schedule | null = null;
+  /** `AgreedTime` saves and loads this number with its own state. */
+  lastNumber = 0;
+  readonly #options: AgreedTimeOptions;
+  readonly #time: SchedulerTime;
+
+  constructor(options: AgreedTimeOptions, time: SchedulerTime) {
+    this.#options = options;
+    this.#time = time;
+  }
+
+  get latestTime(): number {
+    return this.#time.serviceTime;
+  }
+
+  get runsSteps(): boolean {
+    return this.#time.turns !== undefined && this.#options.isForLeases;
+  }
+
+  refusal(demand: ScheduleDemand): string | null {
+    return this.pending === null ? NO_TIME : this.pending.refusal(demand);
+  }
+
+  /**
+   * Schedules a command. A time in the past is moved to just after the agreed time, so that a command that
+   * schedules itself cannot block other commands.
+   */
+  add(scheduled: ScheduledCommand): void {
+    const at = Math.min(Math.max(scheduled.at, this.#time.serviceTime + 1), COUNTER_MAX);
+    this.lastNumber += 1;
+    present(this.pending, "the schedule must exist").add({ ...scheduled, at }, this.lastNumber);
+    this.#time.onChange();
+  }
+
+  requestStep(identity: Digest): void {
+    present(this.#time.turns, "turns for a deletion").deleter = identity;
+    this.#time.onChange();
+  }
+
+  find(number: number): ScheduledCommand | undefined {
+    return this.pending?.find(number);
+  }
+
+  remove(number: number): void {
+    present(this.pending, "the schedule must exist").remove(number);
+    this.#time.onChange();
+  }
+
+  /** Schedules a command that was just taken once more, under the same number. */
+  postpone({ number, ...scheduled }: ReturnType<Schedule["take"]>, millis: number): void {
+    const at = Math.min(this.#time.serviceTime + millis, COUNTER_MAX);
+    present(this.pending, "the schedule must exist").add({ ...scheduled, at }, number);
+  }
+
+  /** Removes and returns the first scheduled command. */
+  take(): ReturnType<Schedule["take"]> {
+    return present(this.pending, "the schedule must exist").take();
+  }
+
+  /**
+   * Has the store check at once the leases of the clients from which a change takes something. The scheduled
+   * commands of other services stay, because those services may depend on them.
+   */
+  checkLeases(change: ClientChange): void {
+    if (!this.#options.isForLeases) return;
+    const count = this.pending?.bringForward(this.#time.serviceTime + 1, ({ caller, command }) => {
+      const loss = change.lossOf(caller);
+      return loss && earlyCheckOf(command, loss === "admission" ? "expireNow" : "expireIfForbidden");
+    });
+    if (!count) return;
+    this.#time.leaseTime?.allowLongestInterval();
+    this.#time.onChange();
+  }
+
+  /** Gives later scheduled commands numbers above `last`, and so ids that no command had before a restore. */
+  skipNumbers(last: number): void {
+    this.lastNumber = Math.max(this.lastNumber, last);
+    this.#time.onChange();
+  }
+
+  open(entries: Entries): void {
+    const { clientShares, largeLeases } = rulesOf(this.#options.parameters);
+    // Each lease has one check. The store's own limit must be reached first, also beside checks that a
+    // lower level has left.
+    const countMax = this.#options.isForLeases && largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined;
+    this.pending = new Schedule(entries, clientShares, countMax);
+  }
+}

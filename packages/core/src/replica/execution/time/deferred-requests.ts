@@ -1,0 +1,186 @@
+import { isWithinShare } from "../../../kernel/fair-share.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import { invariant } from "../../../kernel/invariant.ts";
+import { LIMITS } from "../../../wire/limits.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Request } from "../../../wire/request.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { fits, TIME_LIMITS } from "./limits.ts";
+
+/**
+ * An ordered request that waits for the agreed time, for its identity's turn, or for an earlier request of
+ * its client.
+ */
+export interface Deferred {
+  readonly request: Request;
+  /**
+   * The first round that began after the request was ordered. The request may use the time of this round or a
+   * later one.
+   */
+  readonly round: number;
+  /** The results of the operations that have run. */
+  results: readonly Uint8Array[];
+  /**
+   * Whether the next operation has asked for the time. If not, the request waits for a turn or for an earlier
+   * request of its client.
+   */
+  needsTime: boolean;
+}
+
+/**
+ * An identity that is alone is crowded at a quarter of its share. The rest is for results and for accepted
+ * requests.
+ */
+const CROWDED_FACTOR = 7;
+const NO_REQUESTS: readonly Deferred[] = [];
+
+/** The deferred requests, in the order in which they were ordered. */
+export class DeferredRequests {
+  readonly #hash: Hash;
+  readonly #perClientMax: number;
+  readonly #hasShares: boolean;
+  readonly #requests = new Set<Deferred>();
+  readonly #byClient = new Map<Digest, Deferred[]>();
+  /** The deferred requests of all sessions of each identity. */
+  readonly #usage = new Map<Digest, { readonly requests: Set<Deferred>; bytes: number }>();
+  #bytes = 0;
+
+  constructor(hash: Hash, perClientMax: number, hasShares: boolean) {
+    this.#hash = hash;
+    this.#perClientMax = perClientMax;
+    this.#hasShares = hasShares;
+  }
+
+  get size(): number {
+    return this.#requests.size;
+  }
+
+  /** Iterates over all deferred requests, oldest first. Requests may be removed during the iteration. */
+  all(): IterableIterator<Deferred> {
+    return this.#requests.values();
+  }
+
+  /** A client's requests, oldest first. */
+  of(client: Digest): readonly Deferred[] {
+    return this.#requests.size === 0 ? NO_REQUESTS : (this.#byClient.get(client) ?? NO_REQUESTS);
+  }
+
+  /**
+   * The requests of all sessions of an identity, oldest first. Requests may be removed during the iteration.
+   */
+  ofIdentity(identity: Digest): Iterable<Deferred> {
+    return this.#usage.get(identity)?.requests ?? NO_REQUESTS;
+  }
+
+  /** The oldest request that is of none of these identities. */
+  oldestExcept(identities: ReadonlySet<Digest> | undefined): Deferred | undefined {
+    for (const each of this.#requests) if (identities?.has(each.request.identity) !== true) return each;
+    return undefined;
+  }
+
+  /**
+   * Whether an identity uses so much of its share that replicas should accept no more of its requests for
+   * now.
+   */
+  isCrowded(identity: Digest): boolean {
+    const usage = this.#usage.get(identity);
+    if (usage === undefined) return false;
+    return (
+      !isWithinShare(CROWDED_FACTOR * usage.bytes, this.#bytes, 2 * TIME_LIMITS.deferredBytesMax) ||
+      !isWithinShare(CROWDED_FACTOR * usage.requests.size, this.size, TIME_LIMITS.deferredMax)
+    );
+  }
+
+  /** The timestamp of a client's newest deferred request; 0 if the client has none. */
+  lastOf(client: Digest): number {
+    return this.#requests.size === 0 ? 0 : (this.of(client).at(-1)?.request.timestamp ?? 0);
+  }
+
+  /** Whether one more request with these results is within the limits. */
+  hasRoom(request: Request, results: readonly Uint8Array[]): boolean {
+    if (this.size >= TIME_LIMITS.deferredMax || this.of(request.client).length >= this.#perClientMax)
+      return false;
+    const own = (this.#usage.get(request.identity)?.requests.size ?? 0) + 1;
+    if (own > this.#perClientMax && !isWithinShare(own, this.size + 1, TIME_LIMITS.deferredMax)) return false;
+    return this.#hasRoomFor(request.identity, request.bytes.length + bytesOf(results));
+  }
+
+  add(deferred: Deferred): void {
+    // The request is copied, because its bytes are a view that would keep the whole batch in memory.
+    const { bytes } = deferred.request;
+    const copy = new Reader(new Writer(4 + bytes.length).bytes(bytes).finish());
+    this.#insert({ ...deferred, request: Request.read(copy, this.#hash) });
+  }
+
+  /**
+   * Stores the results of a request that has run up to an operation that must wait. Returns false, and
+   * stores nothing, if the deferred requests would then exceed their size limit.
+   */
+  advance(deferred: Deferred, results: readonly Uint8Array[], needsTime: boolean): boolean {
+    const added = bytesOf(results) - bytesOf(deferred.results);
+    if (added > 0 && !this.#hasRoomFor(deferred.request.identity, added)) return false;
+    this.#charge(deferred, added);
+    deferred.results = results;
+    deferred.needsTime = needsTime;
+    return true;
+  }
+
+  remove(deferred: Deferred): void {
+    const { client, bytes } = deferred.request;
+    const [first, ...later] = this.of(client);
+    invariant(first === deferred, "a client's deferred requests end in the order of their timestamps");
+    if (later.length === 0) this.#byClient.delete(client);
+    else this.#byClient.set(client, later);
+    this.#requests.delete(deferred);
+    this.#charge(deferred, -bytes.length - bytesOf(deferred.results));
+  }
+
+  write(out: Writer): void {
+    out.u32(this.size);
+    for (const { request, round, needsTime, results } of this.#requests) {
+      out.bytes(request.bytes).u48(round).u8(Number(needsTime)).u32(results.length);
+      for (const result of results) out.bytes(result);
+    }
+  }
+
+  /** Adds the requests that {@link write} has written. Throws DecodeError. */
+  read(input: Reader): void {
+    for (let left = input.u32(); left > 0; left -= 1) {
+      const [request, round, needsTime] = [Request.read(input, this.#hash), input.u48(), input.u8() === 1];
+      const length = input.count(LIMITS.requestCommandsMax, 4);
+      const results = Array.from({ length }, () => input.bytes(input.remaining).slice());
+      this.#insert({ request, round, results, needsTime });
+    }
+  }
+
+  #charge(deferred: Deferred, bytes: number): void {
+    const { identity } = deferred.request;
+    const usage = this.#usage.get(identity) ?? { requests: new Set(), bytes: 0 };
+    if (this.#requests.has(deferred)) usage.requests.add(deferred);
+    else usage.requests.delete(deferred);
+    usage.bytes += bytes;
+    this.#bytes += bytes;
+    if (usage.requests.size === 0) this.#usage.delete(identity);
+    else this.#usage.set(identity, usage);
+  }
+
+  #hasRoomFor(identity: Digest, added: number): boolean {
+    const own = (this.#usage.get(identity)?.bytes ?? 0) + added;
+    return fits({ own, total: this.#bytes + added }, TIME_LIMITS.deferredBytesMax, this.#hasShares);
+  }
+
+  #insert(deferred: Deferred): void {
+    const { client, bytes } = deferred.request;
+    this.#byClient.set(client, [...this.of(client), deferred]);
+    this.#requests.add(deferred);
+    this.#charge(deferred, bytes.length + bytesOf(deferred.results));
+  }
+}
+
+/** The total size of the results in bytes. */
+export function bytesOf(results: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const result of results) bytes += result.length;
+  return bytes;
+}

@@ -1,0 +1,87 @@
+import { COUNTER_MAX } from "../../../kernel/ids.ts";
+import type { Reader } from "../../../wire/reader.ts";
+import type { Writer } from "../../../wire/writer.ts";
+
+/** The interval between rounds is the time until the next check of a lease, divided by this number. */
+const INTERVAL_DIVISOR = 8;
+const INTERVAL_MILLIS_MIN = 1_000;
+const INTERVAL_MILLIS_MAX = 10_000;
+/** A round may be this late, or twice the clocks' tolerance, before its delay counts as an outage. */
+const DELAY_MILLIS_MAX = 2_000;
+/**
+ * After an outage, the time stands still for as long again, up to this limit, so that clients can reconnect.
+ */
+const GRACE_MILLIS_MAX = 10_000;
+
+/**
+ * The replicated time by which leases expire from feature level 5: the elapsed time without outages
+ * (docs/adr/leases.md). While leases exist, rounds take place at intervals, and a late round shows an outage.
+ * `due` is the time of the first scheduled check, or infinite.
+ */
+export class LeaseTime {
+  readonly #delayMillisMax: number;
+  #now = 0;
+  #pausedMillis = 0;
+  /** The next round is not late before this much time has passed, whatever is due. */
+  #allowedMillis = 0;
+
+  constructor(toleranceMillis: number) {
+    this.#delayMillisMax = Math.max(DELAY_MILLIS_MAX, 2 * toleranceMillis);
+  }
+
+  get now(): number {
+    return this.#now;
+  }
+
+  /** The sum of all outages, their grace periods and large deletions. */
+  get pausedMillis(): number {
+    return this.#pausedMillis;
+  }
+
+  /** The lease time at which replicas read their clocks at the latest. */
+  nextRound(due: number): number {
+    if (due === Number.POSITIVE_INFINITY) return due;
+    const interval = Math.floor((due - this.#now) / INTERVAL_DIVISOR);
+    return this.#now + Math.min(Math.max(interval, INTERVAL_MILLIS_MIN), INTERVAL_MILLIS_MAX);
+  }
+
+  /**
+   * Applies the elapsed time of a round. A late round still advances the time by its interval, so delays
+   * cannot stop the time.
+   */
+  advance(elapsed: number, due: number): void {
+    const expected = Math.max(this.nextRound(due), this.#now + this.#allowedMillis);
+    const delay = elapsed - this.#pausedMillis - expected;
+    this.#allowedMillis = 0;
+    if (delay > this.#delayMillisMax) {
+      this.#pausedMillis = Math.min(
+        this.#pausedMillis + delay + Math.min(delay, GRACE_MILLIS_MAX),
+        COUNTER_MAX,
+      );
+      this.#now = expected;
+    } else this.#now = Math.max(this.#now, elapsed - this.#pausedMillis);
+  }
+
+  /** Takes the place of {@link advance} while renewals may wait for a deletion. */
+  standStill(elapsed: number): void {
+    this.#pausedMillis = Math.max(this.#pausedMillis, elapsed - this.#now);
+  }
+
+  /** To be called when checks become due between rounds, which would make the next round seem late. */
+  allowLongestInterval(): void {
+    this.#allowedMillis = Math.max(this.#allowedMillis, INTERVAL_MILLIS_MAX);
+  }
+
+  write(out: Writer): void {
+    out.u48(this.#now).u48(this.#pausedMillis).u48(this.#allowedMillis);
+  }
+
+  /**
+   * A record of a lower feature level has ended. That level had no rounds at intervals, so the first round is
+   * never late.
+   */
+  read(input: Reader, elapsed: number): void {
+    [this.#now, this.#pausedMillis, this.#allowedMillis] =
+      input.remaining === 0 ? [elapsed, 0, COUNTER_MAX] : [input.u48(), input.u48(), input.u48()];
+  }
+}

@@ -1,0 +1,36 @@
+import { isWithinShare } from "../../../kernel/fair-share.ts";
+
+/**
+ * Limits on deferred requests and scheduled commands. They affect results, so they must be equal at all
+ * replicas.
+ */
+export const TIME_LIMITS = {
+  /**
+   * The maximum number of deferred requests of all clients. The parameter `pipeline` limits those of one
+   * client.
+   */
+  deferredMax: 10_000,
+  /** The maximum total size of one client's deferred requests and their partial results: 16 MiB. */
+  deferredBytesMax: 16_777_216,
+  /** The maximum number of one client's scheduled commands that have not run yet. */
+  scheduledMax: 100_000,
+  /** The maximum total size of one client's scheduled commands that have not run yet: 64 MiB. */
+  scheduledBytesMax: 67_108_864,
+  /** The maximum number of scheduled commands that run in one entry. The rest run in later rounds. */
+  scheduledPerEntryMax: 1_000,
+} as const;
+
+/** What one client and all clients together would hold of a limited resource. */
+export interface Usage {
+  readonly own: number;
+  readonly total: number;
+}
+
+/**
+ * Whether the usage is within a limit for one client. Without shares, below feature level 4, the limit also
+ * applies to all clients together. With shares the cluster has twice that room, so whatever fits without
+ * shares also fits with them.
+ */
+export function fits({ own, total }: Usage, limit: number, hasShares: boolean): boolean {
+  return hasShares ? isWithinShare(own, total, 2 * limit) : total <= limit;
+}

@@ -1,0 +1,117 @@
+import type { ReplicaId } from "../../../kernel/ids.ts";
+import type { Rules } from "../../../kernel/rules.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import type { CountedReading } from "./agreement.ts";
+import type { DeferredRequests } from "./deferred-requests.ts";
+import type { ElapsedTime } from "./elapsed-time.ts";
+import type { LeaseTime } from "./lease-time.ts";
+
+/**
+ * The first byte of the keys under which the record's pieces are stored. Keys of scheduled commands begin
+ * with 1.
+ */
+const RECORD = 0;
+const PIECE_BYTES = 65_536;
+
+/**
+ * Stores the encoded state of the agreed time (the round and the deferred requests), in pieces that fit into
+ * a page.
+ */
+export function writeRecord(entries: Entries, record: Uint8Array): void {
+  let piece = 0;
+  for (; piece * PIECE_BYTES < record.length; piece += 1)
+    entries.put(keyOf(piece), record.subarray(piece * PIECE_BYTES, (piece + 1) * PIECE_BYTES));
+  while (entries.delete(keyOf(piece))) piece += 1;
+}
+
+/** Reassembles the record that {@link writeRecord} has stored; null if there is none. */
+export function readRecord(entries: Entries): Uint8Array | null {
+  const out = new Writer(256);
+  for (let piece = 0; ; piece += 1) {
+    const bytes = entries.get(keyOf(piece));
+    if (bytes === undefined) return piece === 0 ? null : out.finish();
+    out.raw(bytes);
+  }
+}
+
+/** The plain fields of the agreed time's state. */
+interface TimeCounters {
+  readonly now: number;
+  readonly round: number;
+  readonly agreedRound: number;
+  readonly lastNumber: number;
+  readonly isRoundRestarted: boolean;
+}
+
+/** The objects of the agreed time's state. */
+export interface TimeParts {
+  readonly readings: Map<ReplicaId, CountedReading>;
+  readonly timestamps: Map<ReplicaId, number>;
+  readonly deferred: DeferredRequests;
+  readonly elapsed: ElapsedTime;
+  readonly leaseTime: LeaseTime | undefined;
+}
+
+export function encodeTime(counters: TimeCounters, parts: TimeParts, rules: Rules): Uint8Array {
+  const { now, round, agreedRound, lastNumber, isRoundRestarted } = counters;
+  const out = new Writer(256).u48(now).u48(round).u48(agreedRound).u48(lastNumber);
+  const readings = [...parts.readings].sort(([a], [b]) => a - b);
+  writeByReplica(out, new Map(readings.map(([replica, { clock }]) => [replica, clock])));
+  writeByReplica(out, parts.timestamps);
+  parts.deferred.write(out);
+  if (rules.elapsedTime) {
+    out.u8(Number(isRoundRestarted)).u48(parts.elapsed.now);
+    writeSigned(out, parts.elapsed.offset);
+    for (const [, { offset }] of readings) writeSigned(out, offset);
+  }
+  parts.leaseTime?.write(out);
+  return out.finish();
+}
+
+/** Loads a record of any feature level into `parts`, and returns its other fields. */
+export function decodeTime(record: Uint8Array, parts: TimeParts): TimeCounters {
+  const input = new Reader(record);
+  const [now, round, agreedRound, lastNumber] = [input.u48(), input.u48(), input.u48(), input.u48()];
+  const clocks = new Map<ReplicaId, number>();
+  readByReplica(input, clocks);
+  readByReplica(input, parts.timestamps);
+  parts.deferred.read(input);
+  // A record of feature level 3 ends here.
+  const isOld = input.remaining === 0;
+  const isRoundRestarted = !isOld && input.u8() === 1;
+  parts.elapsed.load(isOld ? now : input.u48(), isOld ? 0 : readSigned(input));
+  parts.readings.clear();
+  for (const [replica, clock] of clocks)
+    parts.readings.set(replica, { clock, offset: isOld ? 0 : readSigned(input) });
+  parts.leaseTime?.read(input, parts.elapsed.now);
+  input.end();
+  return { now, round, agreedRound, lastNumber, isRoundRestarted };
+}
+
+/** Writes a number for each of some replicas, in the order of their ids. */
+function writeByReplica(out: Writer, values: ReadonlyMap<ReplicaId, number>): void {
+  out.u16(values.size);
+  for (const [replica, value] of [...values].sort(([a], [b]) => a - b)) out.u16(replica).u48(value);
+}
+
+/** Replaces `values` by what {@link writeByReplica} has written. */
+function readByReplica(input: Reader, values: Map<ReplicaId, number>): void {
+  values.clear();
+  for (let left = input.u16(); left > 0; left -= 1) values.set(input.u16(), input.u48());
+}
+
+/** Writes a sign and 48 bits. */
+function writeSigned(out: Writer, value: number): void {
+  out.u8(Number(value < 0)).u48(Math.abs(value));
+}
+
+/** Reads what {@link writeSigned} has written. */
+function readSigned(input: Reader): number {
+  return input.u8() === 1 ? -input.u48() : input.u48();
+}
+
+function keyOf(piece: number): Uint8Array {
+  return Uint8Array.of(RECORD, piece >> 8, piece);
+}

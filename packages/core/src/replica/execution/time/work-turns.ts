@@ -1,0 +1,106 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
+import { readRecord, writeRecord } from "./time-record.ts";
+import { WORK_LIMITS } from "./work-limits.ts";
+
+/**
+ * The replicated state that bounds work (docs/adr/work-limits.md): the recent work of each identity, called
+ * its debt, and the identities whose deferred requests wait for a turn. Rounds of clock readings repay debts.
+ * A round cannot end before a correct replica has executed the end of the round before, so no coordinator can
+ * order work faster than that replica executes it.
+ */
+export class WorkTurns implements DirectPart {
+  readonly part: Part = Part.Work;
+  /** The identities that wait for a turn, the next one first. */
+  readonly waiting: Set<Digest> = new Set();
+  /** The identity whose deletion needs a further step (docs/adr/large-deletions.md). */
+  deleter: Digest | null = null;
+  /** Whether that deletion has had a step. The time of leases then stands still. */
+  isBetweenSteps = false;
+  readonly #debts = new Map<Digest, number>();
+  #totalDebt = 0;
+  /** The work that is left of the running turn; infinite outside turns. */
+  #turnLeft = Number.POSITIVE_INFINITY;
+  #entries: Entries | null = null;
+
+  /** The work after which the identity begins no further operation; at most 0 if the identity must wait. */
+  allowanceOf(identity: Digest): number {
+    if (this.waiting.has(identity)) return 0;
+    const own = WORK_LIMITS.identityMax - (this.#debts.get(identity) ?? 0);
+    return Math.min(own, WORK_LIMITS.totalMax - this.#totalDebt, this.#turnLeft);
+  }
+
+  /** Counts work for the identity alone. Scheduled commands have their own total limit. */
+  addDebt(identity: Digest, work: number): void {
+    const debt = (this.#debts.get(identity) ?? 0) + Math.ceil(work);
+    this.#debts.set(identity, Math.min(debt, WORK_LIMITS.debtMax));
+  }
+
+  /** Counts the work of a request. */
+  charge(identity: Digest, work: number): void {
+    const units = Math.ceil(work);
+    this.addDebt(identity, units);
+    // One long operation must not make the other identities wait for a round.
+    this.#totalDebt += Math.min(units, WORK_LIMITS.identityMax);
+    this.#turnLeft -= units;
+  }
+
+  /** Called after the new requests of each entry. */
+  repay(hasRoundEnded: boolean): void {
+    const units = hasRoundEnded ? WORK_LIMITS.identityMax : WORK_LIMITS.perEntry;
+    this.#totalDebt = hasRoundEnded ? 0 : Math.max(0, this.#totalDebt - units);
+    if (this.#debts.size === 0) return;
+    for (const [identity, debt] of this.#debts) {
+      if (debt > units) this.#debts.set(identity, debt - units);
+      else this.#debts.delete(identity);
+    }
+  }
+
+  /**
+   * Divides the available work equally among the waiting identities. `run` adds an identity that has more to
+   * do to `waiting` again.
+   */
+  giveTurns(run: (identity: Digest) => void): void {
+    const share = Math.ceil((WORK_LIMITS.totalMax - this.#totalDebt) / this.waiting.size);
+    for (const identity of [...this.waiting]) {
+      if (this.#totalDebt >= WORK_LIMITS.totalMax) break;
+      if ((this.#debts.get(identity) ?? 0) >= WORK_LIMITS.identityMax) continue;
+      this.waiting.delete(identity);
+      this.#turnLeft = share;
+      run(identity);
+    }
+    this.#turnLeft = Number.POSITIVE_INFINITY;
+  }
+
+  open(entries: Entries): void {
+    this.#entries = entries;
+    this.#totalDebt = 0;
+    this.#debts.clear();
+    this.waiting.clear();
+    [this.deleter, this.isBetweenSteps] = [null, false];
+    const record = readRecord(entries);
+    if (record === null) return;
+    const input = new Reader(record);
+    this.#totalDebt = input.u32();
+    for (let left = input.u32(); left > 0; left -= 1) this.#debts.set(input.digest(), input.u32());
+    if (input.flag()) [this.deleter, this.isBetweenSteps] = [input.digest(), input.flag()];
+    while (input.remaining > 0) this.waiting.add(input.digest());
+  }
+
+  /** Without debts, waiting identities and a deletion, this part has no entries. */
+  flush(): void {
+    if (this.#entries === null) return;
+    const out = new Writer(64);
+    if (this.#totalDebt + this.#debts.size + this.waiting.size > 0 || this.deleter !== null) {
+      out.u32(this.#totalDebt).u32(this.#debts.size);
+      for (const [identity, debt] of this.#debts) out.digest(identity).u32(debt);
+      out.u8(Number(this.deleter !== null));
+      if (this.deleter !== null) out.digest(this.deleter).u8(Number(this.isBetweenSteps));
+      for (const identity of this.waiting) out.digest(identity);
+    }
+    writeRecord(this.#entries, out.finish());
+  }
+}

@@ -1,0 +1,154 @@
+import type { Digest, Micros } from "../../kernel/ids.ts";
+import type { Transit } from "../../kernel/transit.ts";
+import type { Orderer } from "../../ordering/orderer.ts";
+import { hasSession } from "../../wire/client-id.ts";
+import type { Notice, QueueReport } from "../../wire/client-link.ts";
+import type { Inquiry } from "../../wire/client-protocol.ts";
+import type { Reply } from "../../wire/reply.ts";
+import type { Request } from "../../wire/request.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import { lastOrdered } from "../execution/executor.ts";
+import type { ExecutionProofs } from "../replies/execution-proofs.ts";
+import { answerAgain } from "../replies/replies.ts";
+import type { ReplicaOptions } from "../wiring/replica-options.ts";
+import type { ProposalWindow } from "./proposal-window.ts";
+import type { RequestHandler } from "./request-handler.ts";
+import { UploadQueue } from "./upload-queue.ts";
+
+const LONG_BYTES = 2_048;
+
+interface NoticeParts {
+  readonly options: Pick<ReplicaOptions, "self" | "outbox" | "links" | "parameters"> & {
+    readonly transit?: Transit | undefined;
+  };
+  readonly state: Pick<ExecutionState, "clients" | "time" | "members">;
+  readonly orderer: Pick<Orderer, "routing">;
+  readonly handler: RequestHandler;
+  readonly proofs: ExecutionProofs;
+  readonly window: ProposalWindow | undefined;
+}
+
+/** Tells clients about this replica's queue, and answers their inquiries (docs/adr/waiting-clients.md). */
+export class ClientNotices {
+  readonly uploads: UploadQueue;
+  readonly #parts: NoticeParts;
+  /** The clients that were told of a long queue in this status period. */
+  readonly #told = new Set<Digest>();
+  #deliveredAt: Micros = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: NoticeParts) {
+    this.#parts = parts;
+    this.uploads = new UploadQueue({
+      now: () => parts.options.links?.now() ?? 0,
+      rate: () => parts.window?.rate ?? Number.POSITIVE_INFINITY,
+      holdsRequestOf: (client) => parts.handler.queue.of(client).length > 0,
+      tell: (client, uploadWait) => this.send(client, { uploadWait }),
+    });
+  }
+
+  /** The present notice for a client. Only the driver knows whether the replica is crowded. */
+  of(client: Digest): Notice {
+    const { clients, time } = this.#parts.state;
+    const latest = Math.max(clients.latest(client), lastOrdered(client, clients, time));
+    const assigns = this.#parts.orderer.routing.partitioned;
+    return { client, latest, assigns, crowded: false, queue: this.#report(client) };
+  }
+
+  /** Sends a client its present notice, with these members added. */
+  send(client: Digest, members: Pick<Notice, "moveTo" | "lacks" | "passed" | "uploadWait"> = {}): void {
+    this.#parts.options.outbox.push({ type: "notice", notice: { ...this.of(client), ...members } });
+  }
+
+  /**
+   * Called when a batch of this replica has executed. While batches wait for the links, its clients get a
+   * notice in each status period.
+   */
+  onDelivered(requests: readonly Request[]): void {
+    const { options, window } = this.#parts;
+    if (options.links !== undefined) this.#deliveredAt = options.links.now();
+    if (this.uploads.permitted.size > 0)
+      for (const { client, bytes } of requests)
+        if (bytes.length > LONG_BYTES) this.uploads.onExecuted(client, bytes.length);
+    if (window?.isCongested !== true && !this.uploads.isContended) return;
+    for (const { client } of requests) {
+      if (!this.#told.has(client)) this.send(client);
+      this.#told.add(client);
+    }
+  }
+
+  /** Begins a status period. */
+  renew(): void {
+    this.#told.clear();
+    this.uploads.renew();
+  }
+
+  /** Answers an inquiry. An inquiry has no signature, so it adds no request to the queue. */
+  answer({ client, isOverdue, requests, uploadBytes }: Inquiry): void {
+    if (uploadBytes !== undefined) return this.uploads.ask(client, uploadBytes);
+    const { handler, state } = this.#parts;
+    const ordered = lastOrdered(client, state.clients, state.time);
+    const passed = requests.filter((each) => each.timestamp <= ordered && !this.#replyAgain(client, each));
+    const open = requests.filter(({ timestamp }) => timestamp > ordered);
+    const lacks: Digest[] = [];
+    for (const { timestamp, digest } of open) {
+      const held = handler.held(client, timestamp);
+      if (held?.digest !== digest) lacks.push(digest);
+      else if (isOverdue) handler.submit(held);
+    }
+    if (open[0] !== undefined) handler.responder.redirect({ client, timestamp: open[0].timestamp });
+    this.send(client, { lacks, passed: passed.map(({ digest }) => digest) });
+  }
+
+  /**
+   * Returns false if there is no reply to send. Without a session, anybody could guess a query's digest and
+   * so ask for its result.
+   */
+  #replyAgain(client: Digest, { timestamp, digest }: Inquiry["requests"][number]): boolean {
+    const { options, state, proofs } = this.#parts;
+    const reply = (kept: Reply): void => options.outbox.push({ type: "reply", reply: kept });
+    const sources = { clients: state.clients, time: state.time, epoch: state.members, proofs, reply };
+    return hasSession(client) && answerAgain({ client, timestamp, digest }, sources) === null;
+  }
+
+  /**
+   * Whether this replica leaves it to the client to bring its requests to a working coordinator. Forwarding
+   * long requests over full links would send them twice, and a client that can choose its coordinator needs
+   * no help against censorship.
+   */
+  leavesToClient(client: Digest): boolean {
+    return this.#holdsLong(client) && this.#parts.options.transit?.isAnySending === true;
+  }
+
+  /**
+   * Whether the client can choose its coordinator and has sent a long request here, as it does when it moves
+   * here.
+   */
+  #holdsLong(client: Digest): boolean {
+    const { orderer, handler } = this.#parts;
+    const isLong = (request: Request): boolean => request.bytes.length > LONG_BYTES && !request.mayBeControl;
+    return orderer.routing.partitioned && handler.queue.of(client).some(isLong);
+  }
+
+  #report(client: Digest): QueueReport {
+    const { options, handler, window } = this.#parts;
+    const { self, links, transit, parameters } = options;
+    if (links === undefined || window === undefined) return { wait: 0, batchBytes: 0, isProgressing: false };
+    const coordinator = handler.coordinatorOf(client);
+    const hasDelivered = links.now() - this.#deliveredAt < parameters.statusPeriod;
+    const holdsLong = this.#holdsLong(client);
+    // A batch that a quorum has taken may wait for the batches that other coordinators still send.
+    const awaitsValues = holdsLong && (transit?.isBacklogged === true || transit?.isAnySending === true);
+    // The clients of other coordinators take a size for a report of full links, which one slow batch is not.
+    const isLimited =
+      coordinator === self ? window.isCongested : transit?.areLinksFull || transit?.isBacklogged;
+    return {
+      wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
+      batchBytes: isLimited ? window.batchBytes : 0,
+      ...(this.uploads.isContended && { isContended: true }),
+      isProgressing:
+        coordinator === self || holdsLong
+          ? hasDelivered || awaitsValues || links.areSaturated || transit?.isCrowded === true
+          : transit?.mayBeSending(coordinator) === true,
+    };
+  }
+}

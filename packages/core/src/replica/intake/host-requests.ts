@@ -1,0 +1,82 @@
+import type { Request } from "../../wire/request.ts";
+import { HostRequestWaits } from "./host-request-waits.ts";
+import type { RequestParts, RequestPolicy } from "./request-policy.ts";
+import type { RequestQueue } from "./request-queue.ts";
+
+/** Queues the requests that replicas sign with their host keys: clock readings, `Ready` and readmissions. */
+export class HostRequests {
+  readonly waits: HostRequestWaits;
+  /** The number of clock readings that were queued since the last batch. */
+  readings = 0;
+  readonly #options: RequestParts;
+  readonly #queue: RequestQueue;
+  readonly #policy: RequestPolicy;
+
+  constructor(options: RequestParts, queue: RequestQueue, policy: RequestPolicy) {
+    this.#options = options;
+    this.#queue = queue;
+    this.#policy = policy;
+    this.waits = new HostRequestWaits(options.orderer, (request) => this.#isWanted(request));
+  }
+
+  /** Whether the queue has all clock readings that this replica can add to the current round. */
+  get hasAllReadings(): boolean {
+    const { orderer, time } = this.#options;
+    return (
+      orderer.routing.partitioned || this.readings + (time?.readings.size ?? 0) >= (time?.readingsNeeded ?? 0)
+    );
+  }
+
+  /** Whether a `Ready` or a request for readmission would have an effect if it were ordered now. */
+  #isWanted(request: Request): boolean {
+    const { orderer, executor, epoch } = this.#options;
+    if (!this.#policy.isNew(request) || epoch?.hasEnded === true) return false;
+    const slot = (epoch?.slotsBefore ?? 0) + orderer.executed + 1;
+    return this.#policy.isReady(request) || executor.wouldAdmit(request, slot);
+  }
+
+  /**
+   * Queues a `Ready` or a request for readmission, if it is wanted. Where every replica proposes, every
+   * replica serves the request.
+   */
+  queueIfWanted(request: Request, kind: "ready" | "readmission"): void {
+    if (!this.#isWanted(request)) return;
+    this.#queueHostRequest(request);
+    if (!this.#policy.mayPropose(request))
+      this.waits.expect(request, kind, this.#policy.coordinatorOf(request.client));
+  }
+
+  /**
+   * Queues a reading of a replica's clock. Even a reading for an old round of the agreed time is ordered,
+   * because replicas that wait for the reading would otherwise suspect a correct primary.
+   */
+  onReading(request: Request): void {
+    if (this.#policy.isNew(request) && this.#queueHostRequest(request)) this.readings += 1;
+  }
+
+  /** Queues an authentic request if it is the awaited `Ready` of a member of the next epoch. */
+  onReady(request: Request): void {
+    if (!this.#policy.isReady(request) || !this.#policy.isNew(request)) return;
+    this.#queue.settle(request.client, request.timestamp - 1); // Drops the member's `Ready` for earlier changes.
+    this.queueIfWanted(request, "ready");
+  }
+
+  /**
+   * Queues a request that a replica has signed with its host key, or waits for the request's coordinator to
+   * propose it. Returns whether the request was added to the queue.
+   */
+  #queueHostRequest(request: Request): boolean {
+    const { client, timestamp } = request;
+    // Readings, readmissions and `Ready` requests share the host key but number their timestamps separately.
+    // A `Ready` that is no longer awaited never executes, so it is dropped if it occupies this request's
+    // timestamp.
+    const isInTheWay = (held: Request): boolean =>
+      held.timestamp === timestamp && this.#policy.isReady(held) && !this.#policy.isNew(held);
+    if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);
+    const ours = this.#policy.mayPropose(request);
+    const outcome = this.#queue.add(request, ours);
+    if (outcome !== "busy" && !ours)
+      this.#options.orderer.routing.expect(request, this.#policy.coordinatorOf(request.client));
+    return ours && outcome === "taken";
+  }
+}

@@ -1,0 +1,113 @@
+import type { Digest, Micros } from "../../kernel/ids.ts";
+import type { PeerLinks } from "../../kernel/peer-links.ts";
+import type { Value } from "../../wire/value.ts";
+
+/** The time for which proposed bytes may wait in queues, beyond the latency of a batch on idle links. */
+const QUEUE_MICROS: Micros = 200_000;
+/** Smaller batches would spend too much of a link on votes and certificates. */
+const BATCH_BYTES_MIN = 32_768;
+/**
+ * This many batches may always be under way, so that the links carry one while another waits for its votes.
+ */
+const BATCHES_MIN = 2;
+const WINDOW_BYTES_MIN = BATCHES_MIN * BATCH_BYTES_MIN;
+/** The window grows to at most this multiple of the bytes that a quorum has just taken. */
+const GROWTH_MAX = 4;
+/** A batch has waited in a queue if it took this much longer than twice the latency of idle links. */
+const CONGESTED_MICROS: Micros = 40_000;
+/** A batch of which nothing was heard for this long no longer counts as under way. */
+const LOST_MICROS: Micros = 30_000_000;
+
+interface ProposedBatch {
+  readonly digest: Digest;
+  readonly bytes: number;
+  readonly at: Micros;
+  /** The window's `#takenBytes` when the batch was proposed. */
+  readonly takenBefore: number;
+}
+
+/**
+ * Limits the bytes that a coordinator has proposed and that no quorum has taken yet. The limit is what a
+ * quorum takes during the latency of idle links and {@link QUEUE_MICROS}. Only a quorum's votes count, so a
+ * slow or lying peer cannot lower the limit.
+ */
+export class ProposalWindow {
+  readonly #clock: Pick<PeerLinks, "now">;
+  readonly #batchBytesMax: number;
+  /** Oldest first. */
+  readonly #underWay: ProposedBatch[] = [];
+  #underWayBytes = 0;
+  #takenBytes = 0;
+  #windowBytes = 2 * WINDOW_BYTES_MIN;
+  #leastLatency: Micros = Number.POSITIVE_INFINITY;
+  /** The size at which the next batch is full. */
+  batchBytes: number;
+  /** Whether the last batch has waited in a queue. */
+  isCongested = false;
+  /** The bytes that a quorum has recently taken in a second, while batches were under way; 0 if unknown. */
+  rate = 0;
+
+  constructor(clock: Pick<PeerLinks, "now">, batchBytesMax: number) {
+    this.#clock = clock;
+    this.#batchBytesMax = batchBytesMax;
+    this.batchBytes = Math.min(batchBytesMax, this.#windowBytes / BATCHES_MIN);
+  }
+
+  /** Whether a batch may be proposed now. A batch that would only wait in a queue is filled first. */
+  allows(queuedBytes: number): boolean {
+    if (this.#underWay.length < BATCHES_MIN) return true;
+    const hasRoom = this.#underWayBytes + Math.min(queuedBytes, this.batchBytes) <= this.#windowBytes;
+    return hasRoom && (!this.isCongested || queuedBytes >= this.batchBytes);
+  }
+
+  onProposed({ digest, bytes }: Value): void {
+    this.#underWay.push({
+      digest,
+      bytes: bytes.length,
+      at: this.#clock.now(),
+      takenBefore: this.#takenBytes,
+    });
+    this.#underWayBytes += bytes.length;
+  }
+
+  /** Called when a quorum has a batch. Batches that are not under way are ignored. */
+  onTaken(value: Value): void {
+    const batch = this.#underWay.length === 0 ? undefined : this.remove(value);
+    if (batch === undefined) return;
+    this.#takenBytes += batch.bytes;
+    const latency = Math.max(1, this.#clock.now() - batch.at);
+    const taken = this.#takenBytes - batch.takenBefore;
+    this.#leastLatency = Math.min(this.#leastLatency, latency);
+    // Short batches cannot have filled a queue, so the quorum may have moved farther away.
+    if (taken < BATCH_BYTES_MIN)
+      this.#leastLatency += Math.min(latency - this.#leastLatency, QUEUE_MICROS) / 64;
+    this.isCongested = latency > 2 * this.#leastLatency + CONGESTED_MICROS;
+    this.rate += ((taken * 1e6) / latency - this.rate) / (this.rate === 0 ? 1 : 4);
+
+    const factor = (2 * this.#leastLatency + QUEUE_MICROS) / latency;
+    const fitting = taken * Math.min(factor, GROWTH_MAX);
+    // One slow batch may be due to a pause of a process, so the window shrinks in steps.
+    const kept = factor >= 1 ? this.#windowBytes : 0.75 * this.#windowBytes;
+    this.#windowBytes = Math.max(fitting, kept, WINDOW_BYTES_MIN);
+    this.batchBytes = Math.min(this.#batchBytesMax, this.#windowBytes / BATCHES_MIN);
+  }
+
+  /** Stops counting a batch, and returns it if it was under way. */
+  remove({ digest }: Pick<Value, "digest">): ProposedBatch | undefined {
+    for (const [index, batch] of this.#underWay.entries()) {
+      if (batch.digest !== digest) continue;
+      this.#underWay.splice(index, 1);
+      this.#underWayBytes -= batch.bytes;
+      return batch;
+    }
+    return undefined;
+  }
+
+  /**
+   * Stops counting the batches of this age or more. An ordering need not report every batch that a state
+   * transfer has covered.
+   */
+  forget(age: Micros = LOST_MICROS): void {
+    for (const batch of this.#underWay.filter(({ at }) => this.#clock.now() - at >= age)) this.remove(batch);
+  }
+}

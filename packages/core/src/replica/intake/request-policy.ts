@@ -1,0 +1,94 @@
+import type { Port } from "../../effects/port.ts";
+import type { Digest, ReplicaId } from "../../kernel/ids.ts";
+import type { Orderer } from "../../ordering/orderer.ts";
+import type { Parameters } from "../../parameters.ts";
+import { RefusalCode, type Reply } from "../../wire/reply.ts";
+import type { Request } from "../../wire/request.ts";
+import { type Executor, lastOrdered } from "../execution/executor.ts";
+import type { AgreedTime } from "../execution/time/agreed-time.ts";
+import type { ExecutionProofs } from "../replies/execution-proofs.ts";
+import type { ClientTable } from "../state/clients/client-table.ts";
+import type { EpochState } from "../state/members/epoch-state.ts";
+
+/** The parts of a replica that the handling of requests uses. */
+export interface RequestParts {
+  readonly self: ReplicaId;
+  readonly orderer: Pick<Orderer, "routing" | "executed">;
+  /** The outlet for effects: asks the driver to send messages and report faulty peers. */
+  readonly port: Pick<Port, "send" | "report">;
+  readonly parameters: Parameters;
+  readonly clients: ClientTable;
+  readonly executor: Executor;
+  readonly time?: AgreedTime;
+  readonly epoch?: EpochState;
+  readonly proofs: ExecutionProofs;
+  readonly reply: (reply: Reply) => void;
+}
+
+/** Decides from the executed state whether a request may still be ordered, and which replica proposes it. */
+export class RequestPolicy {
+  readonly #options: RequestParts;
+
+  constructor(options: RequestParts) {
+    this.#options = options;
+  }
+
+  readonly coordinatorOf = (client: Digest): ReplicaId => {
+    const { orderer, clients } = this.#options;
+    return orderer.routing.coordinatorOf(client, clients.coordinator(client));
+  };
+
+  mayPropose(request: Request): boolean {
+    const { executor, orderer } = this.#options;
+    const isOfHost = request.mayBeControl && (executor.isAdmission(request) || this.isHostRequest(request));
+    return (isOfHost && orderer.routing.partitioned) || this.coordinates(request.client);
+  }
+
+  isReading(request: Request): boolean {
+    return this.#options.time?.isReading(request) === true;
+  }
+
+  isReady(request: Request): boolean {
+    return this.#options.epoch?.isReady(request) === true;
+  }
+
+  /**
+   * Whether the request is a clock reading or a `Ready`. Replicas submit these requests, and get no reply.
+   */
+  isHostRequest(request: Request): boolean {
+    return request.mayBeControl && (this.isReading(request) || this.isReady(request));
+  }
+
+  /**
+   * Whether the request is not ordered yet and still can be. Clock readings number their timestamps
+   * separately.
+   */
+  isNew(request: Request): boolean {
+    const { clients, time, epoch } = this.#options;
+    if (request.mayBeControl) {
+      if (epoch?.isReady(request) === true) return epoch.awaits(request);
+      if (time?.isReading(request) === true) return request.timestamp > time.lastReading(request.client);
+    }
+    return request.timestamp > lastOrdered(request.client, clients, time);
+  }
+
+  /**
+   * The timestamp up to which held requests under this key are dropped. A host repeats a request that is
+   * dropped too early.
+   */
+  lastSettled(client: Digest): number {
+    const { clients, time } = this.#options;
+    return Math.max(lastOrdered(client, clients, time), time?.lastReading(client) ?? 0);
+  }
+
+  coordinates(client: Digest): boolean {
+    return this.coordinatorOf(client) === this.#options.self;
+  }
+
+  /** Why the client may not submit requests; null if it may. */
+  refusalOf(client: Digest): RefusalCode | null {
+    const { executor } = this.#options;
+    if (executor.maySubmit(client)) return null;
+    return executor.admits(client) ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
+  }
+}

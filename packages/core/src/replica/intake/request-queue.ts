@@ -1,0 +1,330 @@
+import { isWithinShare } from "../../kernel/fair-share.ts";
+import type { Digest } from "../../kernel/ids.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { BUNDLE_BYTES_MAX, REQUEST_BYTES_MAX, type Request } from "../../wire/request.ts";
+import { inTurns, RequestSizes } from "./fair-batches.ts";
+
+/**
+ * An identity's further requests stay in the queue while 4 MiB of its requests are proposed, so that others
+ * need not wait behind more.
+ */
+const PROPOSED_BYTES_MAX = 4_194_304;
+/** Shorter requests do not count against that limit. Verifying their signatures limits their rate. */
+const COUNTED_BYTES_MIN = 4_096;
+const NONE = { count: 0, bytes: 0 } as const;
+
+export interface IntakeLimits {
+  /** The maximum number of waiting requests of one client. */
+  readonly pipeline: number;
+  /** The maximum total size of the waiting requests. */
+  readonly bytesMax: number;
+  /** Bytes at which a batch is full. */
+  readonly batchBytes: number;
+}
+
+/** Holds client requests from their acceptance until they have executed, and serves identities in turn. */
+export class RequestQueue {
+  readonly #limits: IntakeLimits;
+  #queue: Request[] = [];
+  #queuedBytes = 0;
+  #heldBytes = 0;
+  /**
+   * Requests of other coordinators' clients, oldest first, kept in case the client is assigned to this
+   * replica. They are evicted first when space runs out.
+   */
+  readonly #parkedRequests = new Set<Request>();
+  #parkedBytes = 0;
+  /** All queued, parked and proposed requests, by client and timestamp. */
+  readonly #heldRequests = new Map<Digest, Map<number, Request>>();
+  readonly #heldBytesOf = new Map<Digest, number>();
+  /**
+   * The long requests that were proposed in this status period and have not executed; null if there were
+   * none.
+   */
+  #proposed: RequestSizes | null = null;
+  /** The queued requests that wait until their identities' proposed requests have executed. */
+  #heldBack: { readonly count: number; readonly bytes: number } = NONE;
+
+  constructor(limits: IntakeLimits) {
+    this.#limits = limits;
+  }
+
+  /** The total size of the requests that could be proposed now. */
+  get queuedBytes(): number {
+    return this.#queuedBytes - this.#heldBack.bytes;
+  }
+
+  /** The number of requests that could be proposed now. */
+  get queuedRequests(): number {
+    return this.#queue.length - this.#heldBack.count;
+  }
+
+  get empty(): boolean {
+    return this.#queue.length === 0;
+  }
+
+  /** Whether the queued requests fill a batch. */
+  get full(): boolean {
+    return this.#queuedBytes - this.#heldBack.bytes >= this.#limits.batchBytes;
+  }
+
+  /**
+   * Queues a request if it is `ours`, and parks it otherwise. Returns "known" for a duplicate and "busy" if a
+   * limit is reached.
+   */
+  add(request: Request, ours: boolean): "taken" | "known" | "busy" {
+    const ofClient = this.#heldRequests.get(request.client);
+    if (ofClient?.has(request.timestamp) === true) return "known";
+    if ((ofClient?.size ?? 0) >= this.#limits.pipeline) return "busy";
+    if (!this.#hasRoomFor(request)) return "busy";
+    this.#hold(request);
+    if (ours) this.#enqueue(request);
+    else this.#park(request);
+    this.#evict();
+    return "taken";
+  }
+
+  /**
+   * Removes and returns queued requests, up to a full batch. If more are queued, the identities take turns.
+   * Requests that `may` rejects are parked.
+   */
+  take(may: (request: Request) => boolean, batchBytes: number = this.#limits.batchBytes): readonly Request[] {
+    const batch: Request[] = [];
+    const later: Request[] = [];
+    let bytes = 0;
+    let fullBytes = batchBytes;
+    for (const request of this.#queuedBytes > batchBytes ? inTurns(this.#queue) : this.#queue) {
+      // The batch ends before a request that would overflow it. Its encoding has a count, and a length for each request.
+      fullBytes = Math.min(fullBytes, LIMITS.batchBytesMax - request.bytes.length - 4 * (batch.length + 2));
+      if (bytes >= fullBytes || this.#proposed?.hasAtLeast(request.identity, PROPOSED_BYTES_MAX))
+        later.push(request);
+      else if (may(request)) {
+        batch.push(request);
+        bytes += request.bytes.length;
+        if (request.bytes.length >= COUNTED_BYTES_MIN) this.#countProposed(request);
+      } else this.#park(request);
+    }
+    this.#requeue(later, bytes < fullBytes);
+    return batch;
+  }
+
+  /** Removes and returns the requests of the identities that hold only a few bytes here, up to `bytesMax`. */
+  takeLight(may: (request: Request) => boolean, bytesMax: number = COUNTED_BYTES_MIN): readonly Request[] {
+    const batch: Request[] = [];
+    const later: Request[] = [];
+    let bytes = 0;
+    for (const request of this.#queue) {
+      const isLight = (this.#heldBytesOf.get(request.identity) ?? 0) < COUNTED_BYTES_MIN;
+      const isTaken = isLight && bytes < bytesMax && may(request);
+      (isTaken ? batch : later).push(request);
+      if (isTaken) bytes += request.bytes.length;
+    }
+    if (batch.length > 0) this.#requeue(later, false);
+    return batch;
+  }
+
+  /**
+   * Begins a status period. Earlier proposals count no longer, so that a lost proposal holds no identity back
+   * for long.
+   */
+  renew(): void {
+    this.#proposed = null;
+    this.#heldBack = NONE;
+  }
+
+  /**
+   * Forgets a client's requests up to the timestamp, which have executed or never will. Returns whether the
+   * request with that timestamp was held.
+   */
+  settle(client: Digest, timestamp: number): boolean {
+    const ofClient = this.#heldRequests.get(client);
+    if (ofClient === undefined) return false;
+    const wasHeld = ofClient.has(timestamp);
+    for (const request of ofClient.values()) if (request.timestamp <= timestamp) this.#forget(request);
+    return wasHeld;
+  }
+
+  /** Calls {@link settle} for every client, with the timestamp that `last` returns. */
+  settleAll(last: (client: Digest) => number): void {
+    for (const client of [...this.#heldRequests.keys()]) this.settle(client, last(client));
+  }
+
+  /** Queues the held requests of a client that was assigned to this replica, in timestamp order. */
+  adopt(client: Digest): void {
+    const queued = new Set(this.#queue);
+    const held = [...(this.#heldRequests.get(client)?.values() ?? [])].sort(
+      (a, b) => a.timestamp - b.timestamp,
+    );
+    for (const request of held) {
+      if (queued.has(request)) continue;
+      this.#unpark(request);
+      this.#enqueue(request);
+    }
+  }
+
+  get(client: Digest, timestamp: number): Request | undefined {
+    return this.#heldRequests.get(client)?.get(timestamp);
+  }
+
+  /** Forgets the held requests of a client that `keeps` rejects. Asks in timestamp order. */
+  prune(client: Digest, keeps: (request: Request) => boolean): void {
+    for (const request of this.of(client)) if (!keeps(request)) this.#forget(request);
+  }
+
+  /** The held requests of a client, in timestamp order. */
+  of(client: Digest): readonly Request[] {
+    return [...(this.#heldRequests.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
+  }
+
+  /** Queues the parked requests of the clients that are now `ours`, in timestamp order for each client. */
+  adoptParked(ours: (client: Digest) => boolean): void {
+    const parked = new Set([...this.#parkedRequests].map(({ client }) => client));
+    for (const client of parked) {
+      if (!ours(client)) continue;
+      for (const request of this.of(client)) {
+        if (!this.#parkedRequests.has(request)) continue;
+        this.#unpark(request);
+        this.#enqueue(request);
+      }
+    }
+  }
+
+  /** All queued, parked and proposed requests. */
+  *held(): Iterable<Request> {
+    for (const ofClient of this.#heldRequests.values()) yield* ofClient.values();
+  }
+
+  /** The parked requests, oldest first. */
+  parked(): Iterable<Request> {
+    return this.#parkedRequests;
+  }
+
+  /** Parks and returns the queued requests of the clients that are no longer `ours`. */
+  yield(ours: (client: Digest) => boolean): readonly Request[] {
+    this.renew();
+    const yielded = this.#queue.filter(({ client }) => !ours(client));
+    this.#queue = this.#queue.filter(({ client }) => ours(client));
+    for (const request of yielded) {
+      this.#queuedBytes -= request.bytes.length;
+      this.#park(request);
+    }
+    return yielded;
+  }
+
+  /**
+   * Takes back the requests of a batch that did not execute. Requests that `may` accepts go to the front of
+   * the queue; the others are parked and returned. The batch may have been decoded from the network, so its
+   * requests are matched by digest and not by identity.
+   */
+  giveBack(batch: readonly Request[], may: (request: Request) => boolean): readonly Request[] {
+    if (this.#heldRequests.size === 0) return [];
+    const left = batch.flatMap((request) => this.#find(request) ?? []);
+    if (left.length === 0) return [];
+    this.renew();
+    const queued = new Set(this.#queue);
+    const again = left.filter((request) => !queued.has(request) && may(request));
+    const parked = left.filter((request) => !may(request));
+    for (const request of parked) this.#park(request);
+    for (const request of again) this.#unpark(request);
+    this.#queue = [...again, ...this.#queue];
+    this.#restoreOrder(new Set(left.filter(may).map(({ client }) => client)));
+    this.#queuedBytes = this.#queue.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    return parked;
+  }
+
+  /**
+   * For each of these clients that names predecessors, puts all held requests at the front of the queue in
+   * timestamp order. That includes requests in later proposals, which are skipped because their predecessors
+   * have not executed.
+   */
+  #restoreOrder(clients: ReadonlySet<Digest>): void {
+    const chains = [...clients].map((client) => this.of(client));
+    const front = chains.filter((held) => held.some(({ predecessor }) => predecessor > 0)).flat();
+    for (const request of front) this.#unpark(request);
+    if (front.length > 0) this.#queue = [...new Set([...front, ...this.#queue])];
+  }
+
+  #countProposed(request: Request): void {
+    this.#proposed ??= new RequestSizes();
+    if (this.#isHeld(request)) this.#proposed.add(request);
+  }
+
+  #requeue(requests: Request[], areHeldBack: boolean): void {
+    this.#queue = requests;
+    this.#queuedBytes = 0;
+    for (const request of requests) this.#queuedBytes += request.bytes.length;
+    this.#heldBack = areHeldBack ? { count: requests.length, bytes: this.#queuedBytes } : NONE;
+  }
+
+  /**
+   * An identity's first request may take any free room. Further requests must keep the identity within its
+   * share.
+   */
+  #hasRoomFor({ identity, bytes }: Request): boolean {
+    // The configured limit may be below the size of one large request.
+    const bytesMax = Math.max(
+      this.#limits.bytesMax,
+      bytes.length > BUNDLE_BYTES_MAX ? 2 * REQUEST_BYTES_MAX : 0,
+    );
+    const total = this.#heldBytes - this.#parkedBytes + bytes.length;
+    const own = 2 * total <= bytesMax ? undefined : this.#heldBytesOf.get(identity);
+    return own === undefined ? total <= bytesMax : isWithinShare(own + bytes.length, total, bytesMax);
+  }
+
+  /** The held request with the same client, timestamp and digest. */
+  #find({ client, timestamp, digest }: Request): Request | undefined {
+    const held = this.#heldRequests.get(client)?.get(timestamp);
+    return held?.digest === digest ? held : undefined;
+  }
+
+  #isHeld(request: Request): boolean {
+    return this.#heldRequests.get(request.client)?.get(request.timestamp) === request;
+  }
+
+  #park(request: Request): void {
+    if (!this.#isHeld(request) || this.#parkedRequests.has(request)) return;
+    this.#parkedRequests.add(request);
+    this.#parkedBytes += request.bytes.length;
+  }
+
+  #unpark(request: Request): void {
+    if (this.#parkedRequests.delete(request)) this.#parkedBytes -= request.bytes.length;
+  }
+
+  #evict(): void {
+    for (const request of this.#parkedRequests) {
+      if (this.#heldBytes <= this.#limits.bytesMax) return;
+      this.#forget(request);
+    }
+  }
+
+  #forget(request: Request): void {
+    const ofClient = this.#heldRequests.get(request.client);
+    if (ofClient?.get(request.timestamp) !== request) return;
+    this.#unpark(request);
+    ofClient.delete(request.timestamp);
+    if (ofClient.size === 0) this.#heldRequests.delete(request.client);
+    this.#heldBytes -= request.bytes.length;
+    const own = (this.#heldBytesOf.get(request.identity) ?? 0) - request.bytes.length;
+    if (own > 0) this.#heldBytesOf.set(request.identity, own);
+    else this.#heldBytesOf.delete(request.identity);
+    this.#proposed?.delete(request);
+    this.#heldBack = NONE;
+  }
+
+  #hold(request: Request): void {
+    const ofClient = this.#heldRequests.get(request.client) ?? new Map<number, Request>();
+    ofClient.set(request.timestamp, request);
+    this.#heldRequests.set(request.client, ofClient);
+    this.#heldBytes += request.bytes.length;
+    this.#heldBytesOf.set(
+      request.identity,
+      (this.#heldBytesOf.get(request.identity) ?? 0) + request.bytes.length,
+    );
+  }
+
+  #enqueue(request: Request): void {
+    this.#queue.push(request);
+    this.#queuedBytes += request.bytes.length;
+  }
+}

@@ -1,0 +1,185 @@
+import { Counts } from "../../kernel/counts.ts";
+import type { Digest, Micros } from "../../kernel/ids.ts";
+import { type ClientId, identityOf } from "../../wire/client-id.ts";
+
+/** Permits cover the bytes that a quorum takes in this time. */
+const PERMITTED_SECONDS = 1;
+const PERMITTED_BYTES_MIN = 65_536;
+/** One request may always arrive while another is proposed. */
+const PERMITS_MIN = 2;
+/** Further clients get no answer, and then send without a permit. */
+const CLIENTS_MAX = 16_384;
+/** A client that has not asked again for this long has gone. */
+const SILENCE_MICROS: Micros = 10_000_000;
+/**
+ * A permit ends if its request has not arrived after the first time, or has not executed after the second.
+ */
+const ARRIVAL_MICROS: Micros = 5_000_000;
+const PERMIT_MICROS: Micros = 30_000_000;
+/**
+ * A permit that was held for `ARRIVAL_MICROS` and not used adds this many, and a shorter or partly used one
+ * adds its part. Names without requests thus cannot hold up the queue for long, however many keys they have.
+ */
+const SPARES_PER_UNUSED = 8;
+/** The spares shrink by a quarter whenever this part of the permitted bytes has executed. */
+const SHRINKING_PART = 1 / 4;
+/** The permits that pass the queue at one time, for keys with less than half of the average number of places. */
+const PASSING_MAX = 2;
+/** Once a client has waited this long, all clients need permits. */
+const CONTENDED_MICROS: Micros = 3_000_000;
+/** The status periods over which the rate is measured. Clients first need about as long to spread. */
+const MEASURED_PERIODS = 6;
+
+interface UploadParts {
+  now(): Micros;
+  /** The bytes that a quorum takes in a second. */
+  rate(): number;
+  holdsRequestOf(client: ClientId): boolean;
+  /** Tells a client how long it must wait; 0 is the permit. */
+  tell(client: ClientId, wait: Micros): void;
+}
+
+interface Upload {
+  readonly bytes: number;
+  readonly since: Micros;
+}
+
+interface WaitingUpload extends Upload {
+  askedAt: Micros;
+  bytesAhead: number;
+}
+
+/**
+ * Permits clients to send long requests, in the order in which they ask and as fast as these execute
+ * (docs/adr/waiting-clients.md).
+ */
+export class UploadQueue {
+  /** Oldest first. Only this class changes the two maps. */
+  readonly waiting: Map<ClientId, WaitingUpload> = new Map();
+  readonly permitted: Map<ClientId, Upload> = new Map();
+  /** Whether clients with a recent measurement must ask too, because they would pass those that wait. */
+  isContended = false;
+  readonly #parts: UploadParts;
+  /** The waiting and permitted sessions of each key. */
+  readonly #places = new Counts<Digest>();
+  readonly #passing = new Set<ClientId>();
+  #waitingBytes = 0;
+  #permittedBytes = 0;
+  #spares = 0;
+  #servedBytes = 0;
+  /** `#servedBytes` at the start of the last periods in which clients waited. */
+  #marks: Upload[] = [];
+
+  constructor(parts: UploadParts) {
+    this.#parts = parts;
+  }
+
+  /** Answers a client that wants to send this many bytes. With 0 it gives up its place or its permit. */
+  ask(client: ClientId, bytes: number): void {
+    if (bytes === 0) return this.#end(client, 0);
+    if (this.permitted.has(client)) return this.#parts.tell(client, 0);
+    const now = this.#parts.now();
+    if (!this.waiting.has(client) && this.waiting.size + this.permitted.size < CLIENTS_MAX) {
+      this.waiting.set(client, { bytes, since: now, askedAt: now, bytesAhead: this.#waitingBytes });
+      this.#waitingBytes += bytes;
+      this.#places.add(identityOf(client), 1);
+      this.#permit();
+    }
+    const upload = this.waiting.get(client);
+    if (upload === undefined) return;
+    if (this.#mayPass(client)) {
+      this.#passing.add(client);
+      return this.#grant(client, upload.bytes);
+    }
+    upload.askedAt = now;
+    this.#parts.tell(client, Math.max(1, this.#timeFor(upload.bytesAhead, now)));
+  }
+
+  onExecuted(client: ClientId, bytes: number): void {
+    if (!this.permitted.has(client)) return;
+    this.#servedBytes += bytes;
+    this.#spares *= 1 - 0.25 * Math.min(1, bytes / (SHRINKING_PART * this.#bytesMax));
+    this.#end(client, bytes);
+  }
+
+  /** Begins a status period. */
+  renew(): void {
+    const now = this.#parts.now();
+    this.#expirePermits(now);
+    let bytesAhead = 0;
+    for (const [client, upload] of this.waiting) {
+      upload.bytesAhead = bytesAhead;
+      if (now - upload.askedAt < SILENCE_MICROS) bytesAhead += upload.bytes;
+      else this.#remove(client);
+    }
+    this.#permit();
+
+    const [oldest] = this.waiting.values();
+    this.isContended = oldest !== undefined && now - oldest.since >= CONTENDED_MICROS;
+    const mark = { bytes: this.#servedBytes, since: now };
+    this.#marks = oldest === undefined ? [] : [...this.#marks.slice(-MEASURED_PERIODS), mark];
+    if (this.permitted.size === 0) this.#spares = Math.floor(0.75 * this.#spares);
+  }
+
+  #expirePermits(now: Micros): void {
+    for (const [client, { since }] of this.permitted) {
+      if (now - since < (this.#parts.holdsRequestOf(client) ? PERMIT_MICROS : ARRIVAL_MICROS)) continue;
+      this.#remove(client);
+      this.#addSpares(1);
+    }
+  }
+
+  /** The time in which these bytes are served; 0 if unknown. */
+  #timeFor(bytes: number, now: Micros): Micros {
+    const first = this.#marks.at(-1 - MEASURED_PERIODS);
+    if (first === undefined || first.bytes === this.#servedBytes) return 0;
+    return Math.ceil((bytes * (now - first.since)) / (this.#servedBytes - first.bytes));
+  }
+
+  get #bytesMax(): number {
+    return Math.max(PERMITTED_BYTES_MIN, this.#parts.rate() * PERMITTED_SECONDS);
+  }
+
+  #mayPass(client: ClientId): boolean {
+    const places = this.#places;
+    return this.#passing.size < PASSING_MAX && 2 * places.of(identityOf(client)) * places.size < places.total;
+  }
+
+  #permit(): void {
+    const [bytesMax, countMin] = [this.#bytesMax, PERMITS_MIN + Math.floor(this.#spares)];
+    for (const [client, { bytes }] of this.waiting) {
+      if (this.permitted.size - this.#passing.size >= countMin && this.#permittedBytes >= bytesMax) return;
+      this.#grant(client, bytes);
+    }
+  }
+
+  #grant(client: ClientId, bytes: number): void {
+    this.waiting.delete(client);
+    this.#waitingBytes -= bytes;
+    this.permitted.set(client, { bytes, since: this.#parts.now() });
+    this.#permittedBytes += bytes;
+    this.#parts.tell(client, 0);
+  }
+
+  #end(client: ClientId, usedBytes: number): void {
+    const permit = this.permitted.get(client);
+    if (permit !== undefined && usedBytes < permit.bytes) {
+      const held = Math.min(1, (this.#parts.now() - permit.since) / ARRIVAL_MICROS);
+      this.#addSpares(held * (1 - usedBytes / permit.bytes));
+    }
+    this.#remove(client);
+    this.#permit();
+  }
+
+  #addSpares(unusedPermits: number): void {
+    this.#spares = Math.min(this.#spares + SPARES_PER_UNUSED * unusedPermits, CLIENTS_MAX);
+  }
+
+  #remove(client: ClientId): void {
+    this.#waitingBytes -= this.waiting.get(client)?.bytes ?? 0;
+    this.#permittedBytes -= this.permitted.get(client)?.bytes ?? 0;
+    this.#passing.delete(client);
+    if (this.waiting.delete(client) || this.permitted.delete(client))
+      this.#places.add(identityOf(client), -1);
+  }
+}

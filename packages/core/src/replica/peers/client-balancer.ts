@@ -1,0 +1,224 @@
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import { peersOf, type ReplicaId } from "../../kernel/ids.ts";
+import type { PeerLinks } from "../../kernel/peer-links.ts";
+import type { Transit } from "../../kernel/transit.ts";
+import type { Orderer, Routing } from "../../ordering/orderer.ts";
+import type { ClientId } from "../../wire/client-id.ts";
+import type { AssignRequest } from "../../wire/messages.ts";
+import type { ClientNotices } from "../intake/client-notices.ts";
+import type { RequestHandler } from "../intake/request-handler.ts";
+import { Laggards } from "./laggards.ts";
+import { type Placement, planMoves } from "./plan-moves.ts";
+import type { StatusExchange } from "./status-exchange.ts";
+
+/** Shorter batches take less of a link than their votes do, and are not counted. */
+export const COUNTED_BATCH_BYTES_MIN = 2_048;
+/** Further sessions are neither counted nor advised. */
+const SESSIONS_MAX = 16_384;
+/** The share of a session's bytes that is forgotten in a status period. */
+const DECAY = 0.25;
+const ACTIVE_BYTES_MIN = 64;
+/** A session is busy if it sends at least this share of the median session's bytes. */
+const BUSY_SHARE = 0.25;
+/**
+ * The status periods that a client gets to follow advice, and then to show its load at the new coordinator.
+ */
+const SETTLE_PERIODS = 3;
+/**
+ * The longest wait for a client's assignment to execute. A client that ignores advice gets none for as long.
+ */
+const PATIENCE_PERIODS = 15;
+const NEVER = Number.NEGATIVE_INFINITY;
+
+interface SizedRequest {
+  readonly client: ClientId;
+  readonly bytes: { readonly length: number };
+}
+
+export interface BalancerParts {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  readonly links: Pick<PeerLinks, "of" | "areSaturated">;
+  readonly transit?: Pick<Transit, "isBacklogged" | "recentSenders"> | undefined;
+  readonly unheard: ReadonlySet<ReplicaId>;
+  readonly orderer: Pick<Orderer, "executed"> & { readonly routing: Pick<Routing, "away"> };
+  readonly status: Pick<StatusExchange, "peers">;
+  readonly notices: Pick<ClientNotices, "send"> & {
+    readonly uploads: { readonly waiting: ReadonlyMap<ClientId, { readonly bytes: number }> };
+  };
+  readonly handler: Pick<RequestHandler, "coordinatorOf">;
+  readonly queue: {
+    held(): Iterable<SizedRequest>;
+    yield(ours: (client: ClientId) => boolean): unknown;
+    adoptParked(ours: (client: ClientId) => boolean): void;
+  };
+}
+
+/** Times are numbers of status periods. */
+interface ActiveSession {
+  /** The recently ordered bytes. */
+  bytes: number;
+  activeIn: number;
+  movedIn: number;
+  /** This replica's last advice to leave. `isTaken` once the client has asked for its assignment. */
+  advice: { readonly to: ReplicaId; readonly period: number; isTaken: boolean } | null;
+}
+
+/**
+ * While links limit this replica, advises its clients where to go so that all coordinators have equal loads
+ * (docs/adr/batching.md). Every replica sees the load of every session in the executed order, so the replicas
+ * exchange no messages for this.
+ */
+export class ClientBalancer {
+  readonly #parts: BalancerParts;
+  readonly #peers: readonly ReplicaId[];
+  readonly #laggards: Laggards;
+  readonly #sessions = new Map<ClientId, ActiveSession>();
+  #period = 0;
+  /** The bytes of this replica's batches that have executed in this period. */
+  #servedBytes = 0;
+
+  constructor(parts: BalancerParts) {
+    this.#parts = parts;
+    this.#peers = peersOf(parts.self, parts.faults.n);
+    this.#laggards = new Laggards(parts.faults);
+  }
+
+  onExecuted(coordinator: ReplicaId, requests: readonly SizedRequest[]): void {
+    for (const { client, bytes } of requests) {
+      const session = this.#sessions.get(client) ?? this.#add(client);
+      session.bytes += bytes.length;
+      session.activeIn = this.#period;
+      if (coordinator === this.#parts.self) this.#servedBytes += bytes.length;
+    }
+  }
+
+  /**
+   * Parks the queued requests of a client that follows advice. They would be ordered after its assignment,
+   * and so be sent in vain.
+   */
+  onLeaving({ client, coordinator }: Pick<AssignRequest, "client" | "coordinator">): void {
+    const advice = this.#sessions.get(client)?.advice;
+    if (advice?.to !== coordinator || advice.isTaken) return;
+    advice.isTaken = true;
+    this.#parts.queue.yield((each) => each !== client);
+  }
+
+  /** Called when an assignment has executed. */
+  onAssigned(client: ClientId): void {
+    const session = this.#sessions.get(client) ?? this.#add(client);
+    session.movedIn = this.#period;
+    session.advice = null;
+  }
+
+  /** Ends a status period. */
+  renew(): void {
+    const { self, links, transit, status, orderer } = this.#parts;
+    this.#laggards.renew([...status.peers, { peer: self, executed: orderer.executed }]);
+    const isLimited =
+      links.areSaturated ||
+      transit?.isBacklogged === true ||
+      (this.#laggards.has(self) && this.#peers.some((peer) => links.of(peer).incomingBytes > 0));
+    const heldBytes = isLimited ? this.#countHeld() : 0;
+    if (isLimited) this.#advise();
+    // Behind long queues a busy session is served rarely, and must not be forgotten in between.
+    this.#age(DECAY * Math.min(1, (this.#servedBytes + 1) / (heldBytes + 1)));
+    this.#servedBytes = 0;
+    this.#period += 1;
+  }
+
+  #add(client: ClientId): ActiveSession {
+    const session = { bytes: 0, activeIn: NEVER, movedIn: NEVER, advice: null };
+    if (this.#sessions.size < SESSIONS_MAX) this.#sessions.set(client, session);
+    return session;
+  }
+
+  /** Counts the sessions that wait here, even if nothing of theirs has executed. Returns their bytes. */
+  #countHeld(): number {
+    const { self, queue, handler, notices } = this.#parts;
+    const unsent = [...notices.uploads.waiting].map(([client, { bytes }]) => ({
+      client,
+      bytes: { length: bytes },
+    }));
+    let total = 0;
+    for (const { client, bytes } of [...queue.held(), ...unsent]) {
+      if (handler.coordinatorOf(client) !== self) continue;
+      const session = this.#sessions.get(client) ?? this.#add(client);
+      session.bytes = Math.max(session.bytes, bytes.length);
+      session.activeIn = this.#period;
+      total += bytes.length;
+    }
+    return total;
+  }
+
+  /** Advises each active client of this replica to move or to stay. */
+  #advise(): void {
+    const { self, faults, handler, notices, transit } = this.#parts;
+    const moves = planMoves(this.#placements(), faults.n, this.#targets(), transit?.recentSenders);
+    const targetOf = new Map(moves.map(({ client, to }) => [client, to]));
+    for (const [client, session] of this.#sessions) {
+      if (handler.coordinatorOf(client) !== self) continue;
+      const to = targetOf.get(client);
+      if (to !== undefined) session.advice = { to, period: this.#period, isTaken: false };
+      if (to !== undefined || session.activeIn === this.#period)
+        notices.send(client, { moveTo: this.#destinationOf(session) ?? self });
+    }
+  }
+
+  #targets(): Set<ReplicaId> {
+    const { self, links, unheard, orderer } = this.#parts;
+    const { away } = orderer.routing;
+    const reachable = [self, ...this.#peers.filter((peer) => links.of(peer).isUp && !unheard.has(peer))];
+    return new Set(reachable.filter((replica) => !away.includes(replica) && !this.#laggards.has(replica)));
+  }
+
+  /**
+   * All busy sessions weigh the same, because the bytes of a caller that awaits replies depend on its
+   * coordinator's load.
+   */
+  #placements(): Placement[] {
+    const busyBytes = BUSY_SHARE * weightedMedian([...this.#sessions.values()].map(({ bytes }) => bytes));
+    return [...this.#sessions].map(([client, session]) => {
+      const isSettling = this.#period - session.movedIn < SETTLE_PERIODS;
+      return {
+        client,
+        coordinator: this.#destinationOf(session) ?? this.#parts.handler.coordinatorOf(client),
+        weight: isSettling || session.bytes >= busyBytes ? 1 : session.bytes / busyBytes,
+        mayMove: !isSettling && session.advice === null && this.#period - session.activeIn < SETTLE_PERIODS,
+      };
+    });
+  }
+
+  /** The replica to which the session is expected to move. */
+  #destinationOf({ advice }: ActiveSession): ReplicaId | undefined {
+    return advice !== null && (advice.isTaken || this.#period - advice.period < SETTLE_PERIODS)
+      ? advice.to
+      : undefined;
+  }
+
+  #age(decay: number): void {
+    const { self, queue, handler } = this.#parts;
+    const stayed = new Set<ClientId>();
+    for (const [client, session] of this.#sessions) {
+      session.bytes *= 1 - decay;
+      if (session.advice !== null && this.#period - session.advice.period >= PATIENCE_PERIODS) {
+        if (session.advice.isTaken) stayed.add(client);
+        session.advice = null;
+      }
+      const isMoving = session.advice !== null || this.#period - session.movedIn < SETTLE_PERIODS;
+      if (session.bytes < ACTIVE_BYTES_MIN && !isMoving) this.#sessions.delete(client);
+    }
+    if (stayed.size > 0)
+      queue.adoptParked((client) => stayed.has(client) && handler.coordinatorOf(client) === self);
+  }
+}
+
+/** The size at which the running sum of the ascending sizes reaches half of their total. */
+function weightedMedian(sizes: number[]): number {
+  let rest = sizes.reduce((sum, size) => sum + size, 0) / 2;
+  for (const size of sizes.sort((a, b) => a - b)) {
+    rest -= size;
+    if (rest <= 0) return size;
+  }
+  return 0;
+}

@@ -1,0 +1,299 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import { ShareCollection } from "../../effects/share-collection.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { Delivery, OrderingProtocol, TimedWait } from "../../ordering/orderer.ts";
+import type { Parameters } from "../../parameters.ts";
+import type { ExecutionClaim } from "../../wire/claim.ts";
+import { ExecProof, ExecSig } from "../../wire/messages.ts";
+import type { Answered, Execution } from "../execution/executor.ts";
+import type { LateProofs } from "./late-proofs.ts";
+
+export interface ExecutionProofsOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
+  readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
+  readonly jobs: Jobs;
+  /** Shares of peers are kept only for slots at most this far above the last executed slot. */
+  readonly window: number;
+  /** The last slot that the orderer has executed. Slots without commands are not reported by `onExecuted`. */
+  readonly executed: () => SequenceNumber;
+  /** The maximum number of entries in one slot. */
+  readonly entriesMax: number;
+  /** Called when this replica has combined a proof, so that the replies to the clients can be sent. */
+  readonly proven: (proof: ExecProof, answered: readonly Answered[]) => void;
+  /** Called when a peer's proof has arrived for requests whose clients may wait at this replica. */
+  readonly relay: (proof: ExecProof, waiting: readonly Answered[]) => void;
+  /** Times the waits for the proofs of this replica's own batches. */
+  readonly ownWait?: TimedWait | undefined;
+  /** Makes proofs again for repeated requests. It also gets every share that a peer sends. */
+  readonly late?: LateProofs | undefined;
+}
+
+/** The most entries that one slot of this ordering can have. */
+export function entriesMaxOf(ordering: OrderingProtocol, n: number, parameters: Parameters): number {
+  // Most slots hold a list of references, or one round with an entry for each instance.
+  return Math.max(parameters.orderEntriesMax, n, ordering.entriesMax?.(n, parameters) ?? 0);
+}
+
+const NO_REQUESTS: readonly Answered[] = [];
+
+/** The shares and the proof for one entry (one batch of a slot). */
+class Entry {
+  readonly shares: ShareCollection = new ShareCollection();
+  /** The local results of the entry; null until this replica has executed the entry. */
+  execution: Execution | null = null;
+  coordinator: ReplicaId = 0;
+  share: Uint8Array | null = null;
+  /** A proof combined locally is verified; a proof received from a peer is not. */
+  proof: ExecProof | null = null;
+  isCombinedHere = false;
+  /** Proofs that arrived before this replica executed the entry, by sender. */
+  earlyProofs: Map<ReplicaId, ExecProof> | null = null;
+  /** The answered requests whose clients get a peer's proof from this replica. */
+  waiting: readonly Answered[] = NO_REQUESTS;
+  /** The peer whose message created this record; null once this replica has executed the entry. */
+  creator: ReplicaId | null = null;
+  /** The number of ticks without a proof since this replica executed the entry. */
+  age = 0;
+}
+
+/** The number of entries in a slot that messages can name. */
+export const ENTRIES = 65_536;
+/** Maximum number of entries that are not executed yet and that one peer's messages have created. */
+const CREATED_PER_PEER_MAX = 16_384;
+/** Maximum number of unproven entries that one tick handles. */
+const RESENDS_PER_TICK_MAX = 64;
+
+/**
+ * Collects proofs of execution (linear-hybster.md 5; paper 4.3.2). After executing an entry, each replica
+ * signs the root of the results and sends the share to the entry's coordinator, the collector of rank 0. A
+ * collector combines f + 1 shares, broadcasts the proof and has the clients answered. While no proof arrives,
+ * `tick` sends the share to the collectors of higher ranks.
+ */
+export class ExecutionProofs {
+  readonly #options: ExecutionProofsOptions;
+  readonly #entries = new Map<number, Entry>();
+  /** For each peer, the number of entries that have this peer as their `creator`. */
+  readonly #createdByPeer = new Map<ReplicaId, number>();
+  /** Last slot that is known to be completely executed. */
+  #executed: SequenceNumber = 0;
+  #unprovenCount = 0;
+
+  constructor(options: ExecutionProofsOptions) {
+    this.#options = options;
+  }
+
+  /** Whether an executed entry has no proof yet. */
+  get waiting(): boolean {
+    return this.#unprovenCount > 0;
+  }
+
+  proof(seq: SequenceNumber, entry: number): ExecProof | null {
+    return this.#entries.get(seq * ENTRIES + entry)?.proof ?? null;
+  }
+
+  /** The object that makes a proof again when a client repeats a request for a receipt. */
+  get late(): LateProofs | undefined {
+    return this.#options.late;
+  }
+
+  /** The proof of an entry if this replica has combined it, and therefore verified it. */
+  verifiedProof(seq: SequenceNumber, index: number): ExecProof | null {
+    const entry = this.#entries.get(seq * ENTRIES + index);
+    return entry?.isCombinedHere === true ? entry.proof : null;
+  }
+
+  /**
+   * Called after an entry has executed. Signs the root of the results and sends the share to the collector.
+   * `waiting` are the answered requests whose clients may be connected to this replica and not to the
+   * collector.
+   */
+  onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NO_REQUESTS): void {
+    const entry = this.#findOrCreateEntry(delivery.seq, delivery.entry);
+    this.#releaseCreatorQuota(entry);
+    entry.waiting = waiting;
+    this.#executed = delivery.seq - 1; // Later entries of this slot may not have executed yet.
+    entry.execution = execution;
+    entry.coordinator = delivery.coordinator;
+    this.#unprovenCount += 1;
+    const { self, ownWait } = this.#options;
+    if (entry.coordinator === self) ownWait?.begin(delivery.seq, delivery.value.bytes.length);
+    const earlyProofs = entry.earlyProofs?.get(delivery.coordinator);
+    if (earlyProofs !== undefined) this.#acceptProof(entry, delivery.coordinator, earlyProofs);
+    entry.earlyProofs = null;
+    const claim = claimOf(delivery.seq, delivery.entry, execution.root);
+    this.#options.jobs.certify(claim, (result) => {
+      if (result.type === "certified") this.#onCertified(entry, claim, result.share);
+    });
+  }
+
+  onExecSig(from: ReplicaId, message: ExecSig): void {
+    const { port } = this.#options;
+    if (this.#isOutsideWindow(message)) return port.report(from, Misbehaviour.OutsideWatermarks);
+    this.late?.onExecSig(from, message);
+    const entry = this.#entryForPeer(from, message);
+    if (entry === null) return;
+    const again = !entry.shares.add(from, message.root, message.share);
+    // A peer that repeats its share, or sends it to a fallback collector, has missed the proof: the peer was
+    // disconnected or has restarted.
+    const ours = entry.coordinator === this.#options.self;
+    if (entry.proof !== null && entry.execution !== null && (again || !ours))
+      return port.send(from, entry.proof);
+    this.#combine(entry, message.seq, message.entry);
+  }
+
+  /** Handles a peer's proof without verifying it. Clients verify proofs, and also receive a plain reply. */
+  onExecProof(from: ReplicaId, message: ExecProof): void {
+    const entry = this.#isOutsideWindow(message) ? null : this.#entryForPeer(from, message);
+    if (entry === null) return;
+    if (entry.execution !== null) return this.#acceptProof(entry, from, message);
+    entry.earlyProofs ??= new Map();
+    entry.earlyProofs.set(from, message);
+  }
+
+  /**
+   * Resends the shares of unproven entries, oldest first: to the collector of the next rank, and after rank f
+   * to all replicas with exponential back-off.
+   */
+  tick(): void {
+    let resends = 0;
+    for (const [key, entry] of this.#entries) {
+      const { execution, share } = entry;
+      if (entry.proof !== null || execution === null || share === null) continue;
+      if (resends === RESENDS_PER_TICK_MAX) return;
+      resends += 1;
+      entry.age += 1;
+      const [seq, index] = [Math.floor(key / ENTRIES), key % ENTRIES];
+      // The first tick is skipped, because the entry may have executed just before it.
+      if (entry.age > 1)
+        this.#sendToNextCollector(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));
+    }
+  }
+
+  /** Forgets the entries up to slot `seq`, which a stable checkpoint covers. */
+  retire(seq: SequenceNumber): void {
+    this.#options.ownWait?.endUpTo(seq);
+    for (const [key, entry] of this.#entries) {
+      if (Math.floor(key / ENTRIES) > seq) continue;
+      if (entry.execution !== null && entry.proof === null) this.#unprovenCount -= 1;
+      entry.execution = null; // A running job may still refer to the entry.
+      this.#releaseCreatorQuota(entry);
+      this.#entries.delete(key);
+    }
+  }
+
+  /** Sets the last executed slot after a restart or a state transfer. */
+  startFrom(seq: SequenceNumber): void {
+    this.#executed = seq;
+  }
+
+  #onCertified(entry: Entry, claim: ExecutionClaim, share: Uint8Array): void {
+    entry.share = share;
+    entry.shares.add(this.#options.self, claim.root, share);
+    const { seq, root } = claim;
+    this.#sendTo(entry.coordinator, new ExecSig({ seq, entry: claim.entry, root, share }));
+    this.#combine(entry, seq, claim.entry);
+  }
+
+  #sendToNextCollector(entry: Entry, message: ExecSig): void {
+    const { f, n } = this.#options.faults;
+    const rank = entry.age - 1;
+    if (rank <= f) this.#sendTo((entry.coordinator + rank) % n, message);
+    else if ((rank & (rank - 1)) === 0) this.#options.port.broadcast(message);
+  }
+
+  #sendTo(collector: ReplicaId, message: ExecSig): void {
+    if (collector !== this.#options.self) this.#options.port.send(collector, message);
+  }
+
+  /**
+   * Combines shares once enough match the local result. Before local execution the correct root is unknown.
+   */
+  #combine(entry: Entry, seq: SequenceNumber, index: number): void {
+    const { faults, jobs, port } = this.#options;
+    if (entry.proof !== null || entry.execution === null) return;
+    const { root, answered } = entry.execution;
+    const shares = entry.shares.acquire(root, faults.oneCorrect);
+    if (shares === null) return;
+
+    jobs.combineFrom(entry.shares, claimOf(seq, index, root), shares, (aggregate) => {
+      if (entry.proof !== null) return;
+      if (aggregate === null) return this.#combine(entry, seq, index);
+      const proof = new ExecProof({ seq, entry: index, root, aggregate });
+      entry.isCombinedHere = true;
+      this.#storeProof(entry, proof);
+      port.broadcast(proof);
+      this.#options.proven(proof, answered);
+    });
+  }
+
+  /**
+   * Accepts a peer's proof only from a collector whose rank has been reached. Proofs are unverified, so any
+   * faulty peer could otherwise stop the fallback with a forged one.
+   */
+  #acceptProof(entry: Entry, from: ReplicaId, proof: ExecProof): void {
+    const { n } = this.#options.faults;
+    const rank = (from - entry.coordinator + n) % n;
+    if (entry.proof !== null || rank > Math.max(0, entry.age - 1)) return;
+    if (entry.execution?.root !== proof.root) {
+      return this.#options.port.report(from, Misbehaviour.WrongResult);
+    }
+    if (entry.waiting.length > 0) this.#options.relay(proof, entry.waiting);
+    this.#storeProof(entry, proof);
+  }
+
+  #storeProof(entry: Entry, proof: ExecProof): void {
+    entry.proof = proof;
+    if (entry.execution === null) return;
+    this.#unprovenCount -= 1;
+    if (entry.coordinator === this.#options.self) this.#options.ownWait?.end(proof.seq);
+    // Releases the results, which can be large.
+    entry.execution = { root: entry.execution.root, answered: [] };
+    entry.waiting = NO_REQUESTS;
+  }
+
+  #isOutsideWindow({ seq, entry }: ExecSig | ExecProof): boolean {
+    const { window, entriesMax, executed } = this.#options;
+    return entry >= entriesMax || seq > Math.max(this.#executed, executed()) + window;
+  }
+
+  /**
+   * The entry that a peer's message names. Null if the entry is executed and forgotten, or the peer has
+   * created too many.
+   */
+  #entryForPeer(from: ReplicaId, { seq, entry: index }: ExecSig | ExecProof): Entry | null {
+    const known = this.#entries.get(seq * ENTRIES + index);
+    if (known !== undefined) return known;
+    const created = this.#createdByPeer.get(from) ?? 0;
+    if (seq <= this.#executed || created >= CREATED_PER_PEER_MAX) return null;
+    this.#createdByPeer.set(from, created + 1);
+    const entry = this.#findOrCreateEntry(seq, index);
+    entry.creator = from;
+    return entry;
+  }
+
+  #releaseCreatorQuota(entry: Entry): void {
+    if (entry.creator === null) return;
+    this.#createdByPeer.set(entry.creator, (this.#createdByPeer.get(entry.creator) ?? 0) - 1);
+    entry.creator = null;
+  }
+
+  #findOrCreateEntry(seq: SequenceNumber, index: number): Entry {
+    const key = seq * ENTRIES + index;
+    let entry = this.#entries.get(key);
+    if (entry === undefined) {
+      entry = new Entry();
+      this.#entries.set(key, entry);
+    }
+    return entry;
+  }
+}
+
+function claimOf(seq: SequenceNumber, entry: number, root: Digest): ExecutionClaim {
+  return { type: "execution", seq, entry, root };
+}

@@ -1,0 +1,132 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import { ShareCollection } from "../../effects/share-collection.ts";
+import { BoundedMap } from "../../kernel/bounded-map.ts";
+import { isWithinShare } from "../../kernel/fair-share.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import type { Digest, ReplicaId } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
+import type { ExecutionClaim } from "../../wire/claim.ts";
+import { identityOf } from "../../wire/client-id.ts";
+import { rootFromPath } from "../../wire/merkle.ts";
+import { ExecProof, ExecSig } from "../../wire/messages.ts";
+import { requestLeaf } from "../../wire/reply.ts";
+import type { Hash } from "../../wire/value.ts";
+import type { Answered } from "../execution/executor.ts";
+import type { KeptReply } from "../state/retention/kept-replies.ts";
+
+/** The repeated requests of one identity that a replica serves per status period. */
+export const LATE_PROOFS_MAX = 256;
+/**
+ * Limits the repeated requests of all clients in a status period, and the entries that a replica remembers.
+ */
+const ALL_LATE_PROOFS_MAX = 2 * LATE_PROOFS_MAX;
+
+export interface LateProofsOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
+  readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
+  readonly jobs: Jobs;
+  readonly hash: Hash;
+  /** Called to send the proof, with their replies, to the clients of the waiting requests. */
+  readonly answer: (proof: ExecProof, waiting: readonly Answered[]) => void;
+}
+
+/** An entry whose proof this replica combines again. */
+interface LateProof {
+  readonly claim: ExecutionClaim;
+  readonly shares: ShareCollection;
+  /** The requests that wait for the proof, by client and timestamp. */
+  readonly waiting: Map<string, Answered>;
+  own: ExecSig | null;
+  proof: ExecProof | null;
+}
+
+/**
+ * Makes the proof of an entry again for a client that repeats its request for a receipt. A receipt needs a
+ * proof, and the first proof may have been discarded, or forged by its collector. The client asks all
+ * replicas. Each replica computes the root from its kept reply and broadcasts its share, so the correct
+ * replica that was asked first gets enough shares.
+ */
+export class LateProofs {
+  readonly #options: LateProofsOptions;
+  readonly #proofs = new BoundedMap<string, LateProof>(ALL_LATE_PROOFS_MAX);
+  readonly #askedByIdentity = new Map<Digest, number>();
+  #asked = 0;
+  #hasStartedAnyProof = false;
+
+  constructor(options: LateProofsOptions) {
+    this.#options = options;
+  }
+
+  /** Resets the budget at the start of a status period. */
+  renew(): void {
+    this.#askedByIdentity.clear();
+    this.#asked = 0;
+  }
+
+  ask(client: Digest, kept: KeptReply): void {
+    const own = (this.#askedByIdentity.get(identityOf(client)) ?? 0) + 1;
+    if (!isWithinShare(own, this.#asked + 1, ALL_LATE_PROOFS_MAX)) return;
+
+    this.#askedByIdentity.set(identityOf(client), own);
+    this.#asked += 1;
+    const { timestamp } = kept;
+    const late = this.#proofs.get(keyOf(kept)) ?? this.#beginProof(client, kept);
+    const request = { client, timestamp, reply: null };
+    // The share is sent again, because a peer drops shares for an entry until the client has asked that peer
+    // too.
+    if (late.own !== null) this.#options.port.broadcast(late.own);
+    if (late.proof === null) late.waiting.set(`${client}${timestamp}`, request);
+    else this.#options.answer(late.proof, [request]);
+  }
+
+  onExecSig(from: ReplicaId, message: ExecSig): void {
+    const late = this.#hasStartedAnyProof ? this.#proofs.get(keyOf(message)) : undefined;
+    if (late?.shares.add(from, message.root, message.share) === true) this.#combine(late);
+  }
+
+  #beginProof(client: Digest, kept: KeptReply): LateProof {
+    const { self, hash, jobs, port } = this.#options;
+    const { seq, entry, timestamp, results, path } = kept;
+    const leaf = requestLeaf({ client, timestamp, digest: kept.request }, results, hash);
+    const root = present(rootFromPath(leaf, kept, path, hash), "a kept reply has a path to its root");
+    const claim = { type: "execution", seq, entry, root } as const;
+    const late: LateProof = {
+      claim,
+      shares: new ShareCollection(),
+      waiting: new Map(),
+      own: null,
+      proof: null,
+    };
+    this.#proofs.set(keyOf(kept), late);
+    this.#hasStartedAnyProof = true;
+    jobs.certify(claim, (result) => {
+      if (result.type !== "certified") return;
+      late.own = new ExecSig({ seq, entry, root, share: result.share });
+      port.broadcast(late.own);
+      this.onExecSig(self, late.own);
+    });
+    return late;
+  }
+
+  #combine(late: LateProof): void {
+    const { faults, jobs, answer } = this.#options;
+    const { claim, shares, waiting } = late;
+    const supporting = late.proof === null ? shares.acquire(claim.root, faults.oneCorrect) : null;
+    if (supporting === null) return;
+
+    jobs.combineFrom(shares, claim, supporting, (aggregate) => {
+      if (aggregate === null) return this.#combine(late);
+      late.proof = new ExecProof({ ...claim, aggregate });
+      answer(late.proof, [...waiting.values()]);
+      waiting.clear();
+    });
+  }
+}
+
+function keyOf({ seq, entry }: { readonly seq: number; readonly entry: number }): string {
+  return `${seq} ${entry}`;
+}

@@ -1,0 +1,168 @@
+import { hash } from "node:crypto";
+import { expect, test } from "vitest";
+import { CLOCK_TIMESTAMP_MAX, COUNTER_MAX } from "../../../kernel/ids.ts";
+import { KeyValue } from "../../../service/key-value.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { encodeBatch } from "../../../wire/batch.ts";
+import { decodeReplicaMessage, encodeReplicaMessage } from "../../../wire/client-protocol.ts";
+import { AssignRequest } from "../../../wire/messages.ts";
+import { RefusalCode } from "../../../wire/reply.ts";
+import { Request } from "../../../wire/request.ts";
+import { Executor } from "../../execution/executor.ts";
+import { Membership } from "../members/membership.ts";
+import { KeptReplies } from "../retention/kept-replies.ts";
+import { ClientPart, findPart } from "../tree/tree-parts.ts";
+import { ClientTable, defaultCoordinatorOf } from "./client-table.ts";
+
+const N = 3;
+const NOW = 1e14;
+const digestOf = (bytes: Uint8Array | string): string => hash("sha256", bytes, "binary");
+const keyOf = (number: number): string => digestOf(`client ${number}`);
+const pagesOf = (table: ClientTable): Uint8Array[] =>
+  Array.from({ length: table.pageCount }, (_, index) => table.page(index));
+
+/** An executor with its client table, and the table's entries in the state. */
+class Stage {
+  readonly table = new ClientTable(N, 4);
+  readonly stored = new Map<string, { key: Uint8Array; value: Uint8Array }>();
+  readonly part: ClientPart;
+  readonly executor: Executor;
+  readonly moved: string[] = [];
+  #seq = 0;
+
+  constructor(clientsMax: number, featureLevel = 3) {
+    const nameOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
+    const entries = {
+      put: (key: Uint8Array, value: Uint8Array) => this.stored.set(nameOf(key), { key, value }).size > 0,
+      delete: (key: Uint8Array) => this.stored.delete(nameOf(key)),
+    };
+    this.part = new ClientPart(this.table, entries as Entries);
+    this.executor = new Executor({
+      ...{ self: 0, n: N, partitioned: false, replies: "plain", hash: digestOf },
+      clientPolicy: { type: "anyone", clientsMax },
+      parameters: { featureLevel },
+      service: new KeyValue(),
+      clients: this.table,
+      members: new Membership({ self: 0, hash: digestOf, identities: null, push: () => {} }),
+      evicted: (moved) => void this.moved.push(...moved),
+    });
+  }
+
+  /** Whether the client's request executes. */
+  run(client: number, timestamp: number): boolean {
+    const fields = { client: keyOf(client), timestamp, operations: [Uint8Array.of(9)] };
+    const request = Request.create(fields, digestOf, () => new Uint8Array(64));
+    request.valid = true;
+    this.#seq += 1;
+    const value = encodeBatch([request], digestOf);
+    return this.executor.execute({ seq: this.#seq, entry: 0, coordinator: 0, value }) !== null;
+  }
+
+  /** Whether the client's assignment to a replica other than its first coordinator executes. */
+  assign(client: number, nonce: number): boolean {
+    const coordinator = (defaultCoordinatorOf(keyOf(client), N) + 1) % N;
+    const request = new AssignRequest({
+      client: keyOf(client),
+      coordinator,
+      nonce,
+      signature: new Uint8Array(64),
+    });
+    request.valid = true;
+    return this.executor.assign(request);
+  }
+}
+
+test("short-lived clients make room for each other, and the state does not grow", () => {
+  const stage = new Stage(128);
+  for (let client = 0; client < 3_000; client += 1) {
+    expect(stage.run(client, NOW + client)).toBe(true);
+    if (client % 50 === 0) stage.part.copyToTree(false);
+    expect(Math.max(stage.table.size, stage.stored.size - 1)).toBeLessThanOrEqual(128);
+  }
+  for (let client = 0; client < 3_000; client += 7) expect(stage.run(client, NOW + client)).toBe(false);
+});
+
+test("below feature level 3 a full table refuses new clients, and any timestamp executes", () => {
+  const stage = new Stage(2, 2);
+  expect([stage.run(0, 1), stage.run(1, COUNTER_MAX), stage.run(2, 3)]).toEqual([true, true, false]);
+});
+
+test("an evicted client's old requests and assignments do not execute after it has come back", () => {
+  const stage = new Stage(2);
+  expect([stage.run(0, 10), stage.assign(0, 11), stage.run(1, 20), stage.run(2, 30)]).not.toContain(false);
+  expect(stage.moved).toEqual([keyOf(0)]);
+  expect(stage.assign(0, 11)).toBe(false);
+  expect(stage.assign(0, 40)).toBe(true);
+  expect(stage.run(0, 10)).toBe(false);
+  expect(stage.table.hasExpired(keyOf(0), 10)).toBe(true);
+  expect(stage.run(0, 41)).toBe(true);
+});
+
+test("a client whose clock is far ahead does not lock other clients out", () => {
+  const stage = new Stage(8);
+  expect(stage.run(0, CLOCK_TIMESTAMP_MAX)).toBe(true);
+  for (let client = 1; client < 100; client += 1) expect(stage.run(client, NOW + client)).toBe(true);
+  expect(stage.table.latest(keyOf(100))).toBeLessThan(NOW + 100);
+  expect(stage.run(0, CLOCK_TIMESTAMP_MAX)).toBe(false);
+});
+
+test("a table full of keys with the highest timestamps leaves timestamps for other clients", () => {
+  const stage = new Stage(8);
+  for (let client = 0; client < 100; client += 1) {
+    expect([stage.run(client, COUNTER_MAX), stage.assign(client, COUNTER_MAX)]).toEqual([false, false]);
+    expect(stage.run(client, CLOCK_TIMESTAMP_MAX + 1 + client)).toBe(true);
+  }
+  expect(stage.run(100, stage.table.latest(keyOf(100)) + 1)).toBe(true);
+});
+
+test("clients whose clocks are behind execute at the advised timestamp, though other clients come first", () => {
+  const stage = new Stage(128);
+  for (let client = 0; client < 200; client += 1) stage.run(client, NOW + client);
+  const underWay: (readonly [number, number])[] = [];
+  for (let client = 200; client < 2_000; client += 1) {
+    underWay.push([client, stage.table.latest(keyOf(client)) + 1]);
+    const oldest = underWay.length > 16 ? underWay.shift() : undefined;
+    if (oldest !== undefined) expect(stage.run(...oldest)).toBe(true);
+  }
+});
+
+test.each(["pages", "tree"])("a table loaded from %s has the floor, and evicts the same clients", (form) => {
+  const [original, loaded] = [new Stage(8), new Stage(8)];
+  for (let client = 0; client < 20; client += 1) {
+    original.run(client, NOW + Math.floor(client / 4) + Number(client > 8));
+    original.part.copyToTree(false);
+    loaded.run(100 + client, 2 * NOW + client);
+  }
+  if (form === "pages") loaded.table.load(pagesOf(original.table));
+  else loaded.part.load(findPart(original.stored.values()));
+  expect(loaded.run(0, NOW)).toBe(false);
+  original.run(0, NOW);
+  for (let client = 20; client < 26; client += 1) {
+    for (const stage of [original, loaded]) stage.run(client, NOW + 100);
+    expect(pagesOf(loaded.table)).toEqual(pagesOf(original.table));
+  }
+});
+
+test("a client's latest request has expired when its reply is dropped, so that the client does not sign it again", () => {
+  const table = new ClientTable(N, 4, new KeptReplies(1));
+  const reply = {
+    timestamp: 5,
+    request: keyOf(0),
+    seq: 1,
+    entry: 0,
+    index: 0,
+    count: 1,
+    path: [],
+    results: [],
+  };
+  for (const client of [0, 1]) table.record(keyOf(client), { ...reply });
+  expect(table.reply(keyOf(0), 5)).toBeUndefined();
+  expect(table.hasExpired(keyOf(0), 5)).toBe(true);
+});
+
+test("clients before 0.3.0 read an expiry as Busy, after which they never sign again", () => {
+  const refusal = { type: "refusal", client: keyOf(0), timestamp: 5, coordinator: 2 } as const;
+  const expired = encodeReplicaMessage({ ...refusal, code: RefusalCode.Expired });
+  expect(expired.at(-3)).toBe(RefusalCode.Busy);
+  expect(decodeReplicaMessage(expired)).toEqual({ ...refusal, code: RefusalCode.Expired });
+});

@@ -1,0 +1,81 @@
+import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
+import { type ClientId, readClient, writeClient } from "../../../wire/client-id.ts";
+import { LIMITS } from "../../../wire/limits.ts";
+import { PATH_MAX } from "../../../wire/merkle.ts";
+import { DecodeError, type Reader } from "../../../wire/reader.ts";
+import { OUTCOME_BYTES_MAX } from "../../../wire/reply.ts";
+import type { Writer } from "../../../wire/writer.ts";
+import { type KeptReply, type QueuedReply, queued } from "../retention/kept-replies.ts";
+
+/** The entry of one client in the client table. */
+export interface ClientRecord {
+  /** Timestamp of the last executed request. No request at or below it executes again. Never decreases. */
+  last: number;
+  /** The assigned coordinator, or null for the default coordinator derived from the client's key. */
+  coordinator: ReplicaId | null;
+  /** Nonce of the last executed assignment. Never decreases. */
+  nonce: number;
+  /** The kept replies to the client's latest requests, oldest first. */
+  replies: QueuedReply[];
+  /** Total size of the results in `replies`. */
+  bytes: number;
+  /** Null for a client without a session. Derived from the client's id, and not stored. */
+  identity: IdentityRecords | null;
+}
+
+/** The records that belong to the sessions of one identity. */
+export interface IdentityRecords {
+  readonly sessions: Map<ClientId, ClientRecord>;
+  /**
+   * Stands for all evicted sessions: `last` is the identity's floor, and `nonce` its advised timestamp. Null
+   * before an eviction.
+   */
+  evicted: ClientRecord | null;
+  /** The estimated memory of the sessions' kept replies. */
+  keptBytes: number;
+  readonly keptBytesMax: number;
+}
+
+/** Encodes a record with its client. */
+export function writeRecord(client: ClientId, record: ClientRecord, out: Writer): void {
+  writeClient(out, client).u48(record.last).u48(record.nonce);
+  out.u16(record.coordinator === null ? 0xffff : record.coordinator).u32(record.replies.length);
+  for (const { reply } of record.replies) {
+    out.u48(reply.timestamp).digest(reply.request).u48(reply.seq).u16(reply.entry);
+    out.u32(reply.index).u32(reply.count).u8(reply.path.length);
+    out.digests(reply.path).u32(reply.results.length);
+    for (const result of reply.results) out.bytes(result);
+  }
+}
+
+/** Decodes what {@link writeRecord} has written. Throws {@link DecodeError}. */
+export function readRecord(input: Reader): readonly [ClientId, ClientRecord] {
+  const client = readClient(input);
+  const last = input.u48();
+  const nonce = input.u48();
+  const assigned = input.u16();
+  const coordinator = assigned === 0xffff ? null : assigned;
+  const replies = readReplies(input).map((reply) => queued(client, reply));
+  const bytes = replies.reduce((sum, { resultBytes }) => sum + resultBytes, 0);
+  return [client, { last, nonce, coordinator, replies, bytes, identity: null }];
+}
+
+function readReplies(input: Reader): KeptReply[] {
+  const count = input.count(LIMITS.requestCommandsMax, 50);
+  const replies: KeptReply[] = [];
+  for (let i = 0; i < count; i += 1) replies.push(readReply(input));
+  return replies;
+}
+
+function readReply(input: Reader): KeptReply {
+  const place = { timestamp: input.u48(), request: input.digest(), seq: input.u48(), entry: input.u16() };
+  const leaf = { index: input.u32(), count: input.u32() };
+  const length = input.u8();
+  if (length > PATH_MAX) throw new DecodeError("a path that no tree has");
+  const path: Digest[] = [];
+  for (let i = 0; i < length; i += 1) path.push(input.digest());
+  const resultCount = input.count(LIMITS.requestCommandsMax, 4);
+  const results: Uint8Array[] = [];
+  for (let i = 0; i < resultCount; i += 1) results.push(input.bytes(OUTCOME_BYTES_MAX));
+  return { path, results, ...place, ...leaf };
+}

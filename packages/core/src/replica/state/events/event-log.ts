@@ -1,0 +1,339 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
+import { DEFAULT_RETENTION, type Parameters } from "../../../parameters.ts";
+import type { ServiceEvent } from "../../../service/invocation.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { configuredLimits } from "../retention/retention.ts";
+import { type DirectPart, Part } from "../tree/tree-parts.ts";
+import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
+import { EventRecords } from "./event-records.ts";
+import { EVENT_SHARES, EventShares } from "./event-shares.ts";
+
+/** Number of the newest events whose keys are also in memory, where many filters can be tried cheaply. */
+export const RECENT_KEYS = 1_024;
+/** An event's record begins with the log's size before and after the event. */
+const HEADER_BYTES = 12;
+/** The second size also holds the tag of the event's writer, times this number. No event is this large. */
+const TAG_FACTOR = 16_777_216;
+/**
+ * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore
+ * also `#shift` and `#restoreMark`, which a last byte for `#hasRestricted` may follow. The first event or a
+ * restore creates the entry.
+ */
+const MARKS_KEY = new Uint8Array(0);
+/**
+ * The log stores an eighth more than its retention limits demand, so that new events do not at once delete
+ * the events that a slow reader is about to read.
+ */
+const STORED_PER_KEPT = 1.125;
+/**
+ * One trimming passes as many bytes as were appended since the last, and then 8 MiB, of which an event counts
+ * as at least 4 KiB.
+ */
+const TRIM_WORK = { bytes: 8_388_608, eventBytesMin: 4_096 } as const;
+
+/** A place in the log: the number of events before it, and their size. */
+interface Mark {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+/** The log's size before and after an event, and the tag of the event's writer; 0 for none. */
+interface Header {
+  readonly start: number;
+  readonly end: number;
+  readonly tag: number;
+}
+
+const LOG_START: Mark = { count: 0, bytes: 0 };
+
+/**
+ * The events that commands have emitted, numbered from 1, in the state's tree. Old events are deleted as new
+ * ones come.
+ */
+export class EventLog implements DirectPart {
+  readonly part: Part = Part.Events;
+  readonly #configuredLimit: Mark;
+  /** The two limits that `append` applies. */
+  readonly #retentionLimit: Mark;
+  readonly #storageLimit: Mark;
+  /** The log's entries in the state tree; null while the state is not a tree. */
+  #entries: Entries | null = null;
+  #records: EventRecords | null = null;
+  readonly #groupsEvents: boolean;
+  readonly #hasShares: boolean;
+  #shares: EventShares | null = null;
+  #hasUnwrittenMarks = false;
+  #end = LOG_START;
+  #expiredUpTo = LOG_START;
+  #deletedUpTo = LOG_START;
+  /** An event's number minus the number in the keys of its entries. Only restores raise the shift. */
+  #shift = 0;
+  #restoreMark = 0;
+  #hasRestricted = false;
+  /**
+   * The keys of the newest events, indexed by event number modulo `RECENT_KEYS`. A key is truncated to one
+   * byte more than the longest filter, so filters match as they would on the whole key.
+   */
+  readonly #recentKeys: Uint8Array[] = [];
+  /** The readers of the same events. */
+  readonly #recentReaders: (ReadonlySet<string> | undefined)[] = [];
+  /** The number of events when the log was opened. `#recentKeys` has no keys of those events. */
+  #openedAt = 0;
+  /** The retention of the last trimming. It serves only estimates, because a restart forgets it. */
+  #bytesKept: number;
+  /** The log's size at the last trimming. */
+  #trimmedAtBytes = 0;
+
+  /** From feature level 6, the size of the log is limited by {@link trim}, and not by {@link append}. */
+  constructor(parameters: Partial<Parameters>) {
+    const { groupedEvents, storageAccount } = rulesOf(parameters);
+    this.#groupsEvents = groupedEvents;
+    const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
+    const { eventBytesKept = DEFAULT_RETENTION.eventBytesKept } = parameters;
+    const bytes = storageAccount ? Number.POSITIVE_INFINITY : eventBytesKept;
+    this.#bytesKept = storageAccount ? configuredLimits(parameters).events : eventBytesKept;
+    this.#configuredLimit = { count, bytes: this.#bytesKept };
+    this.#retentionLimit = { count, bytes };
+    this.#hasShares = rulesOf(parameters).workLimits && count >= EVENT_SHARES.perRetention;
+    // The factor is exact in binary, so all replicas compute the same products.
+    this.#storageLimit = {
+      count: Math.ceil(count * STORED_PER_KEPT),
+      bytes: Math.ceil(bytes * STORED_PER_KEPT),
+    };
+  }
+
+  /** The number of the newest event; 0 if there is none. */
+  get count(): number {
+    return this.#end.count;
+  }
+
+  /** The number of the newest event that the retention no longer covers. */
+  get expired(): number {
+    return this.#expiredUpTo.count;
+  }
+
+  /** The number of the newest event that is no longer stored. At most {@link expired}. */
+  get deleted(): number {
+    return this.#deletedUpTo.count;
+  }
+
+  /** The number of the newest event directly after the last restore; 0 if the log was never restored. */
+  get restoreMark(): number {
+    return this.#restoreMark;
+  }
+
+  /** Whether any event has named its readers, even one that has expired since. */
+  get hasRestricted(): boolean {
+    return this.#hasRestricted;
+  }
+
+  /**
+   * The events that are kept for their writers after they have left the log; null if the log has no shares.
+   */
+  get shares(): Pick<EventShares, "covers" | "after"> | null {
+    return this.#shares;
+  }
+
+  /** An estimate of how many events the retention covers, if their sizes stay as they are. */
+  get capacity(): number {
+    const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expiredUpTo.bytes];
+    return count === 0
+      ? this.#retentionLimit.count
+      : Math.min(this.#retentionLimit.count, (this.#bytesKept * count) / bytes);
+  }
+
+  /** The size of all stored events, with their headers and the writers' shares. */
+  get storedBytes(): number {
+    const headerBytes = (this.count - this.deleted) * HEADER_BYTES;
+    return this.#end.bytes - this.#deletedUpTo.bytes + headerBytes + (this.#shares?.bytes ?? 0);
+  }
+
+  /** Whether {@link trim} has work. */
+  needsTrim(bytesKept: number): boolean {
+    return (
+      this.#exceedsBytes(this.#expiredUpTo, bytesKept) ||
+      this.#mayDelete(bytesKept) ||
+      this.#shares?.above(bytesKept) !== undefined
+    );
+  }
+
+  /** To be called after each entry. Expires and deletes events beyond a retention, with bounded work. */
+  trim(bytesKept: number): void {
+    const appended = this.#end.bytes - this.#trimmedAtBytes;
+    this.#trimmedAtBytes = this.#end.bytes;
+    this.#bytesKept = bytesKept;
+    if (this.#end.count === 0 || !this.needsTrim(bytesKept)) return;
+
+    this.#hasUnwrittenMarks = true;
+    repeat(appended, () => (this.#exceedsBytes(this.#expiredUpTo, bytesKept) ? this.#expireOldest() : 0));
+    repeat(appended, () => (this.#mayDelete(bytesKept) ? this.#deleteOldest() : 0));
+    repeat(appended, () => this.#shares?.above(bytesKept)?.deleteOldest() ?? 0);
+  }
+
+  open(entries: Entries): void {
+    this.#entries = entries;
+    this.#records = new EventRecords(entries, this.#groupsEvents);
+    this.#hasUnwrittenMarks = false;
+    const marks = entries.get(MARKS_KEY);
+    const input = marks === undefined ? null : new Reader(marks);
+    const read = (): Mark => (input === null ? LOG_START : { count: input.u48(), bytes: input.u48() });
+    [this.#end, this.#expiredUpTo, this.#deletedUpTo] = [read(), read(), read()];
+    [this.#shift, this.#restoreMark] = input?.remaining ? [input.u48(), input.u48()] : [0, 0];
+    this.#hasRestricted = input?.remaining ? input.flag() : false;
+    if (this.#hasShares) this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted);
+    this.#trimmedAtBytes = this.#end.bytes;
+    this.#openedAt = this.count;
+  }
+
+  /**
+   * Gives the stored events the numbers that follow `last`, which must be above {@link count}. Every lower
+   * number then counts as expired, so a reader cannot continue from a position of the exported cluster.
+   */
+  renumberAfter(last: number): void {
+    const step = last - this.deleted;
+    const moved = ({ count, bytes }: Mark): Mark => ({ count: count + step, bytes });
+    this.#end = moved(this.#end);
+    this.#expiredUpTo = moved(this.#expiredUpTo);
+    this.#deletedUpTo = moved(this.#deletedUpTo);
+    this.#shift += step;
+    this.#shares?.expireAll(last);
+    this.#shares?.flush();
+    this.#restoreMark = this.count;
+    this.#openedAt = this.count;
+    this.#writeMarks(present(this.#entries, "a restored state is a tree"));
+  }
+
+  /**
+   * An event without a key gets no share, because no filter could tell it from the events of other writers.
+   */
+  append(event: ServiceEvent, writer?: Digest): void {
+    const entries = this.#entries;
+    if (entries === null) return;
+    const encoded = encodeEvent(event);
+    const before = this.#end;
+    this.#end = { count: before.count + 1, bytes: before.bytes + encoded.length };
+    const tag =
+      writer !== undefined && event.key.length > 0 ? this.#shares?.count(writer, encoded.length) : 0;
+    const out = Writer.pooled(HEADER_BYTES + encoded.length)
+      .u48(before.bytes)
+      .u48(this.#end.bytes + (tag ?? 0) * TAG_FACTOR);
+    this.#stored.add(this.count - this.#shift, out.raw(encoded).finish());
+    this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
+    this.#recentReaders[this.#end.count % RECENT_KEYS] = event.readers && new Set(event.readers);
+    this.#hasRestricted ||= event.readers !== undefined;
+    while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit)) this.#expireOldest();
+    while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) this.#deleteOldest();
+    if (this.#groupsEvents) this.#hasUnwrittenMarks = true;
+    else this.#writeMarks(entries);
+  }
+
+  /**
+   * Writes the marks and the newest group of events, which the log keeps in memory between checkpoints if it
+   * groups events.
+   */
+  flush(): void {
+    if (!this.#hasUnwrittenMarks) return;
+    this.#stored.flush();
+    this.#shares?.flush();
+    this.#writeMarks(present(this.#entries, "a log with events is open"));
+    this.#hasUnwrittenMarks = false;
+  }
+
+  /** The key of an event, if the key is in memory. */
+  recentKey(number: number): Uint8Array | undefined {
+    const isRecent = number > this.#openedAt && number > this.count - RECENT_KEYS;
+    return isRecent ? this.#recentKeys[number % RECENT_KEYS] : undefined;
+  }
+
+  /** The readers of an event that has a {@link recentKey}; undefined if it names none. */
+  recentReaders(number: number): ReadonlySet<string> | undefined {
+    return this.#recentReaders[number % RECENT_KEYS];
+  }
+
+  /** The size of the stored events `after` + 1 to `last`. */
+  bytesOf(after: number, last: number): number {
+    return this.#header(last).end - this.#header(after + 1).start;
+  }
+
+  /** A stored event, encoded. The bytes are valid until the log changes. */
+  read(number: number): Uint8Array {
+    const first = this.#stored.start(number - this.#shift);
+    const { start, end } = headerOf(first);
+    return this.#stored.whole(number - this.#shift, first, HEADER_BYTES + end - start).subarray(HEADER_BYTES);
+  }
+
+  get #stored(): EventRecords {
+    return present(this.#records ?? undefined, "a log with events is open");
+  }
+
+  #writeMarks(entries: Entries): void {
+    const marks = Writer.pooled(48);
+    for (const { count, bytes } of [this.#end, this.#expiredUpTo, this.#deletedUpTo])
+      marks.u48(count).u48(bytes);
+    if (this.#restoreMark > 0 || this.#hasRestricted) marks.u48(this.#shift).u48(this.#restoreMark);
+    if (this.#hasRestricted) marks.u8(1);
+    entries.put(MARKS_KEY, marks.finish());
+  }
+
+  /** Returns the event's size. */
+  #expireOldest(): number {
+    const count = this.#expiredUpTo.count + 1;
+    const { start, end } = this.#header(count);
+    this.#expiredUpTo = { count, bytes: end };
+    return end - start;
+  }
+
+  /** Returns the event's size. */
+  #deleteOldest(): number {
+    const number = this.#deletedUpTo.count + 1;
+    const { start, end, tag } = this.#header(number);
+    if (tag === 0) this.#shares?.expireAll(number);
+    else this.#shares?.take(tag, { number, encoded: this.read(number) });
+    this.#stored.deleteOldest(number - this.#shift, HEADER_BYTES + end - start);
+    this.#deletedUpTo = { count: number, bytes: end };
+    return end - start;
+  }
+
+  #mayDelete(bytesKept: number): boolean {
+    const hasExpired = this.#deletedUpTo.count < this.#expiredUpTo.count;
+    return hasExpired && this.#exceedsBytes(this.#deletedUpTo, Math.ceil(bytesKept * STORED_PER_KEPT));
+  }
+
+  /** Only a retention of 0 drops the newest event. */
+  #exceedsBytes(from: Mark, bytesMax: number): boolean {
+    return this.#end.bytes - from.bytes > bytesMax && (bytesMax === 0 || this.#end.count - from.count > 1);
+  }
+
+  /**
+   * Whether the events after the mark `from` exceed the limit in number or size. A single event never does.
+   */
+  #exceedsLimit(from: Mark, limit: Mark): boolean {
+    const count = this.#end.count - from.count;
+    return count > 1 && (count > limit.count || this.#end.bytes - from.bytes > limit.bytes);
+  }
+
+  #header(number: number): Header {
+    return headerOf(this.#stored.start(number - this.#shift));
+  }
+}
+
+/** Repeats a step, which returns the size of an event or 0 at the end, within `TRIM_WORK`. */
+function repeat(appendedBytes: number, step: () => number): void {
+  for (let credit = appendedBytes, work = 0; work < TRIM_WORK.bytes; ) {
+    const bytes = step();
+    if (bytes === 0) return;
+    if (credit > 0) credit -= bytes;
+    else work += Math.max(bytes, TRIM_WORK.eventBytesMin);
+  }
+}
+
+function headerOf(record: Uint8Array): Header {
+  const input = new Reader(record);
+  const start = input.u48();
+  const rest = input.u48() - start;
+  return { start, end: start + (rest % TAG_FACTOR), tag: Math.floor(rest / TAG_FACTOR) };
+}

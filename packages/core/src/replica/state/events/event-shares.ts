@@ -1,0 +1,125 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import type { EventFilter } from "../../../service/invocation.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { type Amount, type KeptEvent, WriterShare } from "./writer-share.ts";
+
+/** The limits of {@link EventShares}. State digests depend on them. */
+export const EVENT_SHARES = {
+  /**
+   * The maximum number of identities with a share. A further identity takes over the share that was assigned
+   * first.
+   */
+  writersMax: 64,
+  /** A share is the retention of events divided by this number. */
+  perRetention: 256,
+} as const;
+
+const HEAD_KEY = Uint8Array.of(0);
+
+/**
+ * Keeps the newest events of each identity when the events of others push them out of the log
+ * (docs/adr/work-limits.md). A reader can continue from before the log's start, unless an event that may pass
+ * the reader's filter was deleted.
+ */
+export class EventShares {
+  readonly #entries: Entries;
+  readonly #limit: Amount;
+  /** The share with the tag t is at index t − 1. */
+  readonly #shares: WriterShare[] = [];
+  readonly #byIdentity = new Map<Digest, WriterShare>();
+  /** How often a share was assigned to an identity. */
+  #assignments = 0;
+  /** No reader can continue from before this number. */
+  #floor: number;
+
+  /** `deleted` is the number of the newest event that has left the log. */
+  constructor(entries: Entries, retention: Amount, deleted: number) {
+    const { writersMax, perRetention } = EVENT_SHARES;
+    this.#entries = entries;
+    this.#limit = { count: retention.count / perRetention, bytes: retention.bytes / perRetention };
+    this.#floor = deleted;
+    const head = entries.get(HEAD_KEY);
+    if (head === undefined) return;
+    const input = new Reader(head);
+    [this.#assignments, this.#floor] = [input.u48(), input.u48()];
+    for (let tag = 1; tag <= Math.min(this.#assignments, writersMax); tag += 1) {
+      const share = new WriterShare(entries, tag, this.#limit);
+      this.#shares.push(share);
+      this.#byIdentity.set(share.identity, share);
+    }
+  }
+
+  /** The size of the kept events. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const share of this.#shares) bytes += share.bytes;
+    return bytes;
+  }
+
+  /** A share that holds more than its part of a retention. */
+  above(bytesKept: number): WriterShare | undefined {
+    const bytesMax = bytesKept / EVENT_SHARES.perRetention;
+    for (const share of this.#shares) if (share.bytes > bytesMax) return share;
+    return undefined;
+  }
+
+  /** Counts a new event of the log, and returns the tag of its writer. */
+  count(identity: Digest, bytes: number): number {
+    const { inLog, tag } = this.#byIdentity.get(identity) ?? this.#assign(identity);
+    inLog.count += 1;
+    inLog.bytes += bytes;
+    return tag;
+  }
+
+  /** Takes a counted event that leaves the log. */
+  take(tag: number, event: KeptEvent): void {
+    present(this.#shares[tag - 1], "a share for each tag").take(event);
+  }
+
+  /** Ends all positions before this number, whatever the reader's filter. */
+  expireAll(number: number): void {
+    this.#floor = number;
+  }
+
+  /**
+   * Whether the shares have every event that has left the log, passes the filter, and has a number above
+   * `after`.
+   */
+  covers(filter: EventFilter, after: number): boolean {
+    return after >= this.#floor && !this.#shares.some(({ lost }) => lost.affects(filter, after));
+  }
+
+  /** The kept events of all identities with numbers above `after`, oldest first. */
+  *after(after: number): Generator<KeptEvent> {
+    const queues = this.#shares.map((share) => share.after(after));
+    const heads = queues.map((queue) => queue.next().value);
+    for (;;) {
+      const numbers = heads.map((head) => head?.number ?? Number.POSITIVE_INFINITY);
+      const index = numbers.indexOf(Math.min(...numbers));
+      const oldest = heads[index];
+      if (oldest === undefined) return;
+      yield oldest;
+      heads[index] = queues[index]?.next().value;
+    }
+  }
+
+  flush(): void {
+    if (this.#assignments === 0) return;
+    for (const share of this.#shares) share.flush();
+    this.#entries.put(HEAD_KEY, new Writer(12).u48(this.#assignments).u48(this.#floor).finish());
+  }
+
+  #assign(identity: Digest): WriterShare {
+    const index = this.#assignments % EVENT_SHARES.writersMax;
+    const share = this.#shares[index] ?? new WriterShare(this.#entries, index + 1, this.#limit);
+    this.#assignments += 1;
+    this.#shares[index] = share;
+    this.#byIdentity.delete(share.identity);
+    this.#byIdentity.set(identity, share);
+    share.identity = identity;
+    return share;
+  }
+}

@@ -1,0 +1,258 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import type { EventFilter } from "../../../service/invocation.ts";
+import type { Service } from "../../../service/service.ts";
+import { DamagedStateError } from "../../../state-tree/hot-nodes.ts";
+import { toHex } from "../../../wire/hex.ts";
+import { NOTHING } from "../../../wire/messages.ts";
+import { ANSWER_BYTES_MAX } from "../../../wire/read-messages.ts";
+import { DecodeError } from "../../../wire/reader.ts";
+import { type ReadSource, ReadTopic } from "../../base/read-source.ts";
+import { type ClientPolicy, isAdmitted } from "../../execution/executor.ts";
+import { type EventLog, RECENT_KEYS } from "./event-log.ts";
+import {
+  type Audience,
+  decodeEvent,
+  decodeEventQuestion,
+  decodeEventRequest,
+  type EventQuestion,
+  encodeEvent,
+  encodeEventPage,
+  encodeEventQuestion,
+  encodeLogFacts,
+  keyOfEvent,
+  type PageQuestion,
+  passes,
+} from "./event-questions.ts";
+
+/** The maximum number of events that one page covers, whether they pass the page's filter or not. */
+const PAGE_EVENTS_MAX = 1_024;
+/** The maximum total size of the events that one page covers. A larger event has a page of its own. */
+const PAGE_EVENT_BYTES_MAX = 524_288;
+/** Reading this many events from the tree counts as one unit of work against the reader's budget. */
+const EVENTS_PER_UNIT = 64;
+
+/** The encoded events up to the number `last` that pass a filter. */
+interface KeptPage {
+  readonly events: Map<number, Uint8Array>;
+  readonly last: number;
+}
+
+/** The clients of an epoch in which events can name their readers. */
+export interface EpochClients {
+  readonly epoch: number;
+  readonly policy: ClientPolicy;
+}
+
+/** Which events a page considers. */
+interface Selection {
+  readonly filter: EventFilter;
+  /** The key and the name by which an event can name the page's reader; null in a page for everyone. */
+  readonly readers: readonly string[] | null;
+}
+
+/** Answers certified reads from the event log. */
+export class EventSource implements ReadSource {
+  readonly topic: ReadTopic = ReadTopic.Events;
+  readonly #log: EventLog;
+  readonly #clients: EpochClients | undefined;
+  readonly #time: { readonly isDeleting: boolean } | undefined;
+  readonly #service: Pick<Service, "id" | "mayReadEvents">;
+  /**
+   * The number of the last event of the newest page. Pages for slower readers end at the same event, so that
+   * all readers then ask for the same next page, which is certified once.
+   */
+  #newestPageEnd = 0;
+
+  constructor(
+    log: EventLog,
+    service: Pick<Service, "id" | "mayReadEvents">,
+    time?: { readonly isDeleting: boolean },
+    clients?: EpochClients,
+  ) {
+    this.#clients = clients;
+    this.#time = time;
+    this.#log = log;
+    this.#service = service;
+  }
+
+  allows(client: Digest, request: Uint8Array): boolean {
+    const { filter, audience } = decodeEventRequest(request);
+    const { key, isPrefix } = filter;
+    if (audience !== undefined && this.#clients === undefined)
+      throw new DecodeError("an audience of events below feature level 5");
+    if (typeof audience === "object" && audience.key !== client) return false;
+    if (this.#service.mayReadEvents === undefined) return true;
+    try {
+      return this.#service.mayReadEvents(client, { key: key.slice(), isPrefix }) === true;
+    } catch (error) {
+      if (error instanceof DamagedStateError) throw error;
+      return false;
+    }
+  }
+
+  resolve(request: Uint8Array): Uint8Array | null {
+    const { filter, after, audience } = decodeEventRequest(request);
+    // The client or this replica has yet to enter the other's epoch.
+    if (!this.#serves(audience)) return null;
+    // A watch from the newest event must not begin between the steps of a deletion.
+    if (after === null && this.#time?.isDeleting === true) return null;
+    const question =
+      after === null
+        ? { type: "facts" as const, last: this.#log.count }
+        : this.#questionAfter({ filter, after, audience });
+    return question && encodeEventQuestion(question);
+  }
+
+  answer(bytes: Uint8Array): Uint8Array | "later" | "unknown" {
+    const question = decodeEventQuestion(bytes);
+    const { count, expired, deleted } = this.#log;
+    if (question.last > (question.type === "expired" ? expired : count)) return "later";
+    if (question.type === "expired") return NOTHING;
+    if (question.type === "facts") {
+      const { id, mayReadEvents } = this.#service;
+      return encodeLogFacts({ service: id?.name ?? "", isPublic: mayReadEvents === undefined });
+    }
+    const { after, last, audience } = question;
+    if (!this.#serves(audience)) return "unknown";
+    const selection = this.#selectionOf(question);
+    if (after < deleted) return this.#pageWithShares(selection, after, last);
+    return this.#fitsOnePage(after, last)
+      ? this.#page(selection, after, last)
+      : this.#refusalOfLongPage(last);
+  }
+
+  effort(bytes: Uint8Array): number {
+    const question = decodeEventQuestion(bytes);
+    if (question.type !== "page") return 0;
+    const { deleted } = this.#log;
+    const selection = this.#selectionOf(question);
+    // The search in the shares costs about as much as a full page.
+    let read = question.after < deleted ? 2 * PAGE_EVENTS_MAX : 0;
+    for (let number = Math.max(question.after, deleted) + 1; number <= question.last; number += 1) {
+      if (!this.#isKnownToFail(selection, number)) read += 1;
+    }
+    return Math.floor(read / EVENTS_PER_UNIT);
+  }
+
+  /**
+   * Names change between epochs, so a page for a key is certified only in the epoch that it states. Nor can a
+   * faulty replica collect pages for a key before the key is admitted under its name.
+   */
+  #serves(audience: Audience | undefined): boolean {
+    if (audience === undefined) return true;
+    if (this.#clients === undefined) return false;
+    const { epoch, policy } = this.#clients;
+    return audience === "everyone" || (audience.epoch === epoch && isAdmitted(policy, audience.key));
+  }
+
+  #selectionOf({ filter, audience }: Pick<PageQuestion, "filter" | "audience">): Selection {
+    if (typeof audience !== "object") return { filter, readers: audience === "everyone" ? null : [] };
+    const name = this.#clients?.policy.names?.get(audience.key);
+    return { filter, readers: [toHex(audience.key), ...(name === undefined ? [] : [name])] };
+  }
+
+  #questionAfter(asked: Omit<PageQuestion, "type" | "last">): EventQuestion | null {
+    const { filter, after } = asked;
+    const { count, expired, deleted } = this.#log;
+    if (after < deleted) {
+      const kept = this.#readShares(filter, after, deleted);
+      return kept === null ? { type: "expired", last: expired } : { type: "page", ...asked, last: kept.last };
+    }
+    const needed = this.#lastNeeded(this.#selectionOf(asked), after);
+    if (needed > count) return null;
+    if (needed > this.#newestPageEnd) this.#newestPageEnd = count;
+    let last = Math.min(this.#newestPageEnd, after + PAGE_EVENTS_MAX);
+    while (!this.#fitsOnePage(after, last)) last = after + Math.ceil((last - after) / 2);
+    return { type: "page", ...asked, last };
+  }
+
+  /**
+   * The number of the first event that the next page must include. Above the log's count if the reader should
+   * wait.
+   */
+  #lastNeeded(selection: Selection, after: number): number {
+    const { count, capacity } = this.#log;
+    // A reader whose filter passes nothing gets an empty page now and then, so that its position does not expire.
+    if (count - after > Math.min(RECENT_KEYS, capacity) / 2) return count;
+    let number = after + 1;
+    while (number <= count && this.#isKnownToFail(selection, number)) number += 1;
+    return number;
+  }
+
+  #isKnownToFail({ filter, readers }: Selection, number: number): boolean {
+    const key = this.#log.recentKey(number);
+    if (key === undefined) return false;
+    if (!passes(filter, key)) return true;
+    const named = this.#log.recentReaders(number);
+    return named !== undefined && readers !== null && !readers.some((reader) => named.has(reader));
+  }
+
+  #fitsOnePage(after: number, last: number): boolean {
+    if (last === after + 1) return true;
+    return last - after <= PAGE_EVENTS_MAX && this.#log.bytesOf(after, last) <= PAGE_EVENT_BYTES_MAX;
+  }
+
+  /**
+   * A replica that is ahead may ask for a long page of events that have left its log, and will leave this log
+   * too.
+   */
+  #refusalOfLongPage(last: number): "later" | "unknown" {
+    return this.#log.shares !== null && last <= this.#log.expired ? "later" : "unknown";
+  }
+
+  /**
+   * Reads events that have left the log, up to `end` or a full page. Null if an event that may pass the
+   * filter was deleted.
+   */
+  #readShares(filter: EventFilter, after: number, end: number): KeptPage | null {
+    const { shares } = this.#log;
+    if (shares?.covers(filter, after) !== true) return null;
+    const events = new Map<number, Uint8Array>();
+    let [count, bytes] = [0, 0];
+    for (const { number, encoded } of shares.after(after)) {
+      if (number > end) break;
+      count += 1;
+      bytes += encoded.length;
+      if (count > PAGE_EVENTS_MAX || (count > 1 && bytes > PAGE_EVENT_BYTES_MAX))
+        return { events, last: number - 1 };
+      if (passes(filter, keyOfEvent(encoded))) events.set(number, encoded);
+    }
+    return { events, last: end };
+  }
+
+  /** Answers for a page that begins before the log's start. */
+  #pageWithShares(selection: Selection, after: number, last: number): Uint8Array | "later" | "unknown" {
+    const end = Math.min(last, this.#log.deleted);
+    const kept = this.#readShares(selection.filter, after, end);
+    if (kept?.last !== end) return "unknown";
+    if (end < last && !this.#fitsOnePage(end, last)) return this.#refusalOfLongPage(last);
+    const page = this.#page(selection, end, last, kept.events);
+    return page.length <= ANSWER_BYTES_MAX ? page : "unknown";
+  }
+
+  #page(
+    selection: Selection,
+    after: number,
+    last: number,
+    events = new Map<number, Uint8Array>(),
+  ): Uint8Array {
+    for (let number = after + 1; number <= last; number += 1) {
+      if (this.#isKnownToFail(selection, number)) continue;
+      const encoded = this.#log.read(number);
+      if (passes(selection.filter, keyOfEvent(encoded))) events.set(number, encoded);
+    }
+    return this.#log.hasRestricted ? restrictedPage(events, selection) : encodeEventPage(events);
+  }
+}
+
+/** A page with only the events that its reader may read, and without their lists of readers. */
+function restrictedPage(events: ReadonlyMap<number, Uint8Array>, { readers }: Selection): Uint8Array {
+  const shown = new Map<number, Uint8Array>();
+  for (const [number, encoded] of events) {
+    const { readers: named, ...event } = decodeEvent(encoded);
+    if (named === undefined) shown.set(number, encoded);
+    else if (readers === null) return NOTHING;
+    else if (readers.some((reader) => named.includes(reader))) shown.set(number, encodeEvent(event));
+  }
+  return encodeEventPage(shown);
+}

@@ -1,0 +1,36 @@
+// The reads beside pages of events that would reveal an event with readers (docs/adr/event-readers.md).
+
+import type { Digest } from "../../../kernel/ids.ts";
+import { type ReadSource, ReadTopic } from "../../base/read-source.ts";
+import type { EventLog } from "./event-log.ts";
+
+/** A proof of an entry was refused, because the entry's page of the state tree may also hold events. */
+export class RestrictedProofError extends Error {
+  override readonly name = "RestrictedProofError";
+}
+
+/** Returns the key. Throws {@link RestrictedProofError} once an event has named its readers. */
+export function provable(key: Uint8Array, log: Pick<EventLog, "hasRestricted">): Uint8Array {
+  if (log.hasRestricted) throw new RestrictedProofError();
+  return key;
+}
+
+/**
+ * Once an event has named its readers, only administrators may read the history: whoever executes its
+ * commands gets all events. Returns the sources of other topics unchanged.
+ */
+export function restrictHistory(
+  source: ReadSource,
+  log: Pick<EventLog, "hasRestricted">,
+  administrators: readonly Digest[] = [],
+): ReadSource {
+  if (source.topic !== ReadTopic.History) return source;
+  return {
+    topic: source.topic,
+    allows: (client, request) =>
+      (!log.hasRestricted || administrators.includes(client)) && source.allows(client, request),
+    resolve: (request) => source.resolve(request),
+    answer: (question) => source.answer(question),
+    effort: (question) => source.effort?.(question) ?? 0,
+  };
+}

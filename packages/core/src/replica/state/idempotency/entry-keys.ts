@@ -1,0 +1,29 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import { Writer } from "../../../wire/writer.ts";
+import type { OwnedKey } from "./keyed-command.ts";
+
+/** The first byte of each kind of entry in `Part.Idempotency`. */
+const Tag = { Marks: 0, Record: 1, Account: 2, Group: 3, Heap: 4 } as const;
+
+/** The entry with the counters of the whole part. */
+export const MARKS_KEY: Uint8Array = Uint8Array.of(Tag.Marks);
+
+/** The entry with the outcome for an idempotency key. */
+export function recordKey({ identity, key }: OwnedKey): Uint8Array {
+  return Writer.pooled(49).u8(Tag.Record).digest(identity).raw(key).finish();
+}
+
+/** The entry with what an identity holds. */
+export function accountKey(identity: Digest): Uint8Array {
+  return Writer.pooled(33).u8(Tag.Account).digest(identity).finish();
+}
+
+/** The entry of a group of keys that expire together. */
+export function groupKey(number: number): Uint8Array {
+  return Writer.pooled(7).u8(Tag.Group).u48(number).finish();
+}
+
+/** The entry of an item in the heap of expiries. */
+export function heapKey(index: number): Uint8Array {
+  return Writer.pooled(7).u8(Tag.Heap).u48(index).finish();
+}

@@ -1,0 +1,231 @@
+import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { KEY_LIMITS } from "../retention/key-limits.ts";
+import type { Shares } from "../retention/shares.ts";
+import { type DirectPart, Part } from "../tree/tree-parts.ts";
+import { MARKS_KEY, recordKey } from "./entry-keys.ts";
+import { ExpiryHeap } from "./expiry-heap.ts";
+import { type Group, KeyGroups } from "./key-groups.ts";
+import { KEY_DIGEST_BYTES, type OwnedKey } from "./keyed-command.ts";
+
+const GROUP_KEYS_MAX = 64;
+/** What a group counts for its own entry, its item in the heap, and its identity's account. */
+const GROUP_BYTES = 160;
+/** Deleting a group takes about as long as deleting this many keys. */
+const GROUP_COST = 8;
+const DATED_PER_ROUND_MAX = 256;
+/** The most groups that are read to find out when an identity has room again. */
+const FORECAST_GROUPS_MAX = 16;
+/**
+ * A group is closed, dated and deleted at whole seconds, so its keys stay up to this much longer than they
+ * ask for.
+ */
+const DELAY_SECONDS = 3;
+
+/** The number and the size of the idempotency keys of all identities. */
+export interface KeyUsage {
+  readonly keys: number;
+  readonly bytes: number;
+  /** No identity within its own share is refused a key while `bytes` is below this size. */
+  readonly shareBytes: number;
+}
+
+/**
+ * The records of idempotency keys, in the state tree (docs/adr/idempotency-keys.md). Memory holds only
+ * counters.
+ *
+ * A command with a key does not wait for the agreed time. Its key joins a group, which one round of the
+ * agreed time closes. A later round, whose readings are therefore newer than all keys of the group, sets the
+ * time at which the group expires.
+ */
+export class KeyTable implements DirectPart {
+  readonly part: Part = Part.Idempotency;
+  readonly #shareBytesMax: number;
+  readonly #shares: Shares | undefined;
+  readonly #totalBytesMax: (() => number | undefined) | undefined;
+  #stored: { readonly entries: Entries; readonly groups: KeyGroups; readonly heap: ExpiryHeap } | null = null;
+  #keys = 0;
+  #bytes = 0;
+  /** The numbers of the newest group, of the newest closed group, and of the newest dated group. */
+  #created = 0;
+  #closed = 0;
+  #dated = 0;
+  /** The time of the round that has closed the group `#closed`. */
+  #closedAt = 0;
+  #earliestExpiry = Number.POSITIVE_INFINITY;
+
+  /** From feature level 6, the identities' `shares` and the present `totalBytesMax` also limit the records. */
+  constructor(
+    shareBytes: number = KEY_LIMITS.shareBytesMax,
+    shares?: Shares,
+    totalBytesMax?: () => number | undefined,
+  ) {
+    this.#shareBytesMax = shareBytes;
+    this.#shares = shares;
+    this.#totalBytesMax = totalBytesMax;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  bytesOf(identity: Digest): number {
+    return this.#open.groups.accountOf(identity).bytes;
+  }
+
+  get usage(): KeyUsage {
+    return { keys: this.#keys, bytes: this.#bytes, shareBytes: this.#shareBytes };
+  }
+
+  get isEmpty(): boolean {
+    return this.#keys === 0;
+  }
+
+  open(entries: Entries): void {
+    const marks = entries.get(MARKS_KEY);
+    const input = marks && new Reader(marks);
+    const read = (): number => input?.u48() ?? 0;
+    [this.#keys, this.#bytes, this.#created] = [read(), read(), read()];
+    [this.#closed, this.#dated, this.#closedAt] = [read(), read(), read()];
+    this.#stored = { entries, groups: new KeyGroups(entries), heap: new ExpiryHeap(entries, read()) };
+    this.#earliestExpiry = this.#stored.heap.earliest;
+  }
+
+  flush(): void {
+    if (this.#created === 0) return;
+    const { entries, heap } = this.#open;
+    const out = new Writer(42).u48(this.#keys).u48(this.#bytes).u48(this.#created);
+    entries.put(
+      MARKS_KEY,
+      out.u48(this.#closed).u48(this.#dated).u48(this.#closedAt).u48(heap.size).finish(),
+    );
+  }
+
+  /** A copy of the key's record. */
+  get(key: OwnedKey): Uint8Array | undefined {
+    const record = this.#open.entries.get(recordKey(key));
+    return record && new Uint8Array(record);
+  }
+
+  /** Adds the record of a key that has none. */
+  add(owned: OwnedKey, record: Uint8Array, keepSeconds: number): void {
+    const { entries, groups } = this.#open;
+    let bytes = KEY_LIMITS.keyBytes + record.length;
+    let number = groups.accountOf(owned.identity).last;
+    if (number <= this.#closed || !takesKey(groups.get(number), keepSeconds)) {
+      this.#created += 1;
+      number = this.#created;
+      groups.create(number, owned.identity, keepSeconds);
+      bytes += GROUP_BYTES;
+      // The quota reads this part's size, which must not depend on whether a checkpoint was taken.
+      if (number === 1) this.flush();
+    }
+    groups.addKey(number, owned.key, bytes);
+    entries.put(recordKey(owned), record);
+    this.#keys += 1;
+    this.#bytes += bytes;
+  }
+
+  /**
+   * Whether the identity may add a key. The size of an outcome is not known in advance, so the last record
+   * can exceed the share.
+   */
+  hasRoom(identity: Digest): boolean {
+    const ownBytesMax = this.#shares?.of(identity) ?? Number.POSITIVE_INFINITY;
+    return this.#bytes < Math.min(this.#shareBytes, ownBytesMax) || this.#excessOf(identity) < 0;
+  }
+
+  /**
+   * After how many seconds enough keys have expired for an identity that has no room, unless other identities
+   * take that room.
+   */
+  secondsUntilRoom(identity: Digest, now: number): number {
+    const { groups } = this.#open;
+    const { first, last } = groups.accountOf(identity);
+    const secondsUntil = (at: number): number => Math.max(1, Math.ceil((at - now) / 1_000));
+    const secondsOf = ({ expiresAt, keepSeconds }: Group): number =>
+      expiresAt === 0 ? keepSeconds + DELAY_SECONDS : secondsUntil(expiresAt);
+    if (first === 0)
+      return Number.isFinite(this.#earliestExpiry) ? secondsUntil(this.#earliestExpiry) : DELAY_SECONDS;
+    let [seconds, excess] = [0, this.#excessOf(identity)];
+    for (let number = first, count = 0; number > 0 && count < FORECAST_GROUPS_MAX; count += 1) {
+      const group = groups.get(number);
+      seconds = Math.max(seconds, secondsOf(group));
+      excess -= 2 * group.bytes;
+      if (excess < 0) return seconds;
+      number = group.next;
+    }
+    return Math.max(seconds, secondsOf(groups.get(last)));
+  }
+
+  /** The time from which {@link advance} has work, if the last round has given the time `now`. */
+  dueTime(now: number): number {
+    if (this.#dated === this.#created) return this.#earliestExpiry;
+    const hasBacklog = this.#dated < this.#closed && now !== this.#closedAt;
+    return Math.min(this.#earliestExpiry, hasBacklog ? now : nextSecond(now));
+  }
+
+  /**
+   * To be called when a round has agreed on a time. Dates and closes groups, and deletes a bounded number of
+   * expired keys.
+   */
+  advance(now: number): void {
+    if (this.#keys === 0) return;
+    const { groups, heap } = this.#open;
+    if (now !== this.#closedAt) this.#dateClosedGroups(now);
+    if (this.#dated === this.#closed && nextSecond(now) !== nextSecond(this.#closedAt))
+      [this.#closed, this.#closedAt] = [this.#created, now];
+    for (let cost = 0; cost < KEY_LIMITS.deletedPerRoundMax && heap.earliest <= now; )
+      cost += GROUP_COST + this.#deleteKeys(groups.remove(heap.pop()));
+    this.#earliestExpiry = heap.earliest;
+  }
+
+  #dateClosedGroups(now: number): void {
+    const { groups, heap } = this.#open;
+    for (let count = 0; count < DATED_PER_ROUND_MAX && this.#dated < this.#closed; count += 1) {
+      this.#dated += 1;
+      const expiresAt = Math.min(nextSecond(now) + 1_000 * groups.get(this.#dated).keepSeconds, COUNTER_MAX);
+      groups.update(this.#dated, { expiresAt });
+      heap.push({ at: expiresAt, group: this.#dated });
+    }
+  }
+
+  /** Returns the number of the deleted keys. */
+  #deleteKeys({ identity, keys, bytes }: Group): number {
+    for (let at = 0; at < keys.length; at += KEY_DIGEST_BYTES)
+      this.#open.entries.delete(recordKey({ identity, key: keys.subarray(at, at + KEY_DIGEST_BYTES) }));
+    const count = keys.length / KEY_DIGEST_BYTES;
+    this.#keys -= count;
+    this.#bytes -= bytes;
+    return count;
+  }
+
+  /**
+   * By how much the identity holds more than stays free, as in `isWithinShare`. Each byte that it frees lowers
+   * that excess by two, so the excess over its own share counts twice.
+   */
+  #excessOf(identity: Digest): number {
+    const own = this.bytesOf(identity);
+    const ownBytesMax = this.#shares?.of(identity) ?? Number.POSITIVE_INFINITY;
+    return Math.max(own - (2 * this.#shareBytes - this.#bytes), 2 * (own - ownBytesMax));
+  }
+
+  get #shareBytes(): number {
+    return Math.min(this.#shareBytesMax, (this.#totalBytesMax?.() ?? Number.POSITIVE_INFINITY) / 2);
+  }
+
+  get #open() {
+    return present(this.#stored, "the state must be a tree");
+  }
+}
+
+function takesKey(group: Group, keepSeconds: number): boolean {
+  return group.keepSeconds === keepSeconds && group.keys.length < GROUP_KEYS_MAX * KEY_DIGEST_BYTES;
+}
+
+function nextSecond(millis: number): number {
+  return millis - (millis % 1_000) + 1_000;
+}

@@ -1,0 +1,369 @@
+import type { FaultModel } from "../../../kernel/fault-model.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
+import type { StateSize } from "../../../service/invocation.ts";
+import type { ChangeHistory, Retention } from "../../../service/key-value/change-history.ts";
+import { ETCD_LIMITS } from "../../../service/key-value/limits.ts";
+import { StoreDraft } from "../../../service/key-value/store-draft.ts";
+import type { Service } from "../../../service/service.ts";
+import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
+import { DISK_ROUND, readingOf } from "../../../wire/clock-reading.ts";
+import { toHex } from "../../../wire/hex.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { type Outcome, OutcomeCode } from "../../../wire/reply.ts";
+import type { Request } from "../../../wire/request.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { Writer } from "../../../wire/writer.ts";
+import type { Shares } from "../retention/shares.ts";
+import { type DirectPart, Part } from "../tree/tree-parts.ts";
+import { AMPLE, DiskReports } from "./disk-reports.ts";
+import { type EntryChange, Journal, type MapKind } from "./journal.ts";
+import { Owners } from "./owners.ts";
+import type { QuotaStatus } from "./quota-status.ts";
+import { type AccountedParts, StorageAccount } from "./storage-account.ts";
+
+/** These limits decide results, so a change needs a feature level. */
+export const QUOTA_LIMITS = {
+  /**
+   * While the state has this much room, 8 MiB, commands run without a journal. One larger command can
+   * therefore exceed the quota.
+   */
+  uncheckedRoomBytes: 8_388_608,
+  /** A scheduled command that finds no room runs again after this time. */
+  retryMillis: 10_000,
+  /** The most identities that have a share of their own. */
+  sharesMax: 1_000,
+} as const;
+
+const RECORD_KEY = Uint8Array.of(0);
+const NO_RECORD = Uint8Array.of(0);
+const DISKS_FULL = "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+interface StateQuotaOptions extends AccountedParts {
+  readonly faults: FaultModel;
+  readonly hash: Hash;
+  readonly hostKeys: readonly Digest[];
+  readonly service: Service;
+  readonly isStore: boolean;
+  readonly shares: Shares;
+}
+
+interface WatchedEntries extends Entries {
+  onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null;
+}
+
+/**
+ * Refuses commands that grow the state beyond its quota, their caller's share or the room on the disks
+ * (docs/adr/quota.md). Near a limit, the writes of a command to the tree are noted in a `Journal`, and undone
+ * if they do not fit. A state of pages asks before it commits.
+ */
+export class StateQuota implements DirectPart {
+  readonly part: Part = Part.Quota;
+  readonly disks: DiskReports;
+  /** Undefined below feature level 6. */
+  readonly account: StorageAccount | undefined;
+  /** Whether commands must run between {@link begin} and {@link commit} or {@link abort}. */
+  isActive = false;
+  /**
+   * Whether full disks have refused a command of the running entry. `CheckpointWork` resets it after each
+   * entry.
+   */
+  hasDiskRefusal = false;
+  /** Whether the service keeps its state in pages of its own, and not in the tree. */
+  readonly isPaged: boolean;
+  readonly #options: StateQuotaOptions;
+  readonly #kind: MapKind;
+  readonly #quotaBytes: number;
+  #tree!: StateTree;
+  #serviceEntries!: WatchedEntries;
+  /** This part's entries; null until the state is a tree. */
+  #records: Entries | null = null;
+  /** Null if no identity has a share or owns an entry. */
+  #owners: Owners | null = null;
+  /**
+   * The size of a state of pages, as measured once and then changed by each command; null while nothing
+   * limits the state.
+   */
+  #pagedBytes: number | null = null;
+  #journal: Journal | null = null;
+  /**
+   * Whether the running command began near a limit. This decides, and not the journal, which replicas may
+   * keep for former owners.
+   */
+  #wasNearLimit = false;
+  /** What the running command has reserved, and why it could not. */
+  #reservedBytes = 0;
+  #refusal: string | null = null;
+  #refusedCount = 0;
+
+  constructor(options: StateQuotaOptions) {
+    const { parameters, service, isStore } = options;
+    this.#options = options;
+    this.disks = new DiskReports(options.hostKeys, options.faults.oneCorrect);
+    this.isPaged = service.state.moveInto === undefined;
+    if (isStore) this.#kind = "store";
+    else this.#kind = service.state.background === undefined ? "other" : "collections";
+    this.#quotaBytes = parameters.quotaBytes ?? UNLIMITED;
+    const own = { bytes: () => this.#serviceBytes, history: () => this.#storeDraft()?.history ?? null };
+    if (rulesOf(parameters).storageAccount) this.account = new StorageAccount(options, own, this.disks);
+  }
+
+  /** Undefined while the state is not a tree. */
+  get status(): QuotaStatus | undefined {
+    if (this.#records === null) return undefined;
+    const { account } = this;
+    const readShares = (): QuotaStatus["shares"] =>
+      [...this.#options.shares.named].map(([identity, shareBytes]) => ({
+        id: toHex(identity),
+        bytes: this.#owners?.usageOf(identity) ?? 0,
+        shareBytes,
+        ...account?.heldBy(identity),
+      }));
+    return {
+      bytes: this.#countedBytes(true),
+      quotaBytes: this.#options.parameters.quotaBytes ?? null,
+      diskRoomBytes: this.disks.capacity === AMPLE ? null : Math.max(0, this.#diskRoom),
+      // Most readers of a status do not need the shares, each of which takes a read of the tree.
+      get shares() {
+        return readShares();
+      },
+      get storage() {
+        return account?.status;
+      },
+      refused: this.#refusedCount,
+    };
+  }
+
+  /**
+   * Equal at all replicas. Undefined while the state is not a tree, and for pages, which reach the tree only
+   * at checkpoints.
+   */
+  get size(): StateSize | undefined {
+    const { status } = this;
+    if (status === undefined || this.isPaged) return undefined;
+    const { bytes: countedBytes, quotaBytes, diskRoomBytes } = status;
+    return { storedBytes: this.storedBytes, countedBytes, quotaBytes, diskRoomBytes };
+  }
+
+  /** The size of the service's state with its history, the idempotency keys, and the events. */
+  get storedBytes(): number {
+    const { events } = this.#options;
+    return (
+      this.#serviceBytes +
+      this.#tree.bytesOf(Part.Idempotency) +
+      (events.count > events.deleted ? events.bytesOf(events.deleted, events.count) : 0)
+    );
+  }
+
+  get areDisksFull(): boolean {
+    return this.#diskRoom <= 0;
+  }
+
+  /** The size of the changes that this replica has only in memory. It is not replicated. */
+  get unsavedBytes(): number {
+    return this.#tree.changedBytes;
+  }
+
+  get #serviceBytes(): number {
+    return this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map);
+  }
+
+  /** Whether more is stored than the retentions allow. */
+  get needsTrim(): boolean {
+    if (this.account?.needsTrim === true) return true;
+    const history = this.#storeDraft()?.history;
+    return history?.needsTrim(this.#retentionOf(history)) === true;
+  }
+
+  get #diskRoom(): number {
+    const { capacity } = this.disks;
+    return capacity === AMPLE ? UNLIMITED : capacity - (this.account?.fixedBytes ?? this.storedBytes);
+  }
+
+  /** Connects the quota to the tree, before {@link open}. */
+  attach(tree: StateTree, serviceEntries: WatchedEntries): void {
+    this.#tree = tree;
+    this.#serviceEntries = serviceEntries;
+  }
+
+  open(records: Entries): void {
+    this.#records = records;
+    const input = new Reader(records.get(RECORD_KEY) ?? NO_RECORD);
+    this.#pagedBytes = input.flag() ? input.u48() : null;
+    this.disks.read(input);
+    const owners = new Owners(records);
+    const hasShares = !this.#options.shares.isEmpty;
+    this.#owners = !this.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
+    this.#activate();
+    this.account?.onCheckpoint();
+  }
+
+  flush(): void {
+    const records = present(this.#records, "an open quota at a checkpoint");
+    this.account?.onCheckpoint();
+    if (this.#pagedBytes === null && this.disks.isEmpty) return void records.delete(RECORD_KEY);
+    const out = new Writer(256).u8(Number(this.#pagedBytes !== null));
+    if (this.#pagedBytes !== null) out.u48(this.#pagedBytes);
+    this.disks.write(out);
+    records.put(RECORD_KEY, out.finish());
+  }
+
+  /** Has a state of pages measured again, because an upgrade may have converted it. */
+  enterEpoch(): void {
+    this.#pagedBytes = null;
+  }
+
+  /** Executes an authentic reading of a member, if the reading is a report on its disk. */
+  takeReading(request: Request): void {
+    const reading = readingOf(request);
+    if (reading?.round !== DISK_ROUND) return;
+    this.disks.add(request.client, request.timestamp, reading.clock);
+    this.#activate();
+    // The account must not read the size of pages from the tree, where it changes at checkpoints.
+    if (this.account && this.isPaged && this.isActive) this.#pagedBytes ??= this.#measurePages();
+  }
+
+  /** To be called before a command. */
+  begin(): void {
+    this.#reservedBytes = 0;
+    this.#refusal = null;
+    if (this.isPaged) this.#pagedBytes ??= this.#measurePages();
+    this.#wasNearLimit = this.#isNearLimit;
+    if (!this.isPaged && (this.#wasNearLimit || this.#owners !== null))
+      this.#journal = new Journal(this.#serviceEntries, this.#options.hash);
+  }
+
+  /** Implements `Invocation.reserve` for a command with these events and scheduled commands. */
+  reserve(bytes: number, eventBytes: number, scheduledBytes: number): void {
+    if (!Number.isInteger(bytes)) throw new TypeError("reserve takes a whole number of bytes");
+    const growth = this.#reservedBytes + bytes;
+    this.#refusal = this.#lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth, scheduledBytes);
+    if (this.#refusal !== null) throw new Error(this.#refusal);
+    this.#reservedBytes = growth;
+  }
+
+  /** To be called after a command has thrown. Returns its outcome if the quota was the cause. */
+  abort(): Outcome | null {
+    this.#journal = null;
+    return this.#refusal === null ? null : this.#refuse(this.#refusal);
+  }
+
+  /**
+   * To be called after a command has returned. If its writes do not fit, undoes them and returns the
+   * command's outcome.
+   */
+  commit(caller: Digest, eventBytes: number, scheduledBytes: number): Outcome | null {
+    if (this.#pagedBytes !== null) this.#pagedBytes = Math.max(0, this.#pagedBytes + this.#reservedBytes);
+    const journal = this.#journal;
+    if (journal === null) return null;
+    this.#journal = null;
+    const changes = journal.dataChanges(this.#kind);
+    const share = this.#options.shares.of(caller);
+    const reason =
+      this.#lackFor(changes, eventBytes, scheduledBytes) ?? this.#lackOfShare(caller, share, changes);
+    if (reason === null) {
+      for (const change of changes) this.#owners?.record(change, share === undefined ? undefined : caller);
+      return null;
+    }
+    journal.undo();
+    this.#tree.invalidate();
+    return this.#refuse(reason);
+  }
+
+  /** To be called after each entry. Frees a part of the events and the history beyond their retentions. */
+  trim(): void {
+    if (this.account !== undefined) this.#options.events.trim(this.account.limits.events);
+    const draft = this.#storeDraft();
+    if (draft?.history) draft.trimHistory(this.#retentionOf(draft.history));
+  }
+
+  /** A store without events has no history, which spares plain stores the lookup. */
+  #storeDraft(): StoreDraft | null {
+    const { events, parameters } = this.#options;
+    if (this.#kind !== "store" || this.#records === null || events.count === 0) return null;
+    return new StoreDraft(this.#serviceEntries, 0, { featureLevel: parameters.featureLevel });
+  }
+
+  #retentionOf(history: ChangeHistory): Retention {
+    if (this.account !== undefined) return this.account.retentionOf(history);
+    const { historyBytesKept, compactedBytesKept } = ETCD_LIMITS;
+    const room = Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) + history.chunks.storedBytes;
+    const bytesKept = this.#options.parameters.historyBytesKept ?? Math.min(historyBytesKept, room / 2);
+    return { bytesKept, compactedBytesKept };
+  }
+
+  #countedBytes(withHistory: boolean): number {
+    const history = this.#storeDraft()?.history;
+    if (!history) return this.#serviceBytes;
+    return this.#serviceBytes - history.chunks.storedBytes + (withHistory ? history.countedBytes : 0);
+  }
+
+  #activate(): void {
+    this.isActive = this.#quotaBytes < UNLIMITED || this.disks.capacity < AMPLE || this.#owners !== null;
+    this.#serviceEntries.onWrite = this.isActive ? (key, value) => this.#onWrite(key, value) : null;
+    if (!this.isActive) this.#pagedBytes = null;
+  }
+
+  /** Conversions and background steps write without a journal, and are never refused. */
+  #onWrite(key: Uint8Array, value: Uint8Array | undefined): void {
+    if (this.#journal !== null) this.#journal.note(key, value);
+    else if (value === undefined) this.#owners?.release(this.#options.hash(key));
+  }
+
+  #measurePages(): number {
+    const { state } = this.#options.service;
+    let bytes = 0;
+    for (let index = 0; index < state.pageCount; index += 1) bytes += state.page(index).length;
+    return bytes;
+  }
+
+  get #isNearLimit(): boolean {
+    return Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) < QUOTA_LIMITS.uncheckedRoomBytes;
+  }
+
+  #lackFor(changes: readonly EntryChange[], eventBytes: number, scheduledBytes: number): string | null {
+    if (!this.#wasNearLimit) return null;
+    const growth = changes.reduce((sum, each) => sum + each.bytesAfter - each.bytesBefore, 0);
+    const added = changes.reduce(
+      (sum, each) => sum + Math.sign(each.bytesAfter) - Math.sign(each.bytesBefore),
+      0,
+    );
+    // The events of a deletion are not refused, nor is the event with which a read makes the store keep revisions.
+    const isExempt = added < 0 || (this.#kind === "store" && changes.every((each) => each.bytesAfter === 0));
+    return this.#lackOfRoom(growth, isExempt ? 0 : eventBytes, 0, added < 0 ? 0 : scheduledBytes);
+  }
+
+  /**
+   * Why the data cannot grow by `growth` bytes, of which `unwritten` are not in the state yet; null if it
+   * can.
+   */
+  #lackOfRoom(growth: number, eventBytes: number, unwritten: number, scheduledBytes: number): string | null {
+    // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
+    const keepsHistory =
+      this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#storeDraft()?.history);
+    const grows = growth > 0 || (keepsHistory && eventBytes > 0);
+    if (grows && this.#countedBytes(keepsHistory) + unwritten > this.#quotaBytes) {
+      const remedy = keepsHistory ? "compact the history" : "delete data";
+      return `the state would exceed its quota of ${this.#quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
+    }
+    // From feature level 6, old events make room for new ones.
+    const besides = this.account === undefined ? eventBytes : scheduledBytes;
+    return growth + besides > 0 && this.#diskRoom < unwritten + besides ? DISKS_FULL : null;
+  }
+
+  #lackOfShare(caller: Digest, share: number | undefined, changes: readonly EntryChange[]): string | null {
+    if (share === undefined || this.#owners === null) return null;
+    const growth = this.#owners.growthOf(caller, changes);
+    const usage = this.#owners.usageOf(caller);
+    if (growth <= 0 || usage + growth <= share) return null;
+    return `this client uses ${usage} bytes, and would exceed its share of ${share} bytes: delete data, or raise the share with destiny quota`;
+  }
+
+  #refuse(text: string): Outcome {
+    this.#refusedCount += 1;
+    if (text === DISKS_FULL) this.hasDiskRefusal = true;
+    return { ok: false, code: OutcomeCode.QuotaExceeded, text };
+  }
+}

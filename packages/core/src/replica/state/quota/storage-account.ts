@@ -1,0 +1,144 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import type { Parameters } from "../../../parameters.ts";
+import type { ChangeHistory, Retention } from "../../../service/key-value/change-history.ts";
+import type { ClientTable } from "../clients/client-table.ts";
+import type { EventLog } from "../events/event-log.ts";
+import type { KeyTable } from "../idempotency/key-table.ts";
+import {
+  configuredLimits,
+  fittedLimits,
+  type Limits,
+  RETENTION_LIMITS,
+  type Usage,
+} from "../retention/retention.ts";
+import { AMPLE, type DiskReports } from "./disk-reports.ts";
+
+/** About the size of a client's record in the tree, without replies. */
+const CLIENT_RECORD_BYTES = 128;
+/** The batches between two checkpoints take at most the disks' capacity divided by this number. */
+const CHECKPOINTS_PER_CAPACITY = 16;
+/** Dropped bytes stay on the disk until about this many checkpoints have been taken. */
+const CHECKPOINTS_ON_DISK = 3;
+
+/** For each kind of bytes in the replicated state, its size and the limit in force. */
+export type StorageStatus = {
+  readonly [Kind in keyof Usage]: { readonly bytes: number; readonly limitBytes: number | null };
+};
+
+/** The parts of the replicated state beside the service's. */
+export interface AccountedParts {
+  readonly parameters: Parameters;
+  readonly clients: ClientTable;
+  readonly events: EventLog;
+  readonly keys: KeyTable;
+  readonly schedule: { readonly pending: { readonly storedBytes: number } | null };
+}
+
+interface ServicePart {
+  /** The size of the service's state with the store's history. */
+  bytes(): number;
+  history(): ChangeHistory | null;
+}
+
+/**
+ * Counts each kind of bytes in the replicated state, and gives each kind its limit (docs/adr/quota.md). Sizes
+ * and limits follow from the replicated state alone, so all replicas drop the same bytes.
+ */
+export class StorageAccount {
+  readonly #parts: AccountedParts;
+  readonly #service: ServicePart;
+  readonly #disks: DiskReports;
+  readonly #configured: Limits;
+  /** The droppable bytes at this replica's newest checkpoints. They are not replicated. */
+  #droppableAtCheckpoints: readonly number[] = [];
+
+  constructor(parts: AccountedParts, service: ServicePart, disks: DiskReports) {
+    this.#parts = parts;
+    this.#service = service;
+    this.#disks = disks;
+    this.#configured = configuredLimits(parts.parameters);
+  }
+
+  get status(): StorageStatus {
+    const usage = this.#measure();
+    const limits = { ...this.limits, data: this.#parts.parameters.quotaBytes ?? null, other: null };
+    limits.history = this.#inQuota(limits.history, usage.data);
+    const kinds = Object.keys(usage) as (keyof Usage)[];
+    const rows = kinds.map((kind) => [kind, { bytes: usage[kind], limitBytes: limits[kind] }]);
+    return Object.fromEntries(rows) as StorageStatus;
+  }
+
+  get totalBytes(): number {
+    return Object.values(this.#measure()).reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  /** The bytes that cannot be dropped to make room for a write. */
+  get fixedBytes(): number {
+    const { data, idempotency, other } = this.#measure();
+    return data + idempotency + other;
+  }
+
+  /**
+   * For reports on the disk: {@link totalBytes}, with what is dropped and not yet freed. Without that part,
+   * dropping would lower the reported capacity, which would drop more, and at last refuse writes.
+   */
+  get occupiedBytes(): number {
+    return Math.max(this.totalBytes, this.fixedBytes + Math.max(0, ...this.#droppableAtCheckpoints));
+  }
+
+  get limits(): Limits {
+    const { capacity } = this.#disks;
+    return capacity === AMPLE ? this.#configured : fittedLimits(this.#configured, this.#measure(), capacity);
+  }
+
+  /** The size of batches after which small disks need a checkpoint, because only a checkpoint frees the log. */
+  get checkpointBytes(): number {
+    return Math.max(RETENTION_LIMITS.bytesMin, this.#disks.capacity / CHECKPOINTS_PER_CAPACITY);
+  }
+
+  /** Whether events or replies exceed their limits. */
+  get needsTrim(): boolean {
+    const { events, replies } = this.limits;
+    return this.#parts.events.needsTrim(events) || this.#parts.clients.hasRepliesAbove(replies);
+  }
+
+  /** To be called when a checkpoint is taken or loaded. */
+  onCheckpoint(): void {
+    const sizes = [this.totalBytes - this.fixedBytes, ...this.#droppableAtCheckpoints];
+    this.#droppableAtCheckpoints = sizes.slice(0, CHECKPOINTS_ON_DISK);
+  }
+
+  /** What an identity holds beside its entries. */
+  heldBy(identity: Digest): { readonly replyBytes: number; readonly idempotencyBytes: number } {
+    const { clients, keys } = this.#parts;
+    return { replyBytes: clients.replyBytesOf(identity), idempotencyBytes: keys.bytesOf(identity) };
+  }
+
+  retentionOf({ chunks }: ChangeHistory): Retention {
+    const { history, compacted } = this.limits;
+    const dataBytes = this.#service.bytes() - chunks.storedBytes;
+    return { bytesKept: this.#inQuota(history, dataBytes), compactedBytesKept: compacted };
+  }
+
+  /** By default, the history takes at most half of the room that the data leave in the quota. */
+  #inQuota(historyBytes: number, dataBytes: number): number {
+    const { historyBytesKept, quotaBytes } = this.#parts.parameters;
+    if (historyBytesKept !== undefined || quotaBytes === undefined) return historyBytes;
+    return Math.min(historyBytes, Math.max(0, Math.floor((quotaBytes - dataBytes) / 2)));
+  }
+
+  #measure(): Usage {
+    const { clients, events, keys, schedule } = this.#parts;
+    const changes = this.#service.history();
+    const [stored, history] = [changes?.chunks.storedBytes ?? 0, changes?.countedBytes ?? 0];
+    return {
+      data: this.#service.bytes() - stored,
+      history,
+      compacted: stored - history,
+      events: events.storedBytes,
+      replies: clients.replyBytes,
+      idempotency: keys.bytes,
+      other: clients.size * CLIENT_RECORD_BYTES + (schedule.pending?.storedBytes ?? 0),
+    };
+  }
+}

@@ -1,0 +1,77 @@
+import { DEFAULT_RETENTION, type Parameters } from "../../../parameters.ts";
+import { ETCD_LIMITS } from "../../../service/key-value/limits.ts";
+import { KEPT_BYTES_MAX } from "./kept-replies.ts";
+import { KEY_LIMITS } from "./key-limits.ts";
+
+/** These limits decide results, so a change needs a feature level. */
+export const RETENTION_LIMITS = {
+  /**
+   * Neither the quota nor the disks lower a retention below 4 MiB, which watches and repeated requests need.
+   * These bytes are a part of each disk's reserve.
+   */
+  bytesMin: 4_194_304,
+  /** Retentions leave half of the room on the disks free, or 512 MiB if that is less. */
+  marginBytesMax: 536_870_912,
+} as const;
+
+/** The log stores an eighth more than its retention, and the writers' shares up to a quarter. */
+const STORED_PER_EVENT_BYTE = 1.375;
+
+/** The most bytes of each kind that the replicated state keeps beside the data. */
+export interface Limits {
+  readonly events: number;
+  readonly history: number;
+  readonly compacted: number;
+  readonly replies: number;
+  readonly idempotency: number;
+}
+
+/** The size of each kind of bytes in the replicated state. */
+export interface Usage extends Limits {
+  /** The service's state with its indexes and leases. */
+  readonly data: number;
+  /** Scheduled commands, and the clients' records without their replies. */
+  readonly other: number;
+}
+
+/** The limits on ample disks. A retention that nobody has chosen is at most the quota. */
+export function configuredLimits(parameters: Partial<Parameters>): Limits {
+  const { retention = {}, quotaBytes = Number.POSITIVE_INFINITY } = parameters;
+  const { eventBytesKept: events = DEFAULT_RETENTION.eventBytesKept } = parameters;
+  const inQuota = (bytes: number): number => Math.min(bytes, Math.max(quotaBytes, RETENTION_LIMITS.bytesMin));
+  return {
+    // `destiny init` writes the default into the genesis.
+    events: retention.events ?? (events === DEFAULT_RETENTION.eventBytesKept ? inQuota(events) : events),
+    history: parameters.historyBytesKept ?? ETCD_LIMITS.historyBytesKept,
+    compacted: retention.compacted ?? inQuota(ETCD_LIMITS.compactedBytesKept),
+    replies: retention.replies ?? inQuota(KEPT_BYTES_MAX),
+    idempotency: retention.idempotency ?? 2 * KEY_LIMITS.shareBytesMax,
+  };
+}
+
+/** The part of some room on a disk that retentions may fill. */
+export function retainable(roomBytes: number): number {
+  return Math.max(0, Math.floor(roomBytes / 2), roomBytes - RETENTION_LIMITS.marginBytesMax);
+}
+
+/**
+ * Lowers the limits to disks of this capacity. Idempotency records come first, because they cannot be
+ * dropped. Replies get a quarter of the rest. Events and history get equal parts of what remains, and each
+ * may use what the other does not.
+ */
+export function fittedLimits(limits: Limits, usage: Usage, capacity: number): Limits {
+  const atLeastMin = (bytes: number): number => Math.max(RETENTION_LIMITS.bytesMin, Math.floor(bytes));
+  const room = capacity - usage.data - usage.other;
+  const budget = retainable(room - usage.idempotency);
+  const replies = Math.min(limits.replies, atLeastMin(budget / 4));
+  const rest = budget - replies;
+  const each = atLeastMin(rest - Math.min(rest / 2, usage.events, usage.history + usage.compacted));
+  const compacted = Math.min(limits.compacted, atLeastMin(each / 4));
+  return {
+    events: Math.min(limits.events, atLeastMin(each / STORED_PER_EVENT_BYTE)),
+    history: Math.min(limits.history, atLeastMin(each - compacted)),
+    compacted,
+    replies,
+    idempotency: Math.min(limits.idempotency, Math.max(KEY_LIMITS.bytesOnFullDisksMax, retainable(room))),
+  };
+}

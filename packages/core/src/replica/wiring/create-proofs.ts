@@ -1,0 +1,39 @@
+import type { BatchObserver, Orderer, OrderingProtocol } from "../../ordering/orderer.ts";
+import type { Parameters } from "../../parameters.ts";
+import type { Hash } from "../../wire/value.ts";
+import type { ReplyStyle } from "../execution/executor.ts";
+import type { Responder } from "../intake/responder.ts";
+import { ExecutionProofs, type ExecutionProofsOptions, entriesMaxOf } from "../replies/execution-proofs.ts";
+import { LateProofs } from "../replies/late-proofs.ts";
+
+/** The parts of a replica that its proofs of execution need. */
+interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "port" | "jobs" | "window"> {
+  readonly ordering: OrderingProtocol;
+  readonly parameters: Parameters;
+  readonly replies: ReplyStyle;
+  readonly hash: Hash;
+  readonly observer?: BatchObserver | undefined;
+  readonly orderer: Pick<Orderer, "executed" | "proofWait">;
+  readonly slotsBefore: number;
+}
+
+/**
+ * Connects a replica's proofs of execution with its orderer, and with the responder that answers its clients.
+ */
+export function createProofs(parts: ProofParts, responder: () => Responder): ExecutionProofs {
+  const { self, faults, port, jobs, window, ordering, parameters, observer, orderer, slotsBefore } = parts;
+  const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => responder().onProven(proof, waiting);
+  return new ExecutionProofs({
+    ...{ self, faults, port, jobs, window },
+    entriesMax: entriesMaxOf(ordering, faults.n, parameters),
+    executed: () => slotsBefore + orderer.executed,
+    proven: (proof, answered) => {
+      observer?.onProven(proof.seq, proof.entry);
+      responder().onProven(proof, answered);
+      responder().sendProofToCoordinators(proof, answered);
+    },
+    relay,
+    ownWait: orderer.proofWait,
+    late: parts.replies === "proven" ? new LateProofs({ ...parts, answer: relay }) : undefined,
+  });
+}

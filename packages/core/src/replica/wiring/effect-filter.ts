@@ -1,0 +1,31 @@
+import type { Effect } from "../../effects/effects.ts";
+import type { Outbox } from "../../effects/port.ts";
+import { Pull } from "../../wire/messages.ts";
+import type { MemoryCheck } from "../base/memory-check.ts";
+
+/**
+ * The outbox of all parts of a replica. It passes signing jobs through the `MemoryCheck`, and drops pulls for
+ * several slots during a state transfer. The fetched state covers most of those slots, and the pulls would
+ * compete with the transfer for network, disk and processor. A view change may need a pull for one slot.
+ */
+export class EffectFilter implements Outbox {
+  readonly #outbox: Outbox;
+  readonly #memory: MemoryCheck | null;
+  readonly #isFetching: () => boolean;
+
+  constructor(outbox: Outbox, memory: MemoryCheck | null, isFetching: () => boolean) {
+    this.#outbox = outbox;
+    this.#memory = memory;
+    this.#isFetching = isFetching;
+  }
+
+  push(effect: Effect): void {
+    const { type } = effect;
+    if (type === "certify" && this.#memory !== null) return this.#memory.certify(effect);
+    if (type === "send" || type === "broadcast") {
+      const { message } = effect;
+      if (message instanceof Pull && message.first < message.last && this.#isFetching()) return;
+    }
+    this.#outbox.push(effect);
+  }
+}

@@ -1,0 +1,45 @@
+import type { Outbox } from "../../effects/port.ts";
+import type { Digest } from "../../kernel/ids.ts";
+import type { PeerLinks } from "../../kernel/peer-links.ts";
+import type { BatchObserver, OrderingProtocol } from "../../ordering/orderer.ts";
+import type { HistoryObserver } from "../base/history-observer.ts";
+import type { MemoryOrigin } from "../base/memory-check.ts";
+import type { ReadSource } from "../base/read-source.ts";
+import type { ClockOptions } from "../clock/clock-reader.ts";
+import type { ExecutionStateOptions, StateHooks } from "../execution/execution-state.ts";
+
+/** What a driver gives a replica. */
+export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateHooks>, ClockOptions {
+  readonly ordering: OrderingProtocol;
+  /** The protocol's default style of replies. `parameters.replies` overrides it. */
+  readonly replies: ExecutionStateOptions["replies"];
+  /**
+   * Whether a client also gets a plain reply from this replica as soon as its request has executed. That is
+   * for a client that trusts this replica, and for one that may lack the keys that verify proofs, because an
+   * upgrade has turned the cluster's plain replies into proven ones. The function may return different values
+   * at different replicas.
+   */
+  readonly needsPlainReplies?: ((client: Digest) => boolean) | undefined;
+  /**
+   * The number of members that have left with the previous epoch. They have the ids from n on, and get no
+   * state.
+   */
+  readonly leavers?: number | undefined;
+  readonly outbox: Outbox;
+  /** The driver's measurements of its links; absent if it makes none. */
+  readonly links?: PeerLinks | undefined;
+  readonly observer?: BatchObserver | undefined;
+  /**
+   * Enables the check for a start from an old copy of the data. Absent if the driver cannot start from such a
+   * copy.
+   */
+  readonly memory?: MemoryOrigin | undefined;
+  /**
+   * A number below 2^48 that no earlier run of this member had. Without it, the replica takes no part in the
+   * polls of linearizable reads.
+   */
+  readonly runId?: number | undefined;
+  /** Sources of certified reads in addition to the event log. */
+  readonly readSources?: readonly ReadSource[] | undefined;
+  readonly history?: HistoryObserver | undefined;
+}

@@ -1,0 +1,81 @@
+import type { Configuration } from "../../kernel/configurations.ts";
+import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
+import type { InstanceStatus } from "../../ordering/orderer.ts";
+import type { CollectionProgress } from "../../service/background-work.ts";
+import { KeyValue } from "../../service/key-value.ts";
+import type { Service } from "../../service/service.ts";
+import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
+import type { TimeStatus } from "../clock/clock-reader.ts";
+import type { EpochStatus } from "../epochs/epochs.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { PeerProgress } from "../peers/status-exchange.ts";
+import type { KeyUsage } from "../state/idempotency/key-table.ts";
+import type { QuotaStatus } from "../state/quota/quota-status.ts";
+
+/** A replica's state, for operators and metrics. */
+export interface ReplicaStatus {
+  readonly executed: SequenceNumber;
+  /** Commands executed since the start. */
+  readonly commands: number;
+  readonly stable: SequenceNumber;
+  /** Newest checkpoint taken here: its slot and the digest of the replicated state after it. */
+  readonly checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null };
+  readonly clients: number;
+  readonly queuedBytes: number;
+  /** Slots by which the most advanced peer claims to be ahead; null while too few peers have answered. */
+  readonly lag: number | null;
+  /** The progress that each peer last reported. Peers that have not reported are omitted. */
+  readonly peers: readonly PeerProgress[];
+  /** The state that is being fetched from peers; null if none is. */
+  readonly transfer: TransferProgress | null;
+  /** Number of state transfers completed since the start. */
+  readonly transfers: number;
+  /** The current configuration, which is the number of executed admissions (hybster.md 10.1). */
+  readonly configuration: Configuration;
+  /**
+   * The first configuration that contains this replica's trusted subsystem; null until the subsystem is
+   * admitted.
+   */
+  readonly admittedWith: Configuration | null;
+  readonly time: TimeStatus;
+  /** Absent before version 0.5.0. */
+  readonly idempotency?: KeyUsage;
+  /**
+   * The collections whose conversions or indexes are unfinished; undefined for a service without collections.
+   */
+  readonly conversions?: readonly CollectionProgress[] | undefined;
+  /** Undefined below feature level 5. */
+  readonly quota?: QuotaStatus | undefined;
+  /** Whether an unfinished import has closed the store. */
+  readonly importing?: boolean;
+  readonly epoch: EpochStatus;
+  readonly instances: readonly InstanceStatus[];
+}
+
+/** The members of a status that describe the replicated state. */
+export function statusOfState(
+  state: ExecutionState,
+  service: Service,
+): Pick<
+  ReplicaStatus,
+  | "commands"
+  | "clients"
+  | "configuration"
+  | "admittedWith"
+  | "conversions"
+  | "idempotency"
+  | "quota"
+  | "importing"
+> {
+  const { executed, ownSince } = state.roster;
+  return {
+    commands: state.executor.commands,
+    clients: state.clients.size,
+    idempotency: state.keys.usage,
+    configuration: executed,
+    admittedWith: Number.isFinite(ownSince) ? ownSince : null,
+    quota: state.quota?.status,
+    importing: state.quota !== undefined && service instanceof KeyValue && service.isImporting,
+    conversions: state.background()?.progress(),
+  };
+}

@@ -1,0 +1,68 @@
+import type { FaultModel } from "../../kernel/fault-model.ts";
+import type { ReplicaId } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
+import { Anchor, anchorCheck, checkpointCheck } from "../../wire/anchor.ts";
+import type { Check } from "../../wire/check.ts";
+import { Forward, forwardChecks } from "../../wire/forward.ts";
+import { FetchAnchor, HandoverShare } from "../../wire/handover.ts";
+import { ExecProof, ExecSig, type Message } from "../../wire/messages.ts";
+import { Milestones } from "../../wire/milestones.ts";
+import { Poll, PollAnswer } from "../../wire/poll-messages.ts";
+import { CheckpointProof, CheckpointSig, Status } from "../../wire/progress.ts";
+import { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
+import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
+import type { RequestHandler } from "../intake/request-handler.ts";
+import type { StatusExchange } from "../peers/status-exchange.ts";
+import type { CertifiedReads } from "../reads/certified-reads.ts";
+import type { Polls } from "../reads/polls.ts";
+import type { ExecutionProofs } from "../replies/execution-proofs.ts";
+
+/** The handlers of messages that are addressed to the replica itself and not to an instance. */
+export interface RootHandlers {
+  readonly proofs: ExecutionProofs;
+  readonly status: StatusExchange;
+  readonly handler: RequestHandler;
+  readonly reads: CertifiedReads;
+  readonly polls: Polls | undefined;
+}
+
+const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
+  ...[ExecSig, ExecProof, Poll, PollAnswer, CheckpointSig, Status, Milestones],
+  ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
+  ...[HandoverShare, FetchAnchor],
+]);
+
+/**
+ * The checks that authenticate a message addressed to the replica itself; null for a message of any other
+ * kind.
+ */
+export function rootChecks(faults: FaultModel, message: Message): readonly Check[] | null {
+  if (message instanceof CheckpointProof) return [checkpointCheck(faults, message)];
+  if (message instanceof Anchor) return [anchorCheck(faults, message)];
+  if (message instanceof Forward) return forwardChecks(message);
+  // The messages in `UNCHECKED_KINDS` need no check on arrival. A share is verified when it is combined, a proof of
+  // execution by the client, and a piece of a state against the certified root. For the rest, the
+  // authenticated link suffices.
+  return UNCHECKED_KINDS.has(message.constructor) ? [] : null;
+}
+
+/** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */
+export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandlers): void {
+  if (message instanceof ExecSig) parts.proofs.onExecSig(from, message);
+  else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);
+  else if (message instanceof Poll) parts.polls?.onPoll(from, message);
+  else if (message instanceof PollAnswer) parts.polls?.onAnswer(from, message);
+  else if (message instanceof Forward) parts.handler.onForward(from, message);
+  else if (message instanceof ReadAsk) parts.reads.onAsk(from, message);
+  else if (message instanceof ReadShare) parts.reads.onShare(from, message);
+  else {
+    invariant(message instanceof Status, "the checks must let only a Status message through to here");
+    parts.status.onStatus(from, message);
+  }
+}
+
+/** Whether a message can give work only to its own handler. */
+export function enablesNothingElse(message: Message): boolean {
+  const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
+  return isOfProof || message instanceof Poll || message instanceof PollAnswer;
+}

@@ -1,0 +1,111 @@
+import type { Delivery, Orderer, OrdererSuperior } from "../../ordering/orderer.ts";
+import { requestsOf } from "../../wire/batch.ts";
+import type { HistoryObserver } from "../base/history-observer.ts";
+import type { CheckpointWork } from "../checkpoints/checkpoint-work.ts";
+import type { Checkpointer } from "../checkpoints/checkpointer.ts";
+import { fromGenesis } from "../epochs/slot-offset.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { ClientNotices } from "../intake/client-notices.ts";
+import type { ProposalWindow } from "../intake/proposal-window.ts";
+import type { RequestHandler } from "../intake/request-handler.ts";
+import { type ClientBalancer, COUNTED_BATCH_BYTES_MIN } from "../peers/client-balancer.ts";
+import type { CertifiedReads } from "../reads/certified-reads.ts";
+import type { StateQueries } from "../reads/state-queries.ts";
+import type { ExecutionProofs } from "../replies/execution-proofs.ts";
+import type { Pump } from "./pump.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
+
+/** The parts of a replica that act on what its orderer reports. */
+export interface SuperiorParts {
+  readonly options: ReplicaOptions;
+  readonly state: ExecutionState;
+  readonly orderer: Orderer;
+  readonly history: HistoryObserver | undefined;
+  readonly handler: RequestHandler;
+  readonly window: ProposalWindow | undefined;
+  readonly proofs: ExecutionProofs;
+  readonly notices: ClientNotices;
+  readonly balancer: ClientBalancer | undefined;
+  readonly pump: Pump;
+  readonly checkpointer: Checkpointer;
+  readonly work: CheckpointWork;
+  readonly reads: CertifiedReads;
+  readonly queries: StateQueries;
+}
+
+/**
+ * Connects an orderer with the rest of its replica. The parts are created after the orderer, and before its
+ * first call.
+ */
+export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
+  return {
+    execute: (delivery) => execute(delivery, partsOf()),
+    assign: (request) => {
+      const { state, history, orderer, handler, balancer } = partsOf();
+      if (state.members.hasEnded) return;
+      history?.onAssigned(orderer.executed + 1, request);
+      if (!state.executor.assign(request)) return;
+      handler.onAssigned(request.client);
+      balancer?.onAssigned(request.client);
+    },
+    wants: (request) => partsOf().state.executor.wants(request),
+    outrun: (anchor) => partsOf().checkpointer.onOutrun(anchor),
+    checkpoint: (seq, part) => {
+      const { state, work, checkpointer } = partsOf();
+      state.members.onCheckpoint();
+      work.reset();
+      checkpointer.take(seq, part);
+    },
+    isCheckpointDue: () => {
+      const { state, work } = partsOf();
+      return state.members.isCheckpointDue || work.isCheckpointDue;
+    },
+    get behind() {
+      return partsOf().checkpointer.behind;
+    },
+    hasBacklog: () => partsOf().state.time.hasBacklog,
+    forward: (client) => !partsOf().notices.leavesToClient(client) && partsOf().handler.forward(client),
+    disseminated: (value) => partsOf().window?.onTaken(value),
+    dropped: (value) => {
+      const { window, handler, options } = partsOf();
+      window?.remove(value);
+      handler.onDropped(requestsOf(value, options.hash));
+    },
+    moved: () => partsOf().handler.onMoved(),
+  };
+}
+
+// Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
+function execute(ordered: Delivery, parts: SuperiorParts): void {
+  const { options, state, handler } = parts;
+  const { executor, members: epoch } = state;
+  if (epoch.hasEnded) return;
+  parts.pump.onExecuted();
+  parts.window?.onTaken(ordered.value);
+  const delivery = fromGenesis(ordered, epoch);
+  const { commands, steps, checkpointRequests } = executor;
+  const execution = executor.execute(delivery);
+  parts.work.add(
+    delivery.value.bytes.length,
+    executor.commands - commands,
+    executor.steps - steps,
+    ordered.seq,
+  );
+  if (executor.checkpointRequests > checkpointRequests) parts.work.request();
+  parts.history?.onExecuted(ordered, execution?.root ?? null);
+  if (execution !== null) {
+    const waiting = handler.onExecuted(execution.answered);
+    if (options.replies === "plain") handler.responder.onAnswered(execution.answered);
+    else parts.proofs.onExecuted(delivery, execution, waiting);
+    if (options.needsPlainReplies)
+      handler.responder.answerPlainly(execution.answered, options.needsPlainReplies);
+  }
+  parts.reads.onExecuted();
+  parts.queries.onExecuted(delivery);
+  if (delivery.value.bytes.length >= COUNTED_BATCH_BYTES_MIN)
+    parts.balancer?.onExecuted(delivery.coordinator, requestsOf(delivery.value, options.hash));
+  if (delivery.coordinator !== options.self) return;
+  const requests = requestsOf(delivery.value, options.hash);
+  handler.onDelivered(requests);
+  parts.notices.onDelivered(requests);
+}
