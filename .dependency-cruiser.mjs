@@ -2,6 +2,7 @@
 
 const TESTS = "\\.test\\.ts$|^(tests|examples|benchmarks)/";
 const CORE = "^packages/core/src/";
+const REPLICA = `${CORE}replica/`;
 const NODE = "^packages/node/src/";
 
 /** A package's sources may import these workspaces and no other. */
@@ -45,6 +46,30 @@ const corePartMayImport = {
   agreement: ["kernel", "wire", "effects"],
   ordering: ["kernel", "parameters", "wire", "effects", "agreement"],
   replica: ["kernel", "parameters", "wire", "effects", "state-tree", "service", "agreement", "ordering"],
+};
+
+/** A part of the replica may import these parts and no other. Each names only parts above it, so there is no circle. */
+const replicaPartMayImport = {
+  base: [],
+  state: ["base"],
+  execution: ["base", "state"],
+  replies: ["state", "execution"],
+  checkpoints: ["base", "state", "execution"],
+  reads: ["base", "state", "execution", "checkpoints"],
+  intake: ["base", "state", "execution", "replies", "checkpoints"],
+  clock: ["base", "state", "execution", "intake"],
+  peers: ["checkpoints", "intake"],
+  epochs: ["base", "state", "checkpoints", "intake"],
+};
+replicaPartMayImport.wiring = Object.keys(replicaPartMayImport);
+replicaPartMayImport.replica = Object.keys(replicaPartMayImport);
+replicaPartMayImport.machine = ["base", "checkpoints", "reads", "replica"];
+
+/** The subfolders of the replica's folders, lowest first, as in `nodeSubfolders`. */
+const replicaSubfolders = {
+  state: ["retention", "clients", "members", "tree", "idempotency", "events", "quota"],
+  execution: ["invocation", "time"],
+  checkpoints: ["transfer", "forms", "released"],
 };
 
 /** A folder of the node may import these folders of the node and no other. No folder imports `operator`, so a replica never loads it. */
@@ -118,45 +143,51 @@ const insideCore = Object.entries(corePartMayImport).map(([name, allowed]) => ({
   to: { path: CORE, pathNot: `${CORE}(${[name, ...allowed].join("|")})(/|\\.ts$)` },
 }));
 
-const betweenNodeFolders = Object.entries(nodeFolderMayImport).map(([name, allowed]) => ({
-  name: `node-${name}`,
-  comment: `node/${name} imports ${allowed.join(", ") || "nothing else of the node"} (packages/node/README.md).`,
-  severity: "error",
-  from: { path: `${NODE}${name}/`, pathNot: TESTS },
-  to: { path: NODE, pathNot: `${NODE}(${[name, ...allowed].join("|")})/` },
-}));
-
-const insideNodeFolders = Object.entries(nodeSubfolders).flatMap(([folder, subfolders]) =>
-  subfolders.map((name, index) => ({
-    name: `node-${folder}-${name}`,
-    comment: `Imports in node/${folder} have one direction: ${subfolders.join(" <- ")} <- the files directly in ${folder}`,
+/** The rules for a tree of folders: between its parts, between the subfolders of each, and that no folder is left out. */
+function layersOf(tree, root, mayImport, subfoldersOf) {
+  const rule = (name, comment, from, to) => ({
+    name: `${tree}-${name}`,
+    comment,
     severity: "error",
-    from: { path: `${NODE}${folder}/${name}/`, pathNot: TESTS },
-    to: {
-      path: `${NODE}${folder}/`,
-      pathNot: `${NODE}${folder}/(${subfolders.slice(0, index + 1).join("|")})/`,
-    },
-  })),
-);
-
-const knownNodeFolders = Object.keys(nodeFolderMayImport).flatMap((folder) => [
-  `${NODE}${folder}/[^/]+$`,
-  ...(nodeSubfolders[folder] ?? []).map((name) => `${NODE}${folder}/${name}/`),
-]);
+    from: { ...from, pathNot: TESTS },
+    to,
+  });
+  const anyOf = (names) => `(${names.join("|")})(/|\\.ts$)`;
+  const between = Object.entries(mayImport).map(([name, allowed]) =>
+    rule(
+      name,
+      `${tree}/${name} imports ${allowed.join(", ") || `nothing else of the ${tree}`}.`,
+      { path: root + anyOf([name]) },
+      { path: root, pathNot: root + anyOf([name, ...allowed]) },
+    ),
+  );
+  const inside = Object.entries(subfoldersOf).flatMap(([folder, subfolders]) =>
+    subfolders.map((name, index) =>
+      rule(
+        `${folder}-${name}`,
+        `Imports in ${tree}/${folder} have one direction: ${subfolders.join(" <- ")} <- the files directly in ${folder}`,
+        { path: `${root}${folder}/${name}/` },
+        {
+          path: `${root}${folder}/`,
+          pathNot: `${root}${folder}/(${subfolders.slice(0, index + 1).join("|")})/`,
+        },
+      ),
+    ),
+  );
+  const known = Object.keys(mayImport).flatMap((part) => [
+    `${root}${part}(/[^/]+|\\.ts)$`,
+    ...(subfoldersOf[part] ?? []).map((name) => `${root}${part}/${name}/`),
+  ]);
+  const advice = `A new folder of the ${tree} needs its place in the tables of .dependency-cruiser.mjs.`;
+  return [...between, ...inside, rule("folder-has-a-layer", advice, {}, { path: root, pathNot: known })];
+}
 
 export default {
   forbidden: [
     ...betweenPackages,
     ...insideCore,
-    ...betweenNodeFolders,
-    ...insideNodeFolders,
-    {
-      name: "node-folder-has-a-layer",
-      comment: "A new folder of the node needs its place in nodeFolderMayImport or nodeSubfolders.",
-      severity: "error",
-      from: { pathNot: TESTS },
-      to: { path: NODE, pathNot: knownNodeFolders },
-    },
+    ...layersOf("replica", REPLICA, replicaPartMayImport, replicaSubfolders),
+    ...layersOf("node", NODE, nodeFolderMayImport, nodeSubfolders),
     {
       name: "core-agreements-are-strangers",
       comment: "One agreement never imports another; what two share is agreement/shared/.",
@@ -182,7 +213,7 @@ export default {
       name: "core-only-the-catalogue-knows-protocols",
       comment: "A replica runs any protocol: it imports the interfaces, and catalogue.ts chooses.",
       severity: "error",
-      from: { path: `${CORE}replica/`, pathNot: TESTS },
+      from: { path: REPLICA, pathNot: TESTS },
       to: { path: `${CORE}(agreement|ordering)/[^/]+/`, pathNot: `${CORE}(agreement|ordering)/shared/` },
     },
     {

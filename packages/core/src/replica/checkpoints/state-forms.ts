@@ -4,8 +4,9 @@ import type { Parameters } from "../../parameters.ts";
 import type { HotNodes } from "../../state-tree/hot-nodes.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import type { Hash } from "../../wire/value.ts";
+import type { StateParts } from "../execution/execution-state.ts";
 import type { RestoredState, StateForm } from "./forms/state-form.ts";
-import { type StateParts, TREE_LEAVES, TreeForm } from "./forms/tree-form.ts";
+import { TREE_LEAVES, TreeForm } from "./forms/tree-form.ts";
 import { FlatForm } from "./released/flat-form.ts";
 import { JoinedPages } from "./released/joined-pages.ts";
 

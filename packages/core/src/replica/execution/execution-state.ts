@@ -1,14 +1,14 @@
 import type { Effect } from "../../effects/effects.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest } from "../../kernel/ids.ts";
-import { rulesOf } from "../../kernel/rules.ts";
+import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { BackgroundWork } from "../../service/background-work.ts";
 import { isKeyValue } from "../../service/key-value.ts";
+import type { PagedState } from "../../service/service.ts";
 import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
 import type { Change } from "../../wire/change.ts";
 import type { ReadSource } from "../base/read-source.ts";
-import type { StateParts } from "../checkpoints/forms/tree-form.ts";
 import { ClientTable } from "../state/clients/client-table.ts";
 import { EventLog } from "../state/events/event-log.ts";
 import { EventSource } from "../state/events/event-source.ts";
@@ -19,6 +19,7 @@ import { type Identities, Membership } from "../state/members/membership.ts";
 import { StateQuota } from "../state/quota/state-quota.ts";
 import { KeptReplies } from "../state/retention/kept-replies.ts";
 import { Shares } from "../state/retention/shares.ts";
+import type { DirectPart } from "../state/tree/tree-parts.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
 import { KeyedRunner } from "./keyed-runner.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
@@ -72,6 +73,17 @@ export interface ExecutionStateOptions
 
 /** The callbacks by which the execution state reaches the replica that owns it. */
 export type StateHooks = Pick<ExecutionStateOptions, "isPartitioned" | "push" | "evicted" | "taken">;
+
+/** The parts of the replicated state other than the orderer's part. */
+export interface StateParts {
+  readonly clients: ClientTable;
+  readonly members: PagedState;
+  readonly service: PagedState;
+  readonly direct?: readonly DirectPart[] | undefined;
+  readonly quota?: StateQuota | undefined;
+  /** Level 1 if absent. */
+  readonly rules?: Rules | undefined;
+}
 
 /** All parts of the replicated state except the orderer's part, and the executor that changes them. */
 export interface ExecutionState extends StateParts {

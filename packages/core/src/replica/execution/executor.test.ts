@@ -9,9 +9,10 @@ import { decodeOutcome, OutcomeCode, type ProvenReply, RefusalCode, rootOfReply 
 import { Request } from "../../wire/request.ts";
 import { Value } from "../../wire/value.ts";
 import { answerAgain } from "../replies/replies.ts";
+import type { ClientPolicy } from "../state/clients/client-policy.ts";
 import { ClientTable } from "../state/clients/client-table.ts";
 import { Membership } from "../state/members/membership.ts";
-import { type ClientPolicy, Executor } from "./executor.ts";
+import { Executor } from "./executor.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 

@@ -5,7 +5,7 @@ import type { BatchObserver, Delivery } from "../../ordering/orderer.ts";
 import { OperationKind } from "../../service/operation.ts";
 import { admissionOf } from "../../wire/admission.ts";
 import { requestsOf } from "../../wire/batch.ts";
-import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../../wire/client-id.ts";
+import { EVICTED_SESSIONS, hasSession, identityOf } from "../../wire/client-id.ts";
 import { Control } from "../../wire/control-operations.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { MerkleTree } from "../../wire/merkle.ts";
@@ -14,6 +14,7 @@ import { encodeOutcome, OutcomeCode, requestLeaf, sameBytes } from "../../wire/r
 import { isSupported, type Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { isTooFarAhead } from "../state/clients/client-eviction.ts";
+import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import type { Membership } from "../state/members/membership.ts";
@@ -28,27 +29,6 @@ import {
 import type { AgreedTime } from "./time/agreed-time.ts";
 
 export type { ExecutedRequest };
-
-/** The policy for which clients may submit requests, as the epoch's description sets it. */
-export type ClientPolicy = {
-  /** The names of keys. A removed key keeps its name for the commands that it has scheduled. */
-  readonly names?: ReadonlyMap<Digest, string> | undefined;
-} & (
-  | {
-      readonly type: "anyone";
-      readonly clientsMax: number;
-      readonly removed?: ReadonlySet<Digest> | undefined;
-    }
-  | { readonly type: "list"; readonly clients: ReadonlySet<Digest> }
-);
-
-/**
- * Whether the policy admits a client's key. Where anyone may submit, the client table may still lack room.
- */
-export function isAdmitted(policy: ClientPolicy, client: ClientId): boolean {
-  const identity = identityOf(client);
-  return policy.type === "list" ? policy.clients.has(identity) : policy.removed?.has(identity) !== true;
-}
 
 /**
  * How clients are answered. `proven`: one replica replies, with a proof that enough others agree

@@ -1,6 +1,9 @@
-import type { Digest, Micros } from "../../kernel/ids.ts";
+import type { Outbox } from "../../effects/port.ts";
+import type { Digest, Micros, ReplicaId } from "../../kernel/ids.ts";
+import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
+import type { Parameters } from "../../parameters.ts";
 import { hasSession } from "../../wire/client-id.ts";
 import type { Notice, QueueReport } from "../../wire/client-link.ts";
 import type { Inquiry } from "../../wire/client-protocol.ts";
@@ -10,7 +13,6 @@ import type { ExecutionState } from "../execution/execution-state.ts";
 import { lastOrdered } from "../execution/executor.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 import { answerAgain } from "../replies/replies.ts";
-import type { ReplicaOptions } from "../wiring/replica-options.ts";
 import type { ProposalWindow } from "./proposal-window.ts";
 import type { RequestHandler } from "./request-handler.ts";
 import { UploadQueue } from "./upload-queue.ts";
@@ -18,7 +20,11 @@ import { UploadQueue } from "./upload-queue.ts";
 const LONG_BYTES = 2_048;
 
 interface NoticeParts {
-  readonly options: Pick<ReplicaOptions, "self" | "outbox" | "links" | "parameters"> & {
+  readonly options: {
+    readonly self: ReplicaId;
+    readonly outbox: Outbox;
+    readonly parameters: Parameters;
+    readonly links?: PeerLinks | undefined;
     readonly transit?: Transit | undefined;
   };
   readonly state: Pick<ExecutionState, "clients" | "time" | "members">;

@@ -6,7 +6,7 @@ import type { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import { READ_TIMER } from "../base/root-timers.ts";
-import { type ClientPolicy, isAdmitted } from "../execution/executor.ts";
+import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
 import { TICK_MICROS } from "./read-budget.ts";
 import { ReadCollector, type ReadCollectorOptions } from "./read-collector.ts";
 import { ReadSigner } from "./read-signer.ts";

@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ExecutionStateOptions } from "@destiny/core/replica/execution/execution-state";
-import type { ClientPolicy } from "@destiny/core/replica/execution/executor";
+import type { ClientPolicy } from "@destiny/core/replica/state/clients/client-policy";
 import { hashingRequestsOnce } from "@destiny/core/wire/batch";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";

@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { isAdmitted } from "@destiny/core/replica/execution/executor";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Replica } from "@destiny/core/replica/replica";
+import { isAdmitted } from "@destiny/core/replica/state/clients/client-policy";
 import { toHex } from "@destiny/core/wire/hex";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { andThen } from "@destiny/system/time/maybe-promise";

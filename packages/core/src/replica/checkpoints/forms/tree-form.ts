@@ -1,5 +1,4 @@
 import { invariant } from "../../../kernel/invariant.ts";
-import type { Rules } from "../../../kernel/rules.ts";
 import type { PagedState } from "../../../service/service.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { Branch, childrenOf, type Node } from "../../../state-tree/node.ts";
@@ -11,8 +10,7 @@ import { type Anchor, pageLeaf } from "../../../wire/anchor.ts";
 import { MerkleTree } from "../../../wire/merkle.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import type { ClientTable } from "../../state/clients/client-table.ts";
-import type { StateQuota } from "../../state/quota/state-quota.ts";
+import type { StateParts } from "../../execution/execution-state.ts";
 import {
   ClientPart,
   type CopiedPart,
@@ -54,17 +52,6 @@ const REUSED_KEY_BYTES_MAX = 64;
  * the limit decides results.
  */
 const EARLIER_ENTRY_BYTES_MAX = 524_278;
-
-/** The parts of the replicated state other than the orderer's part. */
-export interface StateParts {
-  readonly clients: ClientTable;
-  readonly members: PagedState;
-  readonly service: PagedState;
-  readonly direct?: readonly DirectPart[] | undefined;
-  readonly quota?: StateQuota | undefined;
-  /** Level 1 if absent. */
-  readonly rules?: Rules | undefined;
-}
 
 /**
  * The state as a tree of small pages. The cost of hashing, saving and transferring a checkpoint is

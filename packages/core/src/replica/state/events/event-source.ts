@@ -7,7 +7,7 @@ import { NOTHING } from "../../../wire/messages.ts";
 import { ANSWER_BYTES_MAX } from "../../../wire/read-messages.ts";
 import { DecodeError } from "../../../wire/reader.ts";
 import { type ReadSource, ReadTopic } from "../../base/read-source.ts";
-import { type ClientPolicy, isAdmitted } from "../../execution/executor.ts";
+import { type ClientPolicy, isAdmitted } from "../clients/client-policy.ts";
 import { type EventLog, RECENT_KEYS } from "./event-log.ts";
 import {
   type Audience,
