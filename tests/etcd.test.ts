@@ -22,6 +22,7 @@ import { DEPLOY, readDeployed } from "./support/deployment-files.ts";
 import { EtcdHistory } from "./support/etcd-history.ts";
 import { jsonTranscript } from "./support/etcd-json.ts";
 import { readEtcdRecord } from "./support/etcd-record.ts";
+import { freeAddress } from "./support/free-address.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
 import { run } from "./support/shell.ts";
 import { TestCluster } from "./support/test-cluster.ts";
@@ -51,7 +52,7 @@ beforeAll(async () => {
     "--token-file",
     token,
     "--etcd",
-    "127.0.0.1:0",
+    await freeAddress(),
   );
   await Promise.all([
     untilReady(gateway),
@@ -197,6 +198,22 @@ test("the gateway is the only member, has a status, and needs the token", async 
   onTestFinished(() => stranger.close());
   await expect(stranger.get("a").exec()).rejects.toThrow("authentication failed");
 });
+
+test.runIf(process.platform === "linux")(
+  "the member has a second gateway's URL while that runs",
+  async () => {
+    const [cwd, address] = [cluster.local.directory, await freeAddress()];
+    const { command } = await startGateway(
+      ...["--dir", cwd, "--key", `${cwd}/org.key`, "--token-file", `${cwd}/token`, "--etcd", address],
+    );
+    children.push(command.child);
+    const urls = async (): Promise<unknown> => (await client.cluster.memberList({})).members[0]?.clientURLs;
+    expect(await urls()).toEqual([`http://${endpoint}`, `http://${address}`]);
+    command.child.kill("SIGKILL");
+    await command.end();
+    expect(await urls()).toEqual([`http://${endpoint}`]);
+  },
+);
 
 test("a key goes when its lease runs out", async () => {
   const { ID } = await client.leaseClient.leaseGrant({ TTL: 3 });

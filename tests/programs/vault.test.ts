@@ -13,7 +13,7 @@ test("Vault writes secrets while either of its two gateways is down", { timeout:
   const [cluster, api] = [await startCluster(), await freeAddress()];
   const addresses = [await freeAddress(), await freeAddress()];
   const urls = addresses.map((address) => `http://${address}`).join();
-  const start = (address: string) => serveEtcd(cluster, address, "--advertise-client-urls", urls);
+  const start = (address: string) => serveEtcd(cluster, address);
   const gateways = await Promise.all(addresses.map(start));
   const settings = [
     `storage "etcd" { address = "${urls}" }`,

@@ -23,7 +23,7 @@ export function etcdOptions(): Option[] {
   return [
     new Option(
       "--advertise-client-urls <urls>",
-      "the --etcd URLs of this gateway and of all that can replace it, separated by commas, for etcd's list of members (default: the address by which the client has come)",
+      "the --etcd URLs of this gateway and of all that can replace it, separated by commas, for etcd's list of members (default: the address by which the client has come, and the equal gateways on this machine)",
     ).argParser(listOf(parseClientUrl)),
     new Option(
       "--listen-metrics-urls <urls>",

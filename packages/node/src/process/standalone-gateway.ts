@@ -14,6 +14,7 @@ import { receiptIssuer } from "../gateway/backend/receipts.ts";
 import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { dataRoute } from "../gateway/data-routes.ts";
 import type { EtcdServer, EtcdServerOptions } from "../gateway/etcd/etcd-server.ts";
+import { SiblingGateways } from "../gateway/etcd/sibling-gateways.ts";
 import { refusalLog } from "../gateway/http/refusal-log.ts";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
 import { IdempotencyKeys, type IdempotencyOptions } from "../gateway/idempotency/idempotency-keys.ts";
@@ -64,6 +65,7 @@ export class StandaloneGateway {
   #listens = false;
   #http: HttpGateway | undefined;
   #etcd: EtcdServer | undefined;
+  #siblings: SiblingGateways | undefined;
   readonly #metricsListeners: HttpGateway[] = [];
 
   private constructor(client: Client, options: StandaloneOptions) {
@@ -124,6 +126,7 @@ export class StandaloneGateway {
     this.#listens = false;
     this.#unfollowToken?.();
     this.#unfollowTls?.();
+    this.#siblings?.close();
     await Promise.all([this.#http, this.#etcd, ...this.#metricsListeners].map((server) => server?.close()));
     this.#watch.close();
     await this.#client.close();
@@ -161,6 +164,7 @@ export class StandaloneGateway {
 
   async #startEtcd({
     etcd: listen,
+    client: { seed },
     clientUrls,
     progressMillis,
     token,
@@ -170,15 +174,20 @@ export class StandaloneGateway {
   }: StandaloneOptions): Promise<void> {
     if (listen === undefined) return;
     const { openEtcdServer } = await import("../gateway/etcd/etcd-server.ts");
+    const cluster = toHex(this.#client.cluster.cluster);
+    // A gateway on any free port does not return to it, so others must not send their clients there.
+    if (clientUrls === undefined && listen.port !== 0 && seed !== undefined)
+      this.#siblings = new SiblingGateways({ secret: toHex(seed), cluster, host: listen.host, token, tls });
     this.#etcd = await openEtcdServer({
       ...{ ...this.context, listen, token, tls, callsMax: requestsMax },
       room: this.#room,
       refused: refusalLog(logger),
-      ...{ clientUrls, progressMillis, allMetrics: this.context.backend.metrics },
+      ...{ clientUrls, siblings: this.#siblings, progressMillis, allMetrics: this.context.backend.metrics },
       warn: (message) => logger.warn(message),
       learning: () => this.#watch.learning,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });
+    await this.#siblings?.announce(listen.port);
   }
 
   async #startMetrics({ metricsAt = [], logger }: StandaloneOptions): Promise<void> {

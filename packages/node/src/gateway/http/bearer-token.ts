@@ -31,6 +31,11 @@ export class BearerToken {
     return read;
   }
 
+  /** Equal for gateways that accept the same tokens. */
+  get fingerprint(): string {
+    return [...this.#digests].sort().join();
+  }
+
   /** Reads the file again when it changes, and at SIGHUP. Returns the function that stops this. */
   follow(log: TokenLog): () => void {
     const path = this.#path;

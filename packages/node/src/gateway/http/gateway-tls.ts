@@ -71,6 +71,11 @@ export class GatewayTls {
     return [...this.#dates].map(([flag, { expirySeconds }]) => [flag, expirySeconds]);
   }
 
+  /** Equal for gateways with the same certificate and the same authorities. */
+  get fingerprint(): string {
+    return [this.#identity.own, ...this.#authorities].map((each) => each.fingerprint256).join();
+  }
+
   /** The options for a new connection. The object stays the same until the content of a file changes. */
   get options(): TlsOptions {
     this.#options ??= {
