@@ -6,7 +6,7 @@ import { PREDECESSOR_DISTANCE_MAX, Request } from "@destiny/core/wire/request";
 import { assignStatement, type Preamble, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
-import { Reservation } from "./reservation.ts";
+import { Reservation } from "./released/reservation.ts";
 import type { Timestamps } from "./timestamps.ts";
 
 /**

@@ -6,11 +6,11 @@ import { BUNDLE_BYTES_MAX, REQUEST_OVERHEAD_BYTES, type Request } from "@destiny
 import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { Backlog, lateError } from "./backlog.ts";
+import { Claims } from "./released/claims.ts";
 import type { RequestSigner } from "./request-signer.ts";
-import type { Reservation } from "./reservation.ts";
 import { SendWindow } from "./send-window.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
-import { Submission } from "./submission.ts";
+import type { Submission } from "./submission.ts";
 
 /**
  * A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs
@@ -49,9 +49,12 @@ export class Submissions {
   /** The number of submissions in flight whose requests the replicas have skipped. */
   #skippedCount = 0;
   #hasHadReply = false;
-  /** The unanswered claims of `#reservation`. No call is signed while there are any. */
-  readonly #claims = new Set<Submission>();
-  #reservation: Reservation | undefined;
+  readonly #claims = new Claims({
+    oldestQueued: () => this.#queued.values().next().value,
+    isUnderWay: () => this.underWay,
+    remove: (claim) => this.#remove(claim),
+    settle: (call, settlement) => this.settle(call, settlement),
+  });
   #deadline: Micros = Number.POSITIVE_INFINITY;
 
   constructor(options: Options, port: Pick<SessionPort, "settle">) {
@@ -160,9 +163,8 @@ export class Submissions {
   /** Signs and returns queued submissions, in order of arrival, while the pipeline has room. */
   admit(signer: RequestSigner, permit: Permit, now: Micros): Submission[] {
     const admitted: Submission[] = [];
-    const { reservation } = signer;
-    if (reservation !== undefined) this.#reserve(reservation, now);
-    for (const submission of this.#claims.size > 0 ? this.#claims : this.#queued.values()) {
+    const claims = signer.reservation && this.#claims.update(signer.reservation, now);
+    for (const submission of claims ?? this.#queued.values()) {
       const verdict = submission.message === null ? this.#maySign(submission, signer, permit, now) : "signed";
       if (typeof verdict === "string") continue;
       const request = verdict && this.#sign(signer, submission);
@@ -194,31 +196,9 @@ export class Submissions {
     this.#signed.set(submission.timestamp, submission);
   }
 
-  /**
-   * Claims a new range of timestamps if a call waits for one, and drops the claims if no call waits any
-   * longer.
-   */
-  #reserve(reservation: Reservation, now: Micros): void {
-    this.#reservation = reservation;
-    if (this.#queued.size === 0 && this.#claims.size > 0) this.dropReservation();
-    if (this.#queued.size === 0 || this.underWay || reservation.hasTimestamp(now)) return;
-    for (const operations of reservation.claim(now))
-      this.#claims.add(new Submission(-1, operations, Number.POSITIVE_INFINITY));
-  }
-
   /** Gives up the reserved range of timestamps, if there is one, with its unanswered claims. */
   dropReservation(): void {
-    for (const claim of this.#claims) this.#remove(claim);
-    this.#claims.clear();
-    this.#reservation?.drop();
-  }
-
-  /** A refused claim fails the oldest waiting call, which the cluster would refuse for the same reason. */
-  #settleClaim(claim: Submission, settlement: Settlement): void {
-    if (settlement.ok) return void this.#claims.delete(claim);
-    this.dropReservation();
-    const [waiting] = this.#queued.values();
-    if (waiting !== undefined) this.settle(waiting, settlement);
+    this.#claims.drop();
   }
 
   /**
@@ -259,7 +239,7 @@ export class Submissions {
   settle(submission: Submission, settlement: Settlement): void {
     this.#remove(submission);
     this.#hasHadReply ||= settlement.ok;
-    if (submission.isClaim) this.#settleClaim(submission, settlement);
+    if (submission.isClaim) this.#claims.settle(submission, settlement);
     else if (!submission.isAbandoned) this.#port.settle(submission.ticket, settlement);
   }
 

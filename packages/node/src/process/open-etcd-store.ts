@@ -27,6 +27,7 @@ async function openEtcdStore(client: Client, deadlineMillis: number): Promise<Et
   const bundler = new Bundler(client);
   return new EtcdStore({
     deadlineMillis,
+    rules: () => rulesOf(client.cluster),
     backend: {
       execute: (operation, millis, _, resultBytesMax) =>
         bundler.execute(operation, { deadlineMillis: millis, resultBytesMax }).then(replyOf),

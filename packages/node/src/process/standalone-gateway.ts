@@ -184,6 +184,7 @@ export class StandaloneGateway {
       refused: refusalLog(logger),
       ...{ clientUrls, siblings: this.#siblings, progressMillis, allMetrics: this.context.backend.metrics },
       warn: (message) => logger.warn(message),
+      rules: () => rulesOf(this.#client.cluster),
       learning: () => this.#watch.learning,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });

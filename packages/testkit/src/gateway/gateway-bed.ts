@@ -1,6 +1,7 @@
 import { EventEmitter, once } from "node:events";
 import { CursorTooOldError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import { type Rules, rulesOf } from "@destiny/core/kernel/rules";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { ALL_EVENTS, passes } from "@destiny/core/replica/state/events/event-questions";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
@@ -20,6 +21,7 @@ import { factsOnDemand } from "@destiny/node/process/facts-on-demand";
 /** A service that executes in this process, and the events that it has emitted. */
 export interface LocalService {
   readonly service: Service;
+  readonly featureLevel?: number;
   readonly events: readonly ServiceEvent[];
   execute(operation: Uint8Array, caller: string): Outcome;
 }
@@ -49,14 +51,18 @@ export class GatewayBed {
   source: QuerySource | null = null;
   /** Runs before each operation, which it can delay or fail. */
   beforeExecution: (() => Promise<void>) | undefined;
-  readonly context: ReplicaContext;
+  readonly context: ReplicaContext & { readonly rules: () => Rules };
   readonly #local: LocalService;
   readonly #executed = new EventEmitter().setMaxListeners(0);
   #gateway: HttpGateway | undefined;
 
   private constructor(local: LocalService, options: BedOptions) {
     this.#local = local;
-    this.context = { backend: this.#backend(options), deadlineMillis: options.deadlineMillis ?? 30_000 };
+    this.context = {
+      backend: this.#backend(options),
+      deadlineMillis: options.deadlineMillis ?? 30_000,
+      rules: () => rulesOf(local),
+    };
   }
 
   static async open(local: LocalService, options: BedOptions = {}): Promise<GatewayBed> {

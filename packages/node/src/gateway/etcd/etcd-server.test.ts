@@ -298,7 +298,7 @@ async function openWithLongRange(level = 5): Promise<void> {
 }
 
 test.each([
-  { level: 4, reads: 9 },
+  { level: 4, reads: 8 },
   { level: 5, reads: 4 },
 ])(
   "at level $level, a range that is not kept has its order, filter and limit, also in a nested transaction",

@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import type { Rules } from "@destiny/core/kernel/rules";
 import {
   type EtcdRequest,
   type EtcdStep,
@@ -36,6 +37,8 @@ type Result<Type> = EtcdResult<EtcdAnswer & { readonly type: Type }>;
 /** What the server for etcd's clients uses of a gateway. */
 export interface EtcdContext extends Pick<RouteContext, "deadlineMillis"> {
   readonly backend: Pick<GatewayBackend, "execute" | "reads" | "events" | "service">;
+  /** The rules of the newest epoch that the gateway knows. */
+  readonly rules: () => Rules;
   /** Returns a promise while the gateway is about to learn the cluster's service. */
   readonly learning?: () => Promise<unknown> | undefined;
   /** Makes the operation for an encoded request. */
@@ -65,6 +68,10 @@ export class EtcdStore {
     this.#context = context;
     this.events = context.backend.events;
     this.id = Buffer.from(this.events.cluster, "latin1").readUIntBE(0, 6) || 1;
+  }
+
+  get rules(): Rules {
+    return this.#context.rules();
   }
 
   /** The same store, with each request wrapped. */

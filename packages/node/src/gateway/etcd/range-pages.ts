@@ -6,7 +6,7 @@ import type { Listed } from "@destiny/core/service/key-value/results";
 import { Reader } from "@destiny/core/wire/reader";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import { isUnknownRequest } from "./level-error.ts";
+import { transactionPages } from "./released/transaction-pages.ts";
 
 /** Stands in for the values of which only the sizes are known. */
 const ZEROS = new Uint8Array(LARGE_VALUE_BYTES_MAX);
@@ -25,16 +25,14 @@ export class OvertakenError extends GrpcError {
 export class RangePages {
   /** The number of keys that `all` has visited. */
   count = 0;
-  readonly #store: EtcdStore;
+  readonly #page: (step: EtcdRange, wantsSizes?: boolean) => Promise<Page>;
   readonly #call: { readonly isOver: boolean };
   readonly #step: EtcdRange;
   readonly #first: KeysResult;
   readonly #revision: number;
-  /** False once the cluster has refused the request `page`, which needs feature level 5. */
-  #knowsPages = true;
 
   constructor(store: EtcdStore, call: { readonly isOver: boolean }, step: EtcdRange, first: KeysResult) {
-    this.#store = store;
+    this.#page = store.rules.keptHistory ? keptPages(store) : transactionPages(store);
     this.#call = call;
     this.#step = step;
     this.#first = first;
@@ -90,26 +88,19 @@ export class RangePages {
     for (let rest = whole; rest !== null; ) rest = await advance(rest);
   }
 
-  /**
-   * From feature level 5, a range outlasts the compaction of its revision while the changes are still stored.
-   */
-  async #page(step: EtcdRange, wantsSizes = false): Promise<Page> {
-    if (!this.#knowsPages) return await this.#store.runAlone(step);
-    try {
-      const withValues = wantsSizes ? "sizes" : step.withValues;
-      const { answer } = await this.#store.ask({ ...step, type: "page", withValues }, "transaction");
-      const page = answer.results[0] as KeysResult;
-      return wantsSizes ? { ...page, entries: page.entries.map(withZeros), hasOnlySizes: true } : page;
-    } catch (error) {
-      if (!isUnknownRequest(error)) throw error;
-      this.#knowsPages = false;
-      return await this.#page(step);
-    }
-  }
-
   #lossOfRevision(): GrpcError {
     return this.#step.revision === 0 ? new OvertakenError() : etcdError("compacted");
   }
+}
+
+/** These pages outlast the compaction of their revision while the changes are still stored. */
+function keptPages(store: EtcdStore) {
+  return async (step: EtcdRange, wantsSizes = false): Promise<Page> => {
+    const withValues = wantsSizes ? "sizes" : step.withValues;
+    const { answer } = await store.ask({ ...step, type: "page", withValues }, "transaction");
+    const page = answer.results[0] as KeysResult;
+    return wantsSizes ? { ...page, entries: page.entries.map(withZeros), hasOnlySizes: true } : page;
+  };
 }
 
 function restOf(step: EtcdRange, { next, count }: KeysResult): EtcdRange | null {

@@ -38,7 +38,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "session-claims-not-random": {
     ...OWN_ANSWER,
     title: "claims every range with the same requests, so two connections reserve one range",
-    file: "packages/client/src/session/reservation.ts",
+    file: "packages/client/src/session/released/reservation.ts",
     find: "new Array(count + 1)",
     replace: "new Array(1)",
   },

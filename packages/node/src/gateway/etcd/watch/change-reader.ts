@@ -1,23 +1,15 @@
 import { CursorTooOldError } from "@destiny/client/client-errors";
-import { invariant } from "@destiny/core/kernel/invariant";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import {
-  contains,
-  type Interval,
-  intervalOfPrefix,
-  joinBytes,
-  NO_BYTES,
-} from "@destiny/core/service/key-value/bytes";
+import { contains, type Interval, intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
 import type { EtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import type { EtcdResult, WholeChange } from "@destiny/core/service/key-value/etcd/results";
-import type { Replaced } from "@destiny/core/service/key-value/history-records";
-import { decodeChange } from "@destiny/core/service/key-value/results";
 import { ofType } from "../../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
-import { isUnknownRequest } from "../level-error.ts";
 import { keyValueOf, type WatchEvent } from "../messages.ts";
+import { joinedChanges } from "../released/joined-changes.ts";
 import { repeated } from "../repeat.ts";
+import { type ChangePages, wholeChanges } from "./change-pages.ts";
 import { WatchedEvents } from "./watched-events.ts";
 
 /** The memory of a change, apart from its encoded size. */
@@ -57,8 +49,7 @@ export class CompactedError extends Error {
 
 /**
  * Reads the changes of an interval by verified reads of the store's history, which also say up to which
- * revision the changes are complete. The certified events tell when to read. At feature level 4, they also
- * give the keys and the new values.
+ * revision the changes are complete. The certified events tell when to read.
  */
 export class ChangeReader {
   /** All changes up to this revision are delivered. */
@@ -75,7 +66,7 @@ export class ChangeReader {
   /** The events of all keys, while the reader passes a part that has left the history. */
   #gap: WatchedEvents | undefined;
   #onEvent: (() => void) | undefined;
-  #isLevel4 = false;
+  readonly #pages: ChangePages;
 
   constructor(
     store: EtcdStore,
@@ -86,6 +77,9 @@ export class ChangeReader {
     this.#selection = selection;
     this.#examined = after;
     this.#sink = sink;
+    this.#pages = store.rules.keptHistory
+      ? wholeChanges((request) => this.#ask(request), selection.withValues)
+      : joinedChanges((number) => this.#eventsAfter(number));
   }
 
   /** All changes up to the event with this number are delivered. */
@@ -111,11 +105,14 @@ export class ChangeReader {
   async readPage(feed: "feed" | "largeFeed" = "feed"): Promise<boolean> {
     try {
       await this.#checkEvents();
-      const { revision, answer } = await this.#askForPage(feed);
+      const type = this.#pages.requestType(feed);
+      const { revision, answer } = await this.#ask({ type, ...this.#selection, after: this.#examined });
       if (answer.type === "failed") await this.#passGap(answer.compacted);
       else {
-        const page = answer.type === "feed" ? answer : ofType(answer, "changes");
-        await (page.type === "feed" ? this.#deliver(page.changes) : this.#deliverWithEvents(page.changes));
+        const page = await this.#pages.deliver(answer, {
+          complete: (through) => this.#complete(through),
+          add: (change) => this.#partial.push(keyChangeOf(change)),
+        });
         this.#examined = Math.max(this.#examined, page.last);
         this.#complete(page.through);
         this.#events?.skipThrough(page.last);
@@ -140,51 +137,14 @@ export class ChangeReader {
     this.#gap?.close();
   }
 
-  /**
-   * Rejects if the stream of events has failed. From feature level 5, the history outlasts expired events.
-   */
+  /** Rejects if the stream of events has failed, unless only events that no page needs have expired. */
   async #checkEvents(): Promise<void> {
     try {
       if (this.#events?.isReady === true) await this.#events.peek();
     } catch (error) {
-      if (this.#isLevel4 || !(error instanceof CursorTooOldError)) throw error;
+      if (this.#pages.needsEvents || !(error instanceof CursorTooOldError)) throw error;
       this.#events?.close();
       this.#events = undefined;
-    }
-  }
-
-  async #askForPage(feed: "feed" | "largeFeed"): Promise<EtcdResult> {
-    try {
-      const type = this.#isLevel4 ? "changes" : feed;
-      return await this.#ask({ type, ...this.#selection, after: this.#examined });
-    } catch (error) {
-      if (this.#isLevel4 || !isUnknownRequest(error)) throw error;
-      this.#isLevel4 = true;
-      return this.#askForPage(feed);
-    }
-  }
-
-  async #deliver(changes: readonly WholeChange[]): Promise<void> {
-    for (const change of changes) {
-      this.#complete(change.revision - 1);
-      const lacksRoom = change.lacksValue && this.#selection.withValues && changes.length === 1;
-      this.#partial.push(keyChangeOf(lacksRoom ? await this.#withPrevious(change) : change));
-    }
-  }
-
-  /** Reads a previous value that was too large for one result with the new value. */
-  async #withPrevious(change: WholeChange): Promise<WholeChange> {
-    const keys = { start: change.key, end: joinBytes(change.key, [0]) };
-    const { answer } = await this.#ask({ type: "changes", keys, after: change.number - 1, withValues: true });
-    return answer.type === "changes" ? { ...change, ...answer.changes[0] } : change;
-  }
-
-  async #deliverWithEvents(changes: readonly Replaced[]): Promise<void> {
-    for (const change of changes) {
-      this.#complete(change.revision - 1);
-      const events = this.#eventsAfter(change.number - 1);
-      this.#partial.push(keyChangeOf(joined(await events.peek(), change)));
-      events.advance();
     }
   }
 
@@ -262,19 +222,6 @@ export function memoryOf(event: WatchEvent): number {
 /** An upper bound on an event's encoding. */
 export function sizeOf({ kv, prevKv }: WatchEvent): number {
   return 96 + 2 * kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
-}
-
-/** An event has the store's own revisions, which the etcd revisions replace. */
-function joined({ number, key, data }: NumberedEvent, change: Replaced): WholeChange {
-  invariant(number === change.number, "the history must have the same changes as the events");
-  const { stored } = decodeChange(data);
-  const modRevision = change.revision;
-  const createRevision = change.before?.revisions.createRevision ?? modRevision;
-  return {
-    ...change,
-    key,
-    stored: stored && { ...stored, revisions: { ...stored.revisions, createRevision, modRevision } },
-  };
 }
 
 /** Copies the bytes, which are views of large buffers. */

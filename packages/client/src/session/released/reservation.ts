@@ -1,6 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { OperationKind } from "@destiny/core/service/operation";
-import type { Timestamps } from "./timestamps.ts";
+import type { Timestamps } from "../timestamps.ts";
 
 /**
  * Timestamps in one range. Every range begins at a multiple of this number, in all versions of the library.

@@ -1,0 +1,39 @@
+import { invariant } from "@destiny/core/kernel/invariant";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
+import type { WholeChange } from "@destiny/core/service/key-value/etcd/results";
+import type { Replaced } from "@destiny/core/service/key-value/history-records";
+import { decodeChange } from "@destiny/core/service/key-value/results";
+import { ofType } from "../../store/ask-store.ts";
+import type { ChangePages } from "../watch/change-pages.ts";
+import type { WatchedEvents } from "../watch/watched-events.ts";
+
+/** At feature level 4, the history has only what a change has replaced. The events give the key and the new value. */
+export function joinedChanges(eventsAfter: (number: number) => WatchedEvents): ChangePages {
+  return {
+    needsEvents: true,
+    requestType: () => "changes",
+    async deliver(answer, sink) {
+      const page = ofType(answer, "changes");
+      for (const change of page.changes) {
+        sink.complete(change.revision - 1);
+        const events = eventsAfter(change.number - 1);
+        sink.add(joined(await events.peek(), change));
+        events.advance();
+      }
+      return page;
+    },
+  };
+}
+
+/** An event has the store's own revisions, which the etcd revisions replace. */
+function joined({ number, key, data }: NumberedEvent, change: Replaced): WholeChange {
+  invariant(number === change.number, "the history must have the same changes as the events");
+  const { stored } = decodeChange(data);
+  const modRevision = change.revision;
+  const createRevision = change.before?.revisions.createRevision ?? modRevision;
+  return {
+    ...change,
+    key,
+    stored: stored && { ...stored, revisions: { ...stored.revisions, createRevision, modRevision } },
+  };
+}
