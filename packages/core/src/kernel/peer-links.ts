@@ -10,6 +10,8 @@ export interface LinkState {
   readonly isUp: boolean;
   /** The recent round trip of urgent messages, under the present load; 0 if unknown. */
   readonly roundTrip: Micros;
+  /** The part of that round trip which is due to busy processors and queues, and not to the distance. */
+  readonly loadDelay?: Micros;
   /** The bytes of bulk that the peer has recently acknowledged in a second; 0 if unknown. */
   readonly rate: number;
   /** The bytes of bulk for the peer that it has not acknowledged, whether they are sent or not. */

@@ -78,6 +78,8 @@ export class Transit {
   readonly missedBytes: Map<InstanceId, number> = new Map();
   /** The round trip of urgent messages, with the delays of busy processors. */
   roundTrip: Micros = 0;
+  /** The part of the round trip that is due to load. A peak fades over about a second. */
+  loadDelay: Micros = 0;
   /** The least time after which a vote or a question is repeated. */
   retryDelay: Micros = 0;
   /** Whether this replica's own bulk waited in queues at the last survey. */
@@ -115,8 +117,7 @@ export class Transit {
     let backlogs = 0;
     this.#surveyedAt = now;
     this.#senderCount = 0;
-    const roundTrips: Micros[] = [];
-    const queueDelays: Micros[] = [];
+    const states: LinkState[] = [];
     for (const peer of peersOf(this.#self, this.#faults.n)) {
       const link = this.links.of(peer);
       const inflow = this.#observe(peer, link, now);
@@ -128,18 +129,22 @@ export class Transit {
       totalRate += rate;
       rates.push(Math.max(inflow.rate, link.rate));
       if (link.queueDelay > BACKLOG_MICROS) backlogs += 1;
-      if (link.isUp) roundTrips.push(link.roundTrip);
-      queueDelays.push(Math.max(0, link.queueDelay - link.roundTrip));
+      states.push(link);
     }
     this.#peakRate = Math.max(fading * this.#peakRate, this.#confirmed(rates));
     this.inflowRate += weight * (totalRate - this.inflowRate);
     this.crowdedRate = Math.min(sendersBefore, this.#senderCount) > this.#faults.f ? totalRate : 0;
     if (backlogs >= this.#faults.oneCorrect) this.#backloggedUntil = now + BACKLOG_MEMORY_MICROS;
     this.isBacklogged = now < this.#backloggedUntil;
-    this.#noteDelays(roundTrips, queueDelays, elapsed);
+    this.#noteDelays(states, elapsed);
   }
 
-  #noteDelays(roundTrips: Micros[], queueDelays: Micros[], elapsed: Micros): void {
+  #noteDelays(states: readonly LinkState[], elapsed: Micros): void {
+    const connected = states.filter(({ isUp }) => isUp);
+    const roundTrips = connected.map(({ roundTrip }) => roundTrip);
+    const queueDelays = states.map((link) => Math.max(0, link.queueDelay - link.roundTrip));
+    const loadDelay = this.#confirmed(connected.map((link) => link.loadDelay ?? 0));
+    this.loadDelay = Math.max(loadDelay, (this.loadDelay * RATE_MICROS) / (RATE_MICROS + elapsed));
     const queueDelay = Math.min(QUEUE_DELAY_MAX, this.#confirmed(queueDelays));
     this.roundTrip = Math.min(ROUND_TRIP_MAX, this.#confirmed(roundTrips));
     this.retryDelay = 2 * this.roundTrip + queueDelay;

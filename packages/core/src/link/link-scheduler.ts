@@ -119,6 +119,7 @@ export class LinkScheduler<Item> {
     return {
       isUp: true,
       roundTrip: this.#window.roundTrip,
+      loadDelay: Math.max(0, this.#window.roundTrip - this.#window.leastRoundTrip),
       rate: this.#load.rate(now),
       queuedBytes: this.waitingBytes + this.inFlightBytes,
       queueDelay: now - oldest,

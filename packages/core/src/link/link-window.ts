@@ -62,6 +62,8 @@ export class LinkWindow {
   baseExpiresAt: Micros = Number.POSITIVE_INFINITY;
   /** The smoothed round trip; 0 if unknown. */
   roundTrip: Micros = 0;
+  /** The least round trip on this connection. Unlike the base, it is not measured again under load. */
+  leastRoundTrip: Micros = Number.POSITIVE_INFINITY;
   #leastOneWay: Micros = Number.POSITIVE_INFINITY;
   /** Null unless the base is being measured again. */
   #measuresUntil: Micros | null = null;
@@ -90,6 +92,7 @@ export class LinkWindow {
     const { roundTrip, oneWay } = sample;
     this.roundTrip += Math.round((roundTrip - this.roundTrip) / (this.roundTrip === 0 ? 1 : 4));
     this.base = Math.min(this.base, roundTrip);
+    this.leastRoundTrip = Math.min(this.leastRoundTrip, roundTrip);
     // The wait on one way is at most that on both, which corrects a drift of the clocks.
     this.#leastOneWay = Math.max(Math.min(this.#leastOneWay, oneWay), oneWay - (roundTrip - this.base));
     if (
