@@ -1,5 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 import { KeyValueClient } from "@destiny/client/key-value-client";
+import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { TestCluster } from "../support/test-cluster.ts";
 
@@ -33,6 +34,16 @@ test("a short call behind a new connection's long request that is held makes the
   const began = performance.now();
   await Promise.all([long, store.put("a", "short")]);
   expect(performance.now() - began).toBeLessThan(6_500);
+});
+
+test("a renewal behind a held request is answered through another coordinator", async () => {
+  const db = await connect(cluster.local.directory, { coordinator: 2 });
+  const { id } = await db.grantLease(60_000);
+  const held = db.put("held", "x".repeat(200_000)).catch(() => null);
+  await setTimeout(100);
+  const first = await Promise.race([held.then(() => "put"), db.keepAlive(id).then(() => "renewal")]);
+  await db.close();
+  expect(first).toBe("renewal");
 });
 
 test("the clients of other coordinators do not wait for batches that trickle", async () => {

@@ -1,10 +1,13 @@
 import { Bundler } from "@destiny/client/calls/bundler";
+import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import { SessionGroup } from "@destiny/client/calls/session-group";
+import { type SessionSource, SpareSessions } from "@destiny/client/calls/spare-sessions";
 import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
 import { Connection } from "./connection.ts";
@@ -50,6 +53,7 @@ export async function openConnection(
       options.ordered === false && coordinator === undefined ? new SessionGroup(client) : client,
       { isOrdered: options.ordered !== false },
     );
+    const sessions = new SpareSessions(bundler, sessionSourceOf(client));
     return new Connection({
       id: toHex(client.id),
       events: {
@@ -66,22 +70,32 @@ export async function openConnection(
       execute: ({ bytes, resultBytesMax, sequencing }, call, receipt) => {
         const { signal } = call;
         const deadlineMillis = call.timeoutMillis ?? timeoutMillis;
-        const executed = bundler.execute(bytes, {
-          deadlineMillis,
-          resultBytesMax,
-          signal,
-          receipt,
-          sequencing,
-        });
+        const given = { deadlineMillis, resultBytesMax, signal, receipt, sequencing };
+        const executed = sessions.execute(bytes, given);
         return surroundings.links === undefined ? executed : executed.catch(rethrowDoubted);
       },
-      close: () => client.close(),
+      close: () => {
+        sessions.close();
+        return client.close();
+      },
     });
   } catch (error) {
     if (error instanceof RangeError)
       throw new DestinyError("BAD_CONFIGURATION", error.message, { cause: error });
     throw toDestinyError(error);
   }
+}
+
+function sessionSourceOf(client: Client): SessionSource {
+  return {
+    coordinator: () => client.coordinator,
+    replicas: () => (rulesOf(client.cluster).clientSessions ? client.cluster.faults.n : 0),
+    open(coordinator) {
+      const spare = client.openSession(coordinator);
+      const bundler = new Bundler(spare);
+      return { execute: (...call) => bundler.execute(...call), close: () => void spare.close() };
+    },
+  };
 }
 
 /**

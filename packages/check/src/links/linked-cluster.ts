@@ -1,8 +1,10 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
+import { type SpareSession, SpareSessions } from "@destiny/client/calls/spare-sessions";
 import type { SessionOptions, Settlement } from "@destiny/client/session/session-port";
 import type { Outbox } from "@destiny/core/effects/port";
-import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
@@ -39,16 +41,21 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
 
   /**
    * Connects a new client, for which opening a link takes `linkMicros`. `coordinator` is the option of
-   * `connect`, and `changed` replaces defaults of the session.
+   * `connect`, and `changed` replaces defaults of the session. With `key`, the client is a further session.
    */
-  connect(linkMicros: Micros, coordinator?: ReplicaId, changed: Partial<SessionOptions> = {}): Bundler {
+  connect(
+    linkMicros: Micros,
+    coordinator?: ReplicaId,
+    changed: Partial<SessionOptions> = {},
+    key?: Digest,
+  ): Bundler {
     const firstReplica = coordinator ?? this.#nearest();
     const { world } = this;
     const { pipeline, queueMax, retryMillis, retryMaxMillis } = CONNECT_DEFAULTS;
     const client = new SessionClient({
       cluster: this,
       connection: {
-        key: this.nextClientKey(firstReplica),
+        key: key ?? this.nextClientKey(firstReplica),
         firstReplica,
         random: world.random.fork(FIRST_STREAM + this.clients.length),
         clock: () => world.wallTime,
@@ -72,6 +79,18 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
     this.clients.push(client);
     client.start();
     return bundlerOf(client, this.timing);
+  }
+
+  /** Gives the client that was connected last the library's further sessions for late calls. */
+  withSpareSessions(bundler: Bundler, linkMicros: Micros): SpareSessions {
+    const client = present(this.clients.at(-1), "a client");
+    const open = (replica: ReplicaId): SpareSession => {
+      const spare = this.connect(linkMicros, replica, { followsAdvice: true, leavesSlow: false }, client.key);
+      const { session } = present(this.clients.at(-1), "a client");
+      return { execute: (...call) => spare.execute(...call), close: () => session.close() };
+    };
+    const source = { coordinator: () => client.session.coordinator, replicas: () => this.n, open };
+    return new SpareSessions(bundler, source, this.timing);
   }
 
   /**

@@ -1,6 +1,6 @@
-import type { Bundler } from "@destiny/client/calls/bundler";
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
-import { LOCK_TTL_MILLIS, renewalOf } from "@destiny/client/store/lease-renewal";
+import type { SpareSessions } from "@destiny/client/calls/spare-sessions";
+import { LeaseRenewal, LOCK_TTL_MILLIS, type RenewalPort } from "@destiny/client/store/lease-renewal";
 import {
   encodeRequest,
   SHORT_RESULT_BYTES,
@@ -12,35 +12,50 @@ import type { VirtualTiming } from "../links/virtual-timing.ts";
 
 /** The lease of a lock with the default time to live, renewed in virtual time on the library's schedule. */
 export class HeldLease {
-  readonly #connection: Bundler;
+  readonly #connection: SpareSessions;
   readonly #timing: VirtualTiming;
-  #safeUntil: number;
+  #renewal: Pick<LeaseRenewal, "safeUntil">;
 
-  constructor(connection: Bundler, timing: VirtualTiming) {
+  constructor(connection: SpareSessions, timing: VirtualTiming) {
     this.#connection = connection;
     this.#timing = timing;
-    this.#safeUntil = timing.runningMillis() + LOCK_TTL_MILLIS;
-    void this.#ask({ type: "grant", ttlMillis: LOCK_TTL_MILLIS });
+    this.#renewal = { safeUntil: timing.runningMillis() + LOCK_TTL_MILLIS };
+    void this.#hold();
   }
 
   /** Whether the library would have told the holder that the lock is lost. */
   get isLost(): boolean {
-    return this.#timing.runningMillis() >= this.#safeUntil;
+    return this.#timing.runningMillis() >= this.#renewal.safeUntil;
   }
 
-  async #ask(request: StoreRequest): Promise<void> {
+  async #hold(): Promise<void> {
     const timing = this.#timing;
-    const { renewAt, safeUntil } = renewalOf(timing.runningMillis(), LOCK_TTL_MILLIS);
+    const askedAt = timing.runningMillis();
+    const lease = await this.#ask({ type: "grant", ttlMillis: LOCK_TTL_MILLIS });
+    if (lease === null) return;
+    const port: RenewalPort = {
+      now: () => timing.runningMillis(),
+      after(millis, callback) {
+        const countdown = new timing.Countdown(millis, callback);
+        return () => countdown.stop();
+      },
+      renew: async () => !this.isLost && (await this.#ask({ type: "keepAlive", lease })) !== null,
+    };
+    this.#renewal = new LeaseRenewal(port, LOCK_TTL_MILLIS, askedAt);
+  }
+
+  /** Resolves to the lease's id, or to null if the request fails or its reply is too late. */
+  async #ask(request: StoreRequest): Promise<number | null> {
     const operation = encodeOperation(OperationKind.Command, encodeRequest(request));
     const options = { deadlineMillis: CONNECT_DEFAULTS.deadlineMillis, resultBytesMax: SHORT_RESULT_BYTES };
     const executed = await this.#connection
-      .execute(operation, { ...options, sequencing: { isUrgent: true } })
+      .execute(operation, {
+        ...options,
+        sequencing: { isUrgent: true, mayRepeat: () => request.type === "keepAlive" },
+      })
       .catch(() => null);
     const outcome = executed?.reply.outcomes[executed.position];
     const result = outcome?.ok === true ? decodeResult(outcome.result) : null;
-    if (this.isLost || result?.type !== "lease") return;
-    this.#safeUntil = safeUntil;
-    const renew = (): void => void this.#ask({ type: "keepAlive", lease: result.lease });
-    timing.after(Math.max(0, renewAt - timing.runningMillis()), renew);
+    return !this.isLost && result?.type === "lease" ? result.lease : null;
   }
 }

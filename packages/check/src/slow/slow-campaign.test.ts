@@ -41,6 +41,15 @@ test.each<[string, string, Partial<SlowPlan>]>([
   HANG_MILLIS,
 );
 
+test(
+  "locks survive a trickling backup and a view change on full links",
+  async () => {
+    const { lostLocks } = await campaign.judge(drawSlowPlan(planOf("destiny", {}).protocol, 3, 7));
+    expect(lostLocks).toBe(0);
+  },
+  HANG_MILLIS,
+);
+
 test("the campaign fails a single primary that stays just inside its time-outs", async () => {
   const result = await campaign.judge(planOf("single-pbft", { strategy: "delay-batches", delayMillis: 900 }));
   expect([result.hasPassed, result.share < 0.5]).toEqual([false, true]);

@@ -1,3 +1,4 @@
+import type { Bundler } from "@destiny/client/calls/bundler";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { constantLatency } from "@destiny/simulator/network/latency";
@@ -65,11 +66,13 @@ async function run(
 
   world.start();
   cluster.run(SECOND);
-  const leases = [new HeldLease(cluster.connect(rtt * 1_000, faulty), timing)];
+  const hold = (connection: Bundler): HeldLease =>
+    new HeldLease(cluster.withSpareSessions(connection, rtt * 1_000), timing);
+  const leases = [hold(cluster.connect(rtt * 1_000, faulty))];
   for (let client = 0; client < clients; client += 1) {
     const first = plan.coordinator ?? (faulty + n - 1 + client) % n;
     const connection = cluster.connect(rtt * 1_000, first, { followsAdvice: true });
-    if (client === 1) leases.push(new HeldLease(connection, timing));
+    if (client === 1) leases.push(hold(connection));
     for (let call = 0; call < calls; call += 1) void load.loop(connection, bytes);
   }
   if (!plan.isFromStart) await timing.run(WARMUP * SECOND);

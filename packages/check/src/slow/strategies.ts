@@ -124,10 +124,12 @@ export function beginSlowFault(cluster: SlowCluster, plan: SlowPlan): void {
 }
 
 function sceneOf({ world, n, clients }: SlowCluster, plan: SlowPlan): Scene {
-  const [began, correctClients] = [world.engine.now, clients.length];
+  const began = world.engine.now;
+  // Later sessions of a slowed key are slowed too.
+  const slowedKeys = clients.filter((_, at) => !(plan.sparesClients && at % 2 === 1)).map(({ key }) => key);
   const counts = new Map<number, number>();
   const isSlowedClient = (address: number): boolean =>
-    address >= n && address < n + correctClients && !(plan.sparesClients && (address - n) % 2 === 1);
+    slowedKeys.some((key) => key === clients[address - n]?.key);
   return {
     ...{ plan, isSlowedClient, delay: plan.delayMillis * 1_000 },
     elapsed: () => world.engine.now - began,

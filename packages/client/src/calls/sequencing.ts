@@ -5,6 +5,8 @@
 export interface Sequencing {
   /** Whether the operation is sent before the queued ones, as the renewal of a lease is. */
   readonly isUrgent?: boolean;
+  /** Whether the operation may now execute a second time, outside the order of the connection's calls. */
+  readonly mayRepeat?: () => boolean;
   /**
    * For a call that may have to be sent again: later operations wait until the call has ended, so that none
    * overtakes it.

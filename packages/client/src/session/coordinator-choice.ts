@@ -247,6 +247,7 @@ export class CoordinatorChoice {
     const next = this.#nextAfter(comparison.tried ?? this.#coordination.coordinator, this.#avoided);
     if (next === undefined) return;
     comparison.try(next);
+    this.#slowdown.onComparing(now);
     // The client must not return to a coordinator that it leaves for being slow.
     if (this.#home === this.#coordination.coordinator) this.#home = null;
     this.#aimAt(next);

@@ -44,6 +44,7 @@ export class Slowdown {
   /** The recent latency at the coordinator that was left; null outside a trial. */
   #formerLatency: Micros | null = null;
   #tolerated = { latency: 0, until: 0, nextMicros: TOLERATED_MICROS.min };
+  #comparedAt: Micros = Number.NEGATIVE_INFINITY;
   #unansweredMoves = 0;
   readonly #movesMax: number;
 
@@ -83,10 +84,16 @@ export class Slowdown {
     this.#recent = new RecentLatency();
   }
 
+  /** Called when the client moves to compare coordinators. The next one does not answer for earlier delays. */
+  onComparing(now: Micros): void {
+    this.#comparedAt = now;
+    this.#account.clear(now);
+  }
+
   /** Takes a reply, and says whether to leave the coordinator, or to return to the one that was left. */
   answered(sentAt: Micros, bytes: number, now: Micros): "leave" | "return" | null {
     this.#unansweredMoves = 0;
-    if (sentAt <= this.#leftAt) return null;
+    if (sentAt <= Math.max(this.#leftAt, this.#comparedAt)) return null;
     const latency = now - sentAt;
     const expected = this.#expected(bytes, now);
     this.#recent.add(latency, now);

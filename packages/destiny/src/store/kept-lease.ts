@@ -1,8 +1,8 @@
-import { RENEWALS_PER_TTL, renewalOf } from "@destiny/client/store/lease-renewal";
+import { LeaseRenewal, RENEWALS_PER_TTL, type RenewalPort } from "@destiny/client/store/lease-renewal";
 import { DestinyError, hasCode } from "../errors.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
-const RETRY_MILLIS = 100;
+const POLL_MILLIS = 100;
 
 /**
  * Renews the lease of a lock. While its client waits for the lock, the signal aborts only if the lease has
@@ -13,11 +13,9 @@ export class KeptLease {
   readonly #store: StoreCalls;
   readonly #ttlMillis: number;
   readonly #ended = new AbortController();
-  #renewal: ReturnType<typeof setTimeout> | undefined;
+  readonly #renewal: LeaseRenewal;
   #deadline: ReturnType<typeof setTimeout> | undefined;
   #revoked: Promise<void> | undefined;
-  /** The value of `performance.now()` until which the lease certainly lasts. */
-  #safeUntil = 0;
   #isGuarded = false;
 
   /** `askedAt` is the value of `performance.now()` before the lease was asked for. */
@@ -25,7 +23,16 @@ export class KeptLease {
     this.#store = store;
     this.id = id;
     this.#ttlMillis = ttlMillis;
-    this.#renewed(askedAt);
+    const port: RenewalPort = {
+      now: () => performance.now(),
+      after(millis, callback) {
+        const timer = setTimeout(callback, millis);
+        return () => clearTimeout(timer);
+      },
+      renew: () => this.#renew(),
+      onRenewed: () => (this.#isGuarded ? this.#setDeadline() : undefined),
+    };
+    this.#renewal = new LeaseRenewal(port, ttlMillis, askedAt);
   }
 
   get signal(): AbortSignal {
@@ -34,7 +41,7 @@ export class KeptLease {
 
   /** For how long the lease certainly lasts without a further renewal. */
   get remainingMillis(): number {
-    return this.signal.aborted ? 0 : Math.max(0, this.#safeUntil - performance.now());
+    return this.signal.aborted ? 0 : Math.max(0, this.#renewal.safeUntil - performance.now());
   }
 
   /**
@@ -44,7 +51,7 @@ export class KeptLease {
   async guard(signal: AbortSignal): Promise<void> {
     while (this.remainingMillis < this.#ttlMillis / RENEWALS_PER_TTL) {
       signal.throwIfAborted();
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
     }
     signal.throwIfAborted();
     this.#isGuarded = true;
@@ -53,7 +60,7 @@ export class KeptLease {
 
   /** Stops the renewals and aborts the signal. Only the first reason counts. */
   lose(reason: string, cause?: unknown): void {
-    clearTimeout(this.#renewal);
+    this.#renewal.stop();
     clearTimeout(this.#deadline);
     this.#ended.abort(
       new DestinyError("LOCK_LOST", `this client no longer holds the lock: ${reason}`, { cause }),
@@ -71,28 +78,20 @@ export class KeptLease {
     return this.#revoked;
   }
 
-  #renewed(askedAt: number): void {
-    const { renewAt, safeUntil } = renewalOf(askedAt, this.#ttlMillis);
-    this.#safeUntil = safeUntil;
-    if (this.#isGuarded) this.#setDeadline();
-    this.#renewal = setTimeout(() => void this.#renew(), Math.max(0, renewAt - performance.now()));
-  }
-
   #setDeadline(): void {
     clearTimeout(this.#deadline);
     this.#deadline = setTimeout(() => this.lose("the lease was not renewed in time"), this.remainingMillis);
   }
 
-  async #renew(): Promise<void> {
-    const askedAt = performance.now();
+  async #renew(): Promise<boolean> {
     try {
       await this.#store.keepAlive(this.id, { signal: this.signal });
-      if (!this.signal.aborted) this.#renewed(askedAt);
+      return true;
     } catch (error) {
       if (hasCode(error, "LEASE_NOT_FOUND")) this.lose("the lease has ended", error);
       else if (hasCode(error, "NOT_ADMITTED")) this.lose("the cluster no longer admits its key", error);
       else if (hasCode(error, "CLOSED")) this.lose("the connection was closed", error);
-      else if (!this.signal.aborted) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MILLIS);
+      return false;
     }
   }
 }

@@ -299,7 +299,10 @@ export abstract class Store {
    * for that call.
    */
   #sequencingOf(request: StoreRequest, ended: () => Promise<void>): Sequencing | undefined {
-    if (request.type === "keepAlive") return { isUrgent: !this.#revoking.has(request.lease) };
+    if (request.type === "keepAlive") {
+      const mayRepeat = (): boolean => !this.#revoking.has(request.lease);
+      return { isUrgent: mayRepeat(), mayRepeat };
+    }
     if (request.type === "revoke") {
       this.#revoking.add(request.lease);
       void ended().then(() => this.#revoking.delete(request.lease));
