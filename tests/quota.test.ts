@@ -73,6 +73,22 @@ test("a quota that is set while serving refuses growth on every way in, and is r
   expect(await readOld()).toBe(VALUE);
   for (let i = 0; i < 2; i += 1) await etcd.put("e").value(VALUE);
   await expect(readOld()).rejects.toThrow("has been compacted");
+
+  const keyed = { method: "PUT", body: "1", headers: { "Idempotency-Key": "once" } };
+  expect((await fetch(`${gateway.url}/kv/f`, keyed)).ok).toBe(true);
+  const hasRecords = async (): Promise<boolean> =>
+    /^destiny_stored_bytes\S*idempotency\S* [1-9]/m.test(
+      await (await fetch(`http://${host}:${port}/metrics`)).text(),
+    );
+  await until("the record is stored", hasRecords);
+  await run("quota", "--events", "16MiB", "--idempotency", "0");
+  // Beyond its share of the events, a client writes 1 MiB a second, after a burst of at most twice that.
+  const begun = performance.now();
+  for (let round = 0; round < 25; round += 1)
+    await Promise.all(Array.from({ length: 14 }, () => db.put("c", VALUE)));
+  expect(performance.now() - begun).toBeGreaterThan(700);
+  await until("the record is deleted", async () => !(await hasRecords()));
+  expect(await run("status")).toMatch(new RegExp(`${db.id} +8.8 KiB +\\S+ KiB +3(.0)? MiB +3(.0)? MiB`));
 });
 
 test.each(IS_FULL_RUN ? ["destiny", "single-hybster"] : ["destiny"])(

@@ -16,6 +16,8 @@ export interface ClusterPlan {
   readonly protocol: string;
   readonly replicas: number;
   readonly hasExternalSigners?: boolean | undefined;
+  /** Each client's share, such as `16MiB`. It needs embedded signers. */
+  readonly share?: string | undefined;
   /** The built checkout whose `destiny` makes and runs the cluster; this checkout if absent. */
   readonly checkout?: string | undefined;
   /** Options of Node for the replicas and `destiny gateway`, which run in {@link BenchCluster.folder}. */
@@ -97,9 +99,10 @@ export class BenchCluster {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
   };
 
-  async #start({ protocol, replicas, hasExternalSigners, nodeOptions }: ClusterPlan): Promise<void> {
+  async #start({ protocol, replicas, hasExternalSigners, nodeOptions, share }: ClusterPlan): Promise<void> {
+    const limits = share === undefined ? "" : ` --share ${share}`;
     if (hasExternalSigners) await this.#foundWithSigners(protocol);
-    else await this.#run(`init --protocol ${protocol} --replicas ${replicas} --dir cluster`);
+    else await this.#run(`init --protocol ${protocol} --replicas ${replicas} --dir cluster${limits}`);
     this.#replicaFolders = this.#ids.map((id) => `${hasExternalSigners ? "" : "cluster/"}replica-${id}`);
     this.replicaPids = await Promise.all(
       this.#replicaFolders.map((folder) => this.#serve(`start --config ${folder}`, nodeOptions)),

@@ -1,7 +1,7 @@
 // Counts the work of a cluster for one command. Usage: npm run bench:counts -- --help
 import { whole } from "@destiny/cli/commands/options";
 import { formatTable, printJson, printLine } from "@destiny/cli/output/print";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { rounded, sumOf } from "../cluster/statistics.ts";
 import {
   CountedCluster,
@@ -25,6 +25,7 @@ interface Options {
   readonly protocol: string;
   readonly replicas: number;
   readonly externalSigners?: true;
+  readonly share?: string;
   readonly build?: string;
   readonly rounds?: number;
   readonly top: number;
@@ -37,6 +38,7 @@ const command: Command = new Command("bench:counts")
   .option("--protocol <name>", "the cluster's protocol", "destiny")
   .option("--replicas <n>", "how many replicas", whole(2, 16), 3)
   .option("--external-signers", "give each replica an external signer")
+  .addOption(new Option("--share <size>", "give each client this share").conflicts("externalSigners"))
   .option("--build <folder>", "count the replicas of another built checkout")
   .option("--rounds <n>", "requests of each client (default: 256, 64 or 8, by the load)", whole(1, 1e6))
   .option("--top <n>", "list the files and the functions with the most calls", whole(0, 1e4), 0)
@@ -48,8 +50,8 @@ await command.parseAsync().catch((error: Error) => command.error(`error: ${error
 
 async function run(names: readonly string[], options: Options): Promise<void> {
   const loads = names.map(parseLoad);
-  const { protocol, replicas, externalSigners: hasExternalSigners, build: checkout } = options;
-  const cluster = await CountedCluster.start({ protocol, replicas, hasExternalSigners, checkout });
+  const { protocol, replicas, externalSigners: hasExternalSigners, build: checkout, share } = options;
+  const cluster = await CountedCluster.start({ protocol, replicas, hasExternalSigners, checkout, share });
   const counted = new Map<string, Counts>();
   for (const load of loads) counted.set(load.name, await cluster.count(load, options.rounds));
   const idlePerSecond = await cluster.idleWork();

@@ -29,6 +29,7 @@ interface Options {
   readonly replicas: number;
   readonly sessions: number;
   readonly seconds: number;
+  readonly share?: string;
   readonly load?: number;
 }
 
@@ -44,6 +45,7 @@ await new Command("bench:fairness")
   .option("--sessions <n>", "how many sessions the costly identity has", whole(1, 100), 6)
   .option("--seconds <n>", "how long each load lasts", whole(1, 100), 7)
   .option("--load <n>", "run only the load in this row", whole(1, LOADS.length))
+  .option("--share <size>", "give each client this share, such as 16MiB")
   .addHelpText("after", ABOUT)
   .action(run)
   .parseAsync();
@@ -53,7 +55,9 @@ async function run(options: Options): Promise<void> {
   for (const load of LOADS.filter((_, at) => (options.load ?? at + 1) === at + 1)) {
     note(load.name);
     const cluster = await BenchCluster.start(options);
-    const puts = await measure(cluster, load, options).finally(cluster.stop);
+    const { puts, done } = await measure(cluster, load, options).finally(cluster.stop);
+    const rate = (done.bytes / 2 ** 20 / options.seconds).toFixed(1);
+    note(`  ${rate} MiB of its operations succeeded in a second, and ${done.failures} operations failed`);
     const millis = puts.map((put) => put.millis).sort((a, b) => a - b);
     const cpuMillis = Math.max(...puts.map((put) => put.cpuMillis));
     const [median = 0, longest = 0] = [millis[millis.length >> 1], millis.at(-1)];
@@ -64,7 +68,7 @@ async function run(options: Options): Promise<void> {
   printLine(formatTable(["beside", "puts", "median put, ms", "longest put, ms", "processor, ms"], rows));
 }
 
-async function measure(cluster: BenchCluster, load: Load, options: Options): Promise<Put[]> {
+async function measure(cluster: BenchCluster, load: Load, options: Options) {
   const { replicas, sessions, seconds } = options;
   const shared = { cluster: cluster.description, seed: randomBytes(32) };
   const costly = await Promise.all(
@@ -80,8 +84,16 @@ async function measure(cluster: BenchCluster, load: Load, options: Options): Pro
   for (const db of others) await db.put("probe", "0");
 
   const end = performance.now() + 1_000 * seconds;
+  const done = { bytes: 0, failures: 0 };
   const flood = async (client: Client): Promise<void> => {
-    while (performance.now() < end) await submit(client, load.request).catch(() => setTimeout(PAUSE_MILLIS));
+    while (performance.now() < end) {
+      const reply = await submit(client, load.request).catch(() => setTimeout(PAUSE_MILLIS, null));
+      if (performance.now() >= end) return;
+      for (const [at, operation] of load.request.entries()) {
+        if (reply?.outcomes[at]?.ok) done.bytes += operation.length;
+        else done.failures += 1;
+      }
+    }
   };
   const floods = costly.flatMap((client) => Array.from({ length: REQUESTS_IN_FLIGHT }, () => flood(client)));
   const puts: Put[] = [];
@@ -94,5 +106,5 @@ async function measure(cluster: BenchCluster, load: Load, options: Options): Pro
   } while (performance.now() < end);
   await Promise.all([...costly, ...others].map((each) => each.close()));
   await Promise.all(floods);
-  return puts;
+  return { puts, done };
 }

@@ -39,3 +39,26 @@ export function storageTable(reports: readonly StatusReport[]): string {
   });
   return rows.length === 0 ? "" : formatTable(["stored", "used", "limit", "contents"], rows);
 }
+
+const OWNED = {
+  data: "bytes",
+  history: "historyBytes",
+  events: "eventBytes",
+  log: "logBytes",
+  replies: "replyBytes",
+  idempotency: "idempotencyBytes",
+  share: "shareBytes",
+} as const;
+
+/** What each client holds; empty without shares, and below feature level 6. */
+export function ownerTable(reports: readonly StatusReport[]): string {
+  const quota = newestQuotaOf(reports);
+  if (quota?.storage === undefined) return "";
+  const text = (bytes?: number | null): string => (typeof bytes === "number" ? formatBytes(bytes) : "-");
+  const rows = [...quota.shares, ...(quota.writers ?? [])].map((each) => [
+    each.id,
+    // The entries of a client without a share have no owner.
+    ...Object.values(OWNED).map((field) => text(field === "bytes" && !each.shareBytes ? null : each[field])),
+  ]);
+  return rows.length === 0 ? "" : formatTable(["client", ...Object.keys(OWNED)], rows);
+}

@@ -10,7 +10,7 @@ import { readClientIds } from "../change/client-ids.ts";
 import { runChange } from "../change/run-change.ts";
 import { descriptionPath } from "../cluster/find-cluster.ts";
 import { remoteEpoch } from "../cluster/remote-epoch.ts";
-import { storageOf, storageTable } from "../cluster/storage-table.ts";
+import { ownerTable, storageOf, storageTable } from "../cluster/storage-table.ts";
 import { UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";
 import { size } from "./quota-options.ts";
@@ -31,11 +31,13 @@ By default, the store compacts etcd's history to 1 GiB, or to half of the room t
 only above that size, so the history can fill the quota until a client compacts it.
 
 The options from --compacted to --audit need feature level 6, and take a size or the word default. Nearly full disks lower every
-retention. --idempotency deletes no record: new keys are refused until old ones expire. --log and --audit cannot exceed replica.json.
+retention. --log and --audit cannot exceed replica.json. A lower --idempotency deletes the records that would expire first,
+and a call that is repeated with the key of a deleted record executes again.
 
 Shares apply to the store and to collections. An entry counts for the client that created or enlarged it last, if that client had a
 share then. All users of a gateway are one client. A client whose own share is set to none gets the share for each client.
-A share also limits the client's replies, and its idempotency records.`;
+A share also limits the client's replies, and its idempotency records. A client that holds more than its share of
+the events, the history or the log is slowed.`;
 
 type Limit = number | "none";
 
@@ -54,15 +56,11 @@ export function quotaCommand(): Command {
     .option("--history <size>", "the size above which etcd's history is compacted, or default", retained())
     .option("--compacted <size>", "the compacted history that stays for watches under way", retained())
     .option("--events <size>", "the newest events that are kept", retained())
-    .option(
-      "--replies <size>",
-      "the replies that are kept for repeated requests",
-      retained(0, KEPT_BYTES_MAX),
-    )
+    .option("--replies <size>", "the replies that are kept for repeated requests", retained(KEPT_BYTES_MAX))
     .option(
       "--idempotency <size>",
       "the room for idempotency records, of which one client gets half",
-      retained(1, 2 * KEY_LIMITS.shareBytesMax),
+      retained(2 * KEY_LIMITS.shareBytesMax),
     )
     .option("--log <size>", "the log that each replica keeps for peers that lag", retained())
     .option("--audit <size>", "the audit log that each replica keeps for followers", retained())
@@ -71,13 +69,13 @@ export function quotaCommand(): Command {
   return withDraftOptions(command).addHelpText("after", EXAMPLES).action(quota);
 }
 
-/** Returns a parser of `default`, or of a size within these bounds. Only 0 needs no unit. */
-function retained(min = 0, max = Number.POSITIVE_INFINITY): (text: string) => number | "default" {
+/** Returns a parser of `default`, or of a size up to `max`. Only 0 needs no unit. */
+function retained(max = Number.POSITIVE_INFINITY): (text: string) => number | "default" {
   return (text) => {
     if (text.toLowerCase() === "default") return "default";
     const bytes = /^0 ?([kmgt]i?)?b?$/i.test(text) ? 0 : size(text);
-    if (bytes >= min && bytes <= max) return bytes;
-    throw new InvalidArgumentError(`Give a size from ${min}B to ${formatBytes(max)}, or default.`);
+    if (bytes <= max) return bytes;
+    throw new InvalidArgumentError(`Give a size of at most ${formatBytes(max)}, or default.`);
   };
 }
 
@@ -121,22 +119,21 @@ async function show(options: QuotaOptions): Promise<void> {
     ...usage?.shares.find((each) => each.id === id),
     shareBytes: limit,
   }));
-  const stored = { retention: genesis.parameters.retention, storage: storageOf(reports) };
+  const stored = {
+    retention: genesis.parameters.retention,
+    storage: storageOf(reports),
+    writers: usage?.writers,
+  };
   if (options.json) return printJson({ bytes, quotaBytes, shareBytes, shares, historyBytesKept, ...stored });
   const text = (value: number | null, absent: string): string =>
     value === null ? absent : formatBytes(value);
   const rows = [
     ["the state", text(bytes, "unknown"), text(quotaBytes, "none")],
     ...(historyBytesKept === undefined ? [] : [["etcd's history", "-", formatBytes(historyBytesKept)]]),
-    ...shares.flatMap((each) => [
-      [each.id, text(each.bytes, "unknown"), formatBytes(each.shareBytes)],
-      ...(each.replyBytes ? [["  its replies", formatBytes(each.replyBytes), ""]] : []),
-      ...(each.idempotencyBytes
-        ? [["  its idempotency records", formatBytes(each.idempotencyBytes), ""]]
-        : []),
-    ]),
+    ...shares.map((each) => [each.id, text(each.bytes, "unknown"), formatBytes(each.shareBytes)]),
     [shares.length === 0 ? "each client" : "each other client", "-", text(shareBytes, "none")],
   ];
-  printLine(`${formatTable(["for", "used", "limit"], rows)}\n\n${storageTable(reports)}`.trimEnd());
+  const tables = [formatTable(["for", "used", "limit"], rows), storageTable(reports), ownerTable(reports)];
+  printLine(tables.join("\n\n").trimEnd());
   for (const line of quotaWarningsOf(reports)) printLine(line);
 }

@@ -25,7 +25,7 @@ import { linkTable } from "../cluster/link-table.ts";
 import { type PresentEpoch, presentEpoch } from "../cluster/present-epoch.ts";
 import { remoteEpoch } from "../cluster/remote-epoch.ts";
 import { trustFactsOf, trustText } from "../cluster/signer-facts.ts";
-import { storageTable } from "../cluster/storage-table.ts";
+import { ownerTable, storageTable } from "../cluster/storage-table.ts";
 import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -71,6 +71,7 @@ and names what limits the throughput now:
 
 The fourth table shows what the disks hold, and the limits in force, which destiny quota
 changes. Its last four lines are files, each of the replica that has the most.
+While a share is set, a fifth table shows what each client holds.
 
 With external signers, a fifth table has a line for each signer:
   boot epoch  that of the admitted signer, for destiny signer approve --replaces
@@ -179,7 +180,13 @@ function tableOf({ genesis, statuses, answeredAt }: PresentEpoch, { links }: Sta
     return row(port === "client" ? "no status" : absenceOf(replica.id, present));
   });
   const instances = instanceTable(present.filter(({ role }) => role !== "fetching"));
-  return [formatTable(HEADINGS, rows), instances, linkTable(present, links === true), storageTable(present)]
+  return [
+    formatTable(HEADINGS, rows),
+    instances,
+    linkTable(present, links === true),
+    storageTable(present),
+    ownerTable(present),
+  ]
     .filter((table) => table !== "")
     .join("\n\n");
 }

@@ -221,7 +221,7 @@ const FIRST_LEVEL = {
   closedImports: 6,
   /**
    * Replies, events, history and idempotency records have limits that follow the quota, the shares, the disks
-   * and the parameter `retention`.
+   * and the parameter `retention`. An identity above its share of events, history or log is slowed.
    */
   storageAccount: 6,
 } as const;

@@ -176,7 +176,12 @@ function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuo
   return {
     shares,
     clients: new ClientTable(faults.n, parameters.pipeline, replies, parameters.clientsMax),
-    keys: new KeyTable(options.keyShareBytes, applied, () => quotaOf()?.account?.limits.idempotency),
+    keys: new KeyTable(
+      options.keyShareBytes,
+      applied,
+      () => quotaOf()?.account?.limits.idempotency,
+      parameters.retention?.idempotency,
+    ),
     events: new EventLog(parameters),
   };
 }

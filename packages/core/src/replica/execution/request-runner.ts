@@ -148,6 +148,7 @@ export class RequestRunner {
     const { turns } = time;
     const hasRoundEnded = time.endEntry();
     turns?.repay(hasRoundEnded);
+    this.#options.quota?.sequences?.pace.advance(time.isStalled(hasRoundEnded) ? null : time.now);
     if (hasRoundEnded) this.#endRound(time, entry);
     if (turns !== undefined && turns.waiting.size > 0)
       turns.giveTurns((identity) => this.#runTurn(time, identity, entry));
@@ -166,6 +167,7 @@ export class RequestRunner {
     }
     const { work } = this.#operations;
     work.units = 0;
+    this.#options.quota?.sequences?.begin();
     this.#runDeletionSteps(time, entry.delivery);
     for (let count = 0; time.hasDueCommand; count += 1) {
       if (count === TIME_LIMITS.scheduledPerEntryMax) break;
@@ -260,6 +262,9 @@ export class RequestRunner {
     const { identity: caller, digest: origin, operations } = request;
     const { seq, entry } = delivery;
     const turns = this.#options.time?.turns;
+    const sequences = this.#options.quota?.sequences;
+    if (turns !== undefined && sequences?.pace.mustWait(caller) === true) turns.waiting.add(caller);
+    sequences?.begin();
     const allowance = turns?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
     const awaited = this.#operations.run(
       operations,
@@ -270,6 +275,8 @@ export class RequestRunner {
     const { units } = this.#operations.work;
     if (units > freeWork) turns?.charge(caller, units - freeWork);
     if (awaited === "turn") turns?.waiting.add(caller);
+    const seconds = sequences?.charge(caller, awaited === null ? request.bytes.length : 0) ?? 0;
+    if (seconds > 0) sequences?.pace.add(caller, seconds);
     return awaited;
   }
 
@@ -290,6 +297,7 @@ export class RequestRunner {
       if (outcome)
         this.#options.onScheduledFailure?.({ at: now, caller, command: DELETION_STEP.subarray(1) }, outcome);
     }
+    this.#options.quota?.sequences?.charge(caller);
     turns.isBetweenSteps = turns.deleter !== null;
     turns.addDebt(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
     this.#steps += 1;
@@ -308,6 +316,7 @@ export class RequestRunner {
     const before = this.#operations.work.units;
     const outcome = this.#operations.runOne(operation, occasion, 0);
     const { units } = this.#operations.work;
+    this.#options.quota?.sequences?.charge(scheduled.caller);
     const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
     if (charged > before) time.turns?.addDebt(scheduled.caller, charged - before);
     if (outcome?.ok !== false) return;

@@ -12,7 +12,8 @@ import { CommandScheduler } from "./command-scheduler.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
 import { ElapsedTime } from "./elapsed-time.ts";
 import { LeaseTime } from "./lease-time.ts";
-import { decodeTime, encodeTime, readRecord, type TimeParts, writeRecord } from "./time-record.ts";
+import { readRecord, writeRecord } from "../../state/tree/long-record.ts";
+import { decodeTime, encodeTime, type TimeParts } from "./time-record.ts";
 import type { WorkTurns } from "./work-turns.ts";
 
 /**
@@ -281,6 +282,16 @@ export class AgreedTime implements DirectPart {
     }
     this.#beginRound();
     return true;
+  }
+
+  /**
+   * Whether the entry has found enough readings, but they cannot advance the time: they disagree, the clocks
+   * were set back, or a backlog holds the time. `hasRoundEnded` is the result of {@link endEntry}.
+   */
+  isStalled(hasRoundEnded: boolean): boolean {
+    if (!hasRoundEnded) return this.#readings.size >= this.readingsNeeded;
+    const isAgreed = this.#agreedRound === this.#round - 1;
+    return !isAgreed || this.#lastAgreement.clock < this.#now - 2 * this.toleranceMillis;
   }
 
   /** What the readings of the current round agree on. */

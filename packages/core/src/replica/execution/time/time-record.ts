@@ -1,40 +1,11 @@
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import type { Rules } from "../../../kernel/rules.ts";
-import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { CountedReading } from "./agreement.ts";
 import type { DeferredRequests } from "./deferred-requests.ts";
 import type { ElapsedTime } from "./elapsed-time.ts";
 import type { LeaseTime } from "./lease-time.ts";
-
-/**
- * The first byte of the keys under which the record's pieces are stored. Keys of scheduled commands begin
- * with 1.
- */
-const RECORD = 0;
-const PIECE_BYTES = 65_536;
-
-/**
- * Stores the encoded state of the agreed time (the round and the deferred requests), in pieces that fit into
- * a page.
- */
-export function writeRecord(entries: Entries, record: Uint8Array): void {
-  let piece = 0;
-  for (; piece * PIECE_BYTES < record.length; piece += 1)
-    entries.put(keyOf(piece), record.subarray(piece * PIECE_BYTES, (piece + 1) * PIECE_BYTES));
-  while (entries.delete(keyOf(piece))) piece += 1;
-}
-
-/** Reassembles the record that {@link writeRecord} has stored; null if there is none. */
-export function readRecord(entries: Entries): Uint8Array | null {
-  const out = new Writer(256);
-  for (let piece = 0; ; piece += 1) {
-    const bytes = entries.get(keyOf(piece));
-    if (bytes === undefined) return piece === 0 ? null : out.finish();
-    out.raw(bytes);
-  }
-}
 
 /** The plain fields of the agreed time's state. */
 interface TimeCounters {
@@ -112,6 +83,3 @@ function readSigned(input: Reader): number {
   return input.u8() === 1 ? -input.u48() : input.u48();
 }
 
-function keyOf(piece: number): Uint8Array {
-  return Uint8Array.of(RECORD, piece >> 8, piece);
-}

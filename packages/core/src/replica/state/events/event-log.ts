@@ -140,10 +140,20 @@ export class EventLog implements DirectPart {
 
   /** An estimate of how many events the retention covers, if their sizes stay as they are. */
   get capacity(): number {
-    const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expiredUpTo.bytes];
+    const [count, bytes] = [this.count - this.expired, this.retainedBytes];
     return count === 0
       ? this.#retentionLimit.count
       : Math.min(this.#retentionLimit.count, (this.#bytesKept * count) / bytes);
+  }
+
+  /** The size of all events that were ever appended. */
+  get appendedBytes(): number {
+    return this.#end.bytes;
+  }
+
+  /** The size of the events that the retention covers. */
+  get retainedBytes(): number {
+    return this.#end.bytes - this.#expiredUpTo.bytes;
   }
 
   /** The size of all stored events, with their headers and the writers' shares. */

@@ -3,10 +3,13 @@ import { Writer } from "../../../wire/writer.ts";
 import type { OwnedKey } from "./keyed-command.ts";
 
 /** The first byte of each kind of entry in `Part.Idempotency`. */
-const Tag = { Marks: 0, Record: 1, Account: 2, Group: 3, Heap: 4 } as const;
+const Tag = { Marks: 0, Record: 1, Account: 2, Group: 3, Heap: 4, Retention: 5 } as const;
 
 /** The entry with the counters of the whole part. */
 export const MARKS_KEY: Uint8Array = Uint8Array.of(Tag.Marks);
+
+/** The entry with the last retention that the records have met; absent for the default. */
+export const RETENTION_KEY: Uint8Array = Uint8Array.of(Tag.Retention);
 
 /** The entry with the outcome for an idempotency key. */
 export function recordKey({ identity, key }: OwnedKey): Uint8Array {

@@ -6,7 +6,7 @@ import { Writer } from "../../../wire/writer.ts";
 import { KEY_LIMITS } from "../retention/key-limits.ts";
 import type { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
-import { MARKS_KEY, recordKey } from "./entry-keys.ts";
+import { MARKS_KEY, RETENTION_KEY, recordKey } from "./entry-keys.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
 import { type Group, KeyGroups } from "./key-groups.ts";
 import { KEY_DIGEST_BYTES, type OwnedKey } from "./keyed-command.ts";
@@ -46,6 +46,9 @@ export class KeyTable implements DirectPart {
   readonly #shareBytesMax: number;
   readonly #shares: Shares | undefined;
   readonly #totalBytesMax: (() => number | undefined) | undefined;
+  /** The size that the administrators allow, and the last such size that the records have met. */
+  readonly #retention: number;
+  #metRetention = Number.POSITIVE_INFINITY;
   #stored: { readonly entries: Entries; readonly groups: KeyGroups; readonly heap: ExpiryHeap } | null = null;
   #keys = 0;
   #bytes = 0;
@@ -62,7 +65,9 @@ export class KeyTable implements DirectPart {
     shareBytes: number = KEY_LIMITS.shareBytesMax,
     shares?: Shares,
     totalBytesMax?: () => number | undefined,
+    retention: number = Number.POSITIVE_INFINITY,
   ) {
+    this.#retention = retention;
     this.#shareBytesMax = shareBytes;
     this.#shares = shares;
     this.#totalBytesMax = totalBytesMax;
@@ -92,6 +97,8 @@ export class KeyTable implements DirectPart {
     [this.#closed, this.#dated, this.#closedAt] = [read(), read(), read()];
     this.#stored = { entries, groups: new KeyGroups(entries), heap: new ExpiryHeap(entries, read()) };
     this.#earliestExpiry = this.#stored.heap.earliest;
+    const met = entries.get(RETENTION_KEY);
+    this.#metRetention = met === undefined ? Number.POSITIVE_INFINITY : new Reader(met).u48();
   }
 
   flush(): void {
@@ -113,6 +120,7 @@ export class KeyTable implements DirectPart {
   /** Adds the record of a key that has none. */
   add(owned: OwnedKey, record: Uint8Array, keepSeconds: number): void {
     const { entries, groups } = this.#open;
+    this.#noteRetention();
     let bytes = KEY_LIMITS.keyBytes + record.length;
     let number = groups.accountOf(owned.identity).last;
     if (number <= this.#closed || !takesKey(groups.get(number), keepSeconds)) {
@@ -163,6 +171,7 @@ export class KeyTable implements DirectPart {
 
   /** The time from which {@link advance} has work, if the last round has given the time `now`. */
   dueTime(now: number): number {
+    if (this.#mustShrink) return now;
     if (this.#dated === this.#created) return this.#earliestExpiry;
     const hasBacklog = this.#dated < this.#closed && now !== this.#closedAt;
     return Math.min(this.#earliestExpiry, hasBacklog ? now : nextSecond(now));
@@ -170,7 +179,7 @@ export class KeyTable implements DirectPart {
 
   /**
    * To be called when a round has agreed on a time. Dates and closes groups, and deletes a bounded number of
-   * expired keys.
+   * keys that have expired or exceed a lowered retention.
    */
   advance(now: number): void {
     if (this.#keys === 0) return;
@@ -178,9 +187,27 @@ export class KeyTable implements DirectPart {
     if (now !== this.#closedAt) this.#dateClosedGroups(now);
     if (this.#dated === this.#closed && nextSecond(now) !== nextSecond(this.#closedAt))
       [this.#closed, this.#closedAt] = [this.#created, now];
-    for (let cost = 0; cost < KEY_LIMITS.deletedPerRoundMax && heap.earliest <= now; )
+    for (let cost = 0; cost < KEY_LIMITS.deletedPerRoundMax && (heap.earliest <= now || this.#mustShrink); )
       cost += GROUP_COST + this.#deleteKeys(groups.remove(heap.pop()));
     this.#earliestExpiry = heap.earliest;
+  }
+
+  /**
+   * Only a lowered retention deletes records early. A last record may exceed a retention that was met before,
+   * and a client must not delete the records of others that way.
+   */
+  get #mustShrink(): boolean {
+    return this.#retention < this.#metRetention && this.#bytes > this.#retention && this.#open.heap.size > 0;
+  }
+
+  /** Called when a key has found room, so that the records are within the retention. */
+  #noteRetention(): void {
+    if (this.#metRetention === this.#retention) return;
+    const { entries } = this.#open;
+    this.#metRetention = this.#retention;
+    if (Number.isFinite(this.#retention))
+      entries.put(RETENTION_KEY, new Writer(6).u48(this.#retention).finish());
+    else entries.delete(RETENTION_KEY);
   }
 
   #dateClosedGroups(now: number): void {

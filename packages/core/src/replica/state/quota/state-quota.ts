@@ -9,7 +9,6 @@ import { StoreDraft } from "../../../service/key-value/store-draft.ts";
 import type { Service } from "../../../service/service.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import { DISK_ROUND, readingOf } from "../../../wire/clock-reading.ts";
-import { toHex } from "../../../wire/hex.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { type Outcome, OutcomeCode } from "../../../wire/reply.ts";
 import type { Request } from "../../../wire/request.ts";
@@ -20,7 +19,8 @@ import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { AMPLE, DiskReports } from "./disk-reports.ts";
 import { type EntryChange, Journal, type MapKind } from "./journal.ts";
 import { Owners } from "./owners.ts";
-import type { QuotaStatus } from "./quota-status.ts";
+import { holdingsOf, type QuotaStatus } from "./quota-status.ts";
+import { SequenceShares } from "./sequence-shares.ts";
 import { type AccountedParts, StorageAccount } from "./storage-account.ts";
 
 /** These limits decide results, so a change needs a feature level. */
@@ -64,6 +64,8 @@ export class StateQuota implements DirectPart {
   readonly disks: DiskReports;
   /** Undefined below feature level 6. */
   readonly account: StorageAccount | undefined;
+  /** Undefined below feature level 6, and while no identity has a share. */
+  sequences: SequenceShares | undefined;
   /** Whether commands must run between {@link begin} and {@link commit} or {@link abort}. */
   isActive = false;
   /**
@@ -114,20 +116,18 @@ export class StateQuota implements DirectPart {
   get status(): QuotaStatus | undefined {
     if (this.#records === null) return undefined;
     const { account } = this;
-    const readShares = (): QuotaStatus["shares"] =>
-      [...this.#options.shares.named].map(([identity, shareBytes]) => ({
-        id: toHex(identity),
-        bytes: this.#owners?.usageOf(identity) ?? 0,
-        shareBytes,
-        ...account?.heldBy(identity),
-      }));
+    let holdings: ReturnType<typeof holdingsOf> | undefined;
+    const read = () => (holdings ??= holdingsOf(this.#options.shares, this.#owners, account, this.sequences));
     return {
       bytes: this.#countedBytes(true),
       quotaBytes: this.#options.parameters.quotaBytes ?? null,
       diskRoomBytes: this.disks.capacity === AMPLE ? null : Math.max(0, this.#diskRoom),
       // Most readers of a status do not need the shares, each of which takes a read of the tree.
       get shares() {
-        return readShares();
+        return read().shares;
+      },
+      get writers() {
+        return read().writers;
       },
       get storage() {
         return account?.status;
@@ -196,6 +196,8 @@ export class StateQuota implements DirectPart {
     const owners = new Owners(records);
     const hasShares = !this.#options.shares.isEmpty;
     this.#owners = !this.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
+    if (this.account && hasShares && !this.isPaged)
+      this.sequences = new SequenceShares(this.#options.shares, this.account.sequenceSizes, records);
     this.#activate();
     this.account?.onCheckpoint();
   }
@@ -203,6 +205,7 @@ export class StateQuota implements DirectPart {
   flush(): void {
     const records = present(this.#records, "an open quota at a checkpoint");
     this.account?.onCheckpoint();
+    if (this.account) SequenceShares.flush(this.sequences, records);
     if (this.#pagedBytes === null && this.disks.isEmpty) return void records.delete(RECORD_KEY);
     const out = new Writer(256).u8(Number(this.#pagedBytes !== null));
     if (this.#pagedBytes !== null) out.u48(this.#pagedBytes);
@@ -212,6 +215,7 @@ export class StateQuota implements DirectPart {
 
   /** Has a state of pages measured again, because an upgrade may have converted it. */
   enterEpoch(): void {
+    this.sequences?.enterEpoch();
     this.#pagedBytes = null;
   }
 
@@ -274,6 +278,7 @@ export class StateQuota implements DirectPart {
 
   /** To be called after each entry. Frees a part of the events and the history beyond their retentions. */
   trim(): void {
+    this.sequences?.endEntry();
     if (this.account !== undefined) this.#options.events.trim(this.account.limits.events);
     const draft = this.#storeDraft();
     if (draft?.history) draft.trimHistory(this.#retentionOf(draft.history));

@@ -24,6 +24,12 @@ const GET = encodeOperation(OperationKind.Query, encodeGet("a"));
 const KEEP_HISTORY = command(encodeEtcdRequest({ type: "puts", puts: [] }));
 let timestamp = 0;
 
+function keyed(round: number, keepSeconds = 60): Uint8Array {
+  const key = encodeUtf8(`${round}`.padEnd(16));
+  const times = { keepSeconds, notAfter: 1e9 };
+  return encodeKeyedCommand({ key, former: [], fingerprint: key, body: encodeDelete("a"), ...times });
+}
+
 function store(parameters: Partial<Parameters>, options: ConstructorParameters<typeof Stage>[1] = {}): Stage {
   return new Stage(parameters, { service: new KeyValue(), ...options });
 }
@@ -174,13 +180,40 @@ test.each([
   [{ shareBytes: 1_000, featureLevel: 5 }, [8, 8]],
 ])("with %j, two identities get %j idempotency keys, and repeats are answered", (parameters, counts) => {
   const stage = store(parameters);
-  const keyed = (round: number): Uint8Array => {
-    const key = encodeUtf8(`${round}`.padEnd(16));
-    const times = { keepSeconds: 60, notAfter: 1e9 };
-    return encodeKeyedCommand({ key, former: [], fingerprint: key, body: encodeDelete("a"), ...times });
-  };
   expect(["ann", "bob"].map((name) => repeat(8, (round) => call(stage, keyed(round), name)))).toEqual(counts);
   expect(call(stage, keyed(0)).ok).toBe(true);
+});
+
+test.each([50_000, 0])(
+  "a retention of %i deletes idempotency records in bounded steps, across restarts",
+  (bytes) => {
+    const first = store({});
+    call(first, keyed(0, 600));
+    repeat(3_000, (round) => call(first, keyed(round + 1)));
+    const parameters = { retention: { idempotency: bytes } };
+    let stage = store(parameters, { after: first, epoch: EPOCH });
+    stage.agree(1_000);
+    const steps = [1, 2, 3, 4, 5].map(() => {
+      const { keys } = stage.state.keys.usage;
+      stage = store(parameters, { after: stage });
+      stage.agree(2_000);
+      expect(call(stage, put("b", 1)).ok).toBe(true);
+      return keys - stage.state.keys.usage.keys;
+    });
+    expect([Math.max(...steps), steps[4]]).toEqual([960, 0]);
+    expect(stage.state.keys.bytes).toBeLessThanOrEqual(bytes);
+    expect(stage.checkpoint().snapshot.bytes).toBeLessThan(bytes + 20_000);
+    expect(call(stage, keyed(0, 600)).first !== undefined).toBe(bytes > 0);
+  },
+);
+
+test("a record that exceeds an unchanged retention deletes no other", () => {
+  const parameters = { retention: { idempotency: 1_000 } };
+  const first = store(parameters);
+  const count = repeat(5, (round) => call(first, keyed(0), `client ${round}`));
+  const stage = store(parameters, { after: first, epoch: EPOCH });
+  for (const millis of [2_000, 3_000, 4_000]) stage.agree(millis);
+  expect([stage.state.keys.bytes > 1_000, stage.state.keys.usage.keys]).toEqual([true, count]);
 });
 
 test("full disks refuse a new lease, and let an old one expire", () => {

@@ -12,6 +12,7 @@ import {
   type Usage,
 } from "../retention/retention.ts";
 import { AMPLE, type DiskReports } from "./disk-reports.ts";
+import type { SequenceSizes } from "./sequence-shares.ts";
 
 /** About the size of a client's record in the tree, without replies. */
 const CLIENT_RECORD_BYTES = 128;
@@ -100,6 +101,20 @@ export class StorageAccount {
   get needsTrim(): boolean {
     const { events, replies } = this.limits;
     return this.#parts.events.needsTrim(events) || this.#parts.clients.hasRepliesAbove(replies);
+  }
+
+  get sequenceSizes(): SequenceSizes {
+    const { events, parameters } = this.#parts;
+    const log = Math.min(RETENTION_LIMITS.logBytesMax, parameters.retention?.log ?? Number.POSITIVE_INFINITY);
+    return {
+      events,
+      storedHistoryBytes: () => this.#service.history()?.chunks.storedBytes ?? 0,
+      measure: () => {
+        const [{ data, history, compacted }, kept] = [this.#measure(), this.limits];
+        const limits = { events: kept.events, history: this.#inQuota(kept.history, data), log };
+        return { stored: history + compacted, counted: history, limits };
+      },
+    };
   }
 
   /** To be called when a checkpoint is taken or loaded. */

@@ -12,6 +12,8 @@ export const RETENTION_LIMITS = {
   bytesMin: 4_194_304,
   /** Retentions leave half of the room on the disks free, or 512 MiB if that is less. */
   marginBytesMax: 536_870_912,
+  /** Shares count the requests in this much of the log, unless its retention is lower: 512 MiB. */
+  logBytesMax: 536_870_912,
 } as const;
 
 /** The log stores an eighth more than its retention, and the writers' shares up to a quarter. */
