@@ -89,10 +89,9 @@ async function measure(cluster: BenchCluster, load: Load, options: Options) {
     while (performance.now() < end) {
       const reply = await submit(client, load.request).catch(() => setTimeout(PAUSE_MILLIS, null));
       if (performance.now() >= end) return;
-      for (const [at, operation] of load.request.entries()) {
-        if (reply?.outcomes[at]?.ok) done.bytes += operation.length;
-        else done.failures += 1;
-      }
+      const succeeded = load.request.filter((_, at) => reply?.outcomes[at]?.ok);
+      for (const operation of succeeded) done.bytes += operation.length;
+      done.failures += load.request.length - succeeded.length;
     }
   };
   const floods = costly.flatMap((client) => Array.from({ length: REQUESTS_IN_FLIGHT }, () => flood(client)));

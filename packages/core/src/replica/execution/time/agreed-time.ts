@@ -5,6 +5,7 @@ import type { PendingCommands } from "../../../service/versions/scheduled-comman
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { type ClockReading, readingOf } from "../../../wire/clock-reading.ts";
 import type { Request } from "../../../wire/request.ts";
+import { readRecord, writeRecord } from "../../state/tree/long-record.ts";
 import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
 import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import { agreementOf, type CountedReading } from "./agreement.ts";
@@ -12,7 +13,6 @@ import { CommandScheduler } from "./command-scheduler.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
 import { ElapsedTime } from "./elapsed-time.ts";
 import { LeaseTime } from "./lease-time.ts";
-import { readRecord, writeRecord } from "../../state/tree/long-record.ts";
 import { decodeTime, encodeTime, type TimeParts } from "./time-record.ts";
 import type { WorkTurns } from "./work-turns.ts";
 

@@ -82,4 +82,3 @@ function writeSigned(out: Writer, value: number): void {
 function readSigned(input: Reader): number {
   return input.u8() === 1 ? -input.u48() : input.u48();
 }
-

@@ -2,8 +2,8 @@ import type { Digest } from "../../../kernel/ids.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
 import { readRecord, writeRecord } from "../../state/tree/long-record.ts";
+import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
 import { WORK_LIMITS } from "./work-limits.ts";
 
 /**

@@ -1,8 +1,8 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { toHex } from "../../../wire/hex.ts";
+import type { Shares } from "../retention/shares.ts";
 import type { Owners } from "./owners.ts";
 import type { SequenceParts, SequenceShares } from "./sequence-shares.ts";
-import type { Shares } from "../retention/shares.ts";
 import type { StorageAccount, StorageStatus } from "./storage-account.ts";
 
 /** The most identities without a share of their own that a status lists. */

@@ -2,9 +2,9 @@ import type { Digest } from "../../../kernel/ids.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
+import type { Shares } from "../retention/shares.ts";
 import { readRecord, writeRecord } from "../tree/long-record.ts";
 import { SequenceOwners } from "./sequence-owners.ts";
-import type { Shares } from "../retention/shares.ts";
 import { PACE_LIMITS, WritePace } from "./write-pace.ts";
 
 const KINDS = ["events", "history", "log"] as const;
