@@ -1,6 +1,7 @@
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { join } from "node:path";
 import { text as readAll } from "node:stream/consumers";
@@ -363,7 +364,7 @@ test("the systemd unit's example serves etcd's API with both gateways' URLs, pro
     .replaceAll(/\w+\.(json|key|crt)/g, `${cwd}/$&`)
     .replaceAll(/(?<!https\S*):\d+/g, ":0")
     .replace(" 5s", " 100ms");
-  const { command } = await startGateway(...flags.trim().split(" "));
+  const { command } = await startGateway(...flags.trim().split(" "), "--host-name=unit.test");
   children.push(command.child);
   await until("the ports are named", () => command.stdout.includes("probes"));
   const [, hosts = "", probes] = command.stdout.match(/http\S+/g) ?? [];
@@ -371,6 +372,8 @@ test("the systemd unit's example serves etcd's API with both gateways' URLs, pro
   for (const path of ["/readyz", "/livez", "/health?exclude=NOSPACE&serializable=false"])
     await until(`${path} succeeds`, async () => (await statusOf(path)) === 200);
   for (const path of ["/kv/from", "/v3/kv/range", "/status"]) expect(await statusOf(path)).toBe(404);
+  const [byName] = await once(getHttp(`${probes}/livez`, { headers: { host: "unit.test" } }), "response");
+  expect(byName.resume().statusCode).toBe(200);
 
   const credentials = {
     rootCertificate: Buffer.from(authority.cert),

@@ -180,6 +180,7 @@ export const SERVERS: Readonly<Record<string, string>> = {
   "cli/src/wan/relay.ts": "the delayed bytes of another port",
   "node/src/configuration/addresses.ts": "nothing: it tests whether a port is free",
   "node/src/data/data-port.ts": "the data port",
+  "node/src/gateway/etcd/sibling-gateways.ts": "the number of etcd's port, to anybody on this machine",
   "node/src/gateway/http/acceptor.ts": "gateways and etcd's port",
   "node/src/gateway/http/http-server.ts": "gateways, status ports and probes",
   "node/src/transport/mesh/listener.ts": "the mesh and the client port",

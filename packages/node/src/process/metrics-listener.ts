@@ -10,7 +10,7 @@ import { STATUS_HANDLERS } from "../gateway/status-routes.ts";
 /** The most connections of one port for probes and metrics. */
 const CONNECTIONS_MAX = 64;
 
-interface Options extends Pick<GatewayOptions, "listen" | "unexpected"> {
+interface Options extends Pick<GatewayOptions, "listen" | "hostNames" | "unexpected"> {
   /** The file descriptors that the port may use. */
   readonly room: number;
   readonly backend: StatusBackend;
@@ -24,6 +24,7 @@ export function openMetricsListener(options: Options): Promise<HttpGateway> {
     listen: options.listen,
     setting: "--listen-metrics-urls",
     origins: [],
+    hostNames: options.hostNames ?? [],
     limits: {
       connectionsMax: Math.min(CONNECTIONS_MAX, options.room),
       commandsMax: CONNECTIONS_MAX / 4,

@@ -191,9 +191,9 @@ export class StandaloneGateway {
     await this.#siblings?.announce(listen.port);
   }
 
-  async #startMetrics({ metricsAt = [], logger }: StandaloneOptions): Promise<void> {
+  async #startMetrics({ metricsAt = [], hostNames = [], logger }: StandaloneOptions): Promise<void> {
     const room = Math.ceil(this.#room.probes / metricsAt.length);
-    const sources = { room, backend: this.context.backend, health: this.#etcd?.health };
+    const sources = { room, hostNames, backend: this.context.backend, health: this.#etcd?.health };
     const unexpected = (err: unknown): void => logger.error({ err }, "unexpected");
     for (const listen of metricsAt)
       this.#metricsListeners.push(await openMetricsListener({ ...sources, listen, unexpected }));

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync, readlinkSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { networkId } from "@destiny/system/network/network-id";
 import type { BearerToken } from "../http/bearer-token.ts";
 import type { GatewayTls } from "../http/gateway-tls.ts";
 
@@ -31,6 +31,7 @@ export class SiblingGateways {
   /** The sockets' names. Empty on systems other than Linux. */
   readonly paths: readonly string[];
   readonly #options: SiblingOptions;
+  /** Part of each HMAC, so that an answer that is relayed from another machine is invalid. */
   readonly #network = networkId();
   #server: Server | undefined;
   #search: Promise<number[]> | undefined;
@@ -94,15 +95,6 @@ export class SiblingGateways {
     return createHmac("sha256", secret)
       .update(JSON.stringify([cluster, this.#network, host, ...parts]))
       .digest();
-  }
-}
-
-/** Names the machine and its network namespace, so that an answer that is relayed from elsewhere is invalid. */
-function networkId(): string | undefined {
-  try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8") + readlinkSync("/proc/self/ns/net");
-  } catch {
-    return undefined;
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { sentBytesOf } from "../../http/stall.ts";
 import {
   encodeFrames,
   Flag,
@@ -37,6 +38,7 @@ export class FrameWriter {
   readonly #onWritten: () => void;
   #frames: Frame<Uint8Array>[] = [];
   #bytes = 0;
+  #dataBytes = 0;
   #isScheduled = false;
   #isEnding = false;
 
@@ -53,9 +55,15 @@ export class FrameWriter {
     return this.#bytes + this.#socket.writableLength;
   }
 
+  /** A number that changes while the client takes data or empties a full socket, and not with its pings. */
+  get progress(): number {
+    return this.#socket.writableLength > 0 ? sentBytesOf(this.#socket) : this.#dataBytes;
+  }
+
   frame(type: number, flags: number, id: number, payload: Uint8Array): void {
     this.#frames.push({ type, flags, id, payload });
     this.#bytes += HEAD_BYTES + payload.length;
+    if (type === FrameType.Data) this.#dataBytes += payload.length;
     if (!this.#isScheduled) this.schedule();
   }
 

@@ -1,7 +1,7 @@
 // HPACK, the compression of headers in HTTP/2 (RFC 7541).
 import { GRPC_LIMITS } from "../limits.ts";
 import { ErrorCode, Http2Error } from "./frames.ts";
-import { type HeaderKind, kindOf } from "./header-rules.ts";
+import { type HeaderKind, isAllowedName, kindOf } from "./header-rules.ts";
 import { CODE_BITS, STATIC_FIELDS } from "./header-tables.ts";
 
 const TABLE_BYTES_MAX = 4_096;
@@ -16,6 +16,8 @@ const BYTES_BY_CODE_BITS = Array.from({ length: CODE_BITS_MAX + 1 }, (_, bits) =
 /** A header is judged once, so that a request whose headers are in the tables pays for no checks. */
 interface Field {
   readonly name: string;
+  /** Kept, because two bytes can repeat a name of 4 KiB with another value. */
+  readonly hasAllowedName: boolean;
   readonly value: string;
   readonly kind: HeaderKind;
   readonly bytes: number;
@@ -76,7 +78,8 @@ export class HeaderDecoder {
     if (first >> 5 === 1) throw malformed("the table's size follows a header");
     const entersTable = first >= 64;
     const index = this.#integer(block, entersTable ? 63 : 15);
-    const field = fieldOf(index === 0 ? this.#text(block) : this.#fieldAt(index).name, this.#text(block));
+    const known = index === 0 ? undefined : this.#fieldAt(index);
+    const field = fieldOf(known?.name ?? this.#text(block), this.#text(block), known?.hasAllowedName);
     if (!entersTable) return field;
     this.#table.unshift(field);
     this.#tableBytes += field.bytes;
@@ -142,8 +145,9 @@ function decodeHuffman(block: Buffer, start: number, end: number): string {
   return text;
 }
 
-function fieldOf(name: string, value: string): Field {
-  return { name, value, kind: kindOf(name, value), bytes: name.length + value.length + FIELD_OVERHEAD_BYTES };
+function fieldOf(name: string, value: string, hasAllowedName = isAllowedName(name)): Field {
+  const kind = hasAllowedName ? kindOf(name, value) : "forbidden";
+  return { name, hasAllowedName, value, kind, bytes: name.length + value.length + FIELD_OVERHEAD_BYTES };
 }
 
 function malformed(reason: string): Http2Error {

@@ -14,14 +14,19 @@ const NAME = /^[!-9;-@[-~]+$/;
 /** A pseudo-header precedes all others. A request has each pseudo-header and `single` header at most once. */
 export type HeaderKind = "pseudo" | "single" | "repeatable" | "forbidden";
 
-/** Judges one header by itself. */
+/** Whether a request may have a header with this name. */
+export function isAllowedName(name: string): boolean {
+  return REQUEST_PSEUDO_HEADERS.has(name) || (NAME.test(name) && !HEADERS_OF_HTTP1.has(name));
+}
+
+/** Judges one header with an allowed name. */
 export function kindOf(name: string, value: string): HeaderKind {
   // Deviation: a value may begin or end with a space, as the copy of a token file may.
   if (/[\0\r\n]/.test(value)) return "forbidden";
   if (REQUEST_PSEUDO_HEADERS.has(name)) return "pseudo";
   if (name === "content-length") return /^\d+$/.test(value) ? "single" : "forbidden";
   if (name === "te" && value.toLowerCase() !== "trailers") return "forbidden";
-  return NAME.test(name) && !HEADERS_OF_HTTP1.has(name) ? "repeatable" : "forbidden";
+  return "repeatable";
 }
 
 /** Whether a block has the pseudo-headers that a request needs. Some of etcd's clients send no authority. */

@@ -6,7 +6,7 @@ import { Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { setImmediate as turn } from "node:timers/promises";
 import { Random } from "@destiny/core/kernel/random";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import {
   ErrorCode,
   encodeFrames,
@@ -213,6 +213,26 @@ test("a forbidden header is also refused when it comes from the table", async ()
   const again = frame(FrameType.Headers, Flag.EndHeaders, 3, [0x83, 0x84, 0x86, 0xbe]);
   const peer = await new Peer().send(block(0x83, 0x84, 0x86, 0x40, 1, 88, 0), again);
   expect(peer.codes(FrameType.Reset)).toEqual([ErrorCode.Protocol, ErrorCode.Protocol]);
+});
+
+test("a long name is checked once, however many values follow, and stays forbidden", async () => {
+  const name = `${"a".repeat(3_000)}A`;
+  const check = vi.spyOn(RegExp.prototype, "test");
+  onTestFinished(() => check.mockRestore());
+  const again = frame(FrameType.Headers, Flag.EndHeaders, 3, [0x83, 0x84, 0x86, 0x7e, 0, 0x7e, 0]);
+  const peer = await new Peer().send(block(0x40, ...encodeHeaders({ [name]: "" }).subarray(1)), again);
+  expect(check.mock.calls.filter(([text]) => text === name).length).toBe(1);
+  expect(peer.codes(FrameType.Reset)).toEqual([ErrorCode.Protocol, ErrorCode.Protocol]);
+});
+
+test("a response that waits for the connection's window progresses by data, and not by pings", async () => {
+  const peer = await new Peer().send(setWindows(200_000), open(1));
+  Object.defineProperty(peer.socket, "bytesWritten", { get: () => peer.got(FrameType.Ping).length });
+  peer.streams[0]?.write(Buffer.alloc(100_000));
+  const after = async (next: Buffer): Promise<unknown> => (await peer.send(next)).streams[0]?.progress;
+  const before = await after(PING);
+  expect(await after(PING)).toBe(before);
+  expect(await after(update(0, 5))).not.toBe(before);
 });
 
 test("of a repeated header, the first value counts", async () => {

@@ -1,7 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
 import { Writer } from "@destiny/core/wire/writer";
-import { sentBytesOf } from "../../http/stall.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { ErrorCode, Flag, FrameType, INITIAL_WINDOW_BYTES, UINT31_MAX, uint32 } from "./frames.ts";
 
@@ -69,7 +68,7 @@ export class Http2Stream {
 
   /** A number that changes while the client takes this response, or those whose turn is before it. */
   get progress(): number {
-    return this.#host.writer.senders.has(this) ? sentBytesOf(this.socket) : this.#sentBytes;
+    return this.#host.writer.senders.has(this) ? this.#host.writer.progress : this.#sentBytes;
   }
 
   /** Calls `listener` once when the stream has closed, or at once if it is closed. */
