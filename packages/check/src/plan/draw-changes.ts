@@ -18,8 +18,8 @@ const LOW_KEPT_BYTES = [1_000, 4_000];
 
 /**
  * The plan with up to three changes, and with the faults that concern changes. One plan of five begins like a
- * released cluster, with a flat state and a lower feature level. Three of ten get applications, so that
- * requests wait for the agreed time.
+ * released cluster, with a flat state at feature level 1 or 2, and one of ten with a tree at level 3. Three of
+ * ten get applications, so that requests wait for the agreed time.
  */
 export function withChanges(drawn: Plan, maxFaulty: number): Plan {
   const random = new Random(drawn.seed).fork(STREAM);
@@ -47,7 +47,9 @@ export function suspectsIn(decisions: readonly Decision[]): ReadonlySet<ReplicaI
 
 function withSetup(random: Random, plan: Plan, maxFaulty: number): Plan {
   const choice = random.below(10);
-  if (plan.applications === true || choice >= 5) return plan;
+  if (plan.applications === true) return plan;
+  if (choice >= 5)
+    return random.chance(0.8) ? plan : { ...plan, parameters: { ...plan.parameters, featureLevel: 3 } };
   // The room among the f is left to the faults that concern changes.
   if (choice >= 2) return withApplications(plan, random.chance(0.3) ? maxFaulty : 0);
   const { clientsMax: _, ...parameters } = plan.parameters;
