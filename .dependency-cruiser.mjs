@@ -217,6 +217,14 @@ export default {
       to: { path: `${CORE}(agreement|ordering)/[^/]+/`, pathNot: `${CORE}(agreement|ordering)/shared/` },
     },
     {
+      name: "replica-knows-no-service",
+      comment:
+        "A replica runs any service. What differs between the store, collections and others is in service/traits.",
+      severity: "error",
+      from: { path: REPLICA, pathNot: TESTS },
+      to: { path: `${CORE}service/(key-value|collections?)(/|\\.ts$)` },
+    },
+    {
       name: "core-is-pure",
       comment:
         "The core imports no other package, no node: module, no third-party code: any driver can run it.",

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
+import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
@@ -26,7 +27,7 @@ export function sessionOptionsOf(
     faults,
     plainReplies: replyScheme.kind === "plain",
     namesPredecessors: rulesOf(cluster).predecessors,
-    allowsLarge: rulesOf(cluster).largeValues,
+    mayBeLarge: (operation) => rulesOf(cluster).largeValues && isEtcdRequest(operation.subarray(1)),
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,
     followsAdvice: options.followsAdvice,

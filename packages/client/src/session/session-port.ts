@@ -61,11 +61,8 @@ export interface SessionOptions {
    * default.
    */
   readonly namesPredecessors?: boolean;
-  /**
-   * Whether a request may consist of one large operation of etcd's API, which needs feature level 5; false by
-   * default.
-   */
-  readonly allowsLarge?: boolean;
+  /** Whether this operation may exceed the usual size if it is alone in its request; false by default. */
+  readonly mayBeLarge?: (operation: Uint8Array) => boolean;
   /**
    * Whether the session signs no further request, because the client will continue under another id; false by
    * default.

@@ -1,5 +1,4 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { BUNDLE_BYTES_MAX, REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
@@ -24,7 +23,7 @@ interface Permit {
   check(submission: Submission, now: Micros): boolean | "refused";
 }
 
-type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors" | "allowsLarge">;
+type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors" | "mayBeLarge">;
 
 /**
  * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
@@ -316,7 +315,7 @@ function deadlineError(
 }
 
 /** Returns the reason why these operations cannot form a request, or null if they can. */
-function flawOf(operations: readonly Uint8Array[], { allowsLarge }: Options): string | null {
+function flawOf(operations: readonly Uint8Array[], { mayBeLarge }: Options): string | null {
   if (operations.length === 0) return "a request without operations";
   const { requestCommandsMax, operationBytesMax, requestBytesMax } = LIMITS;
   if (operations.length > requestCommandsMax)
@@ -324,7 +323,7 @@ function flawOf(operations: readonly Uint8Array[], { allowsLarge }: Options): st
   let size = REQUEST_OVERHEAD_BYTES;
   for (const operation of operations) {
     if (operation.length > operationBytesMax)
-      return flawOfLarge(operation, allowsLarge === true && operations.length === 1);
+      return flawOfLarge(operation, operations.length === 1 && mayBeLarge?.(operation) === true);
     size += 4 + operation.length;
   }
   // Both sizes include a session, so the operations have the same room at every level.
@@ -332,7 +331,6 @@ function flawOf(operations: readonly Uint8Array[], { allowsLarge }: Options): st
 }
 
 function flawOfLarge(operation: Uint8Array, mayBeLarge: boolean): string | null {
-  const limit =
-    mayBeLarge && isEtcdRequest(operation.subarray(1)) ? LIMITS.largeBytesMax : LIMITS.operationBytesMax;
+  const limit = mayBeLarge ? LIMITS.largeBytesMax : LIMITS.operationBytesMax;
   return operation.length > limit ? `an operation has at most ${limit} bytes` : null;
 }

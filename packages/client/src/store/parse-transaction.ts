@@ -1,7 +1,8 @@
 // Reads transactions and ranges as users of the library and of the gateway write them. Every function throws
 // `MalformedOperation`. Keys and numbers are checked later, by `encodeRequest`.
+
+import { compareBytes } from "@destiny/core/kernel/bytes";
 import { checkOptionNames } from "@destiny/core/kernel/options";
-import { compareBytes } from "@destiny/core/service/key-value/bytes";
 import {
   type Comparison,
   type DeleteRangeStep,

@@ -114,7 +114,7 @@ export class Replica {
     const state = createExecutionState({ ...options, ...this.#stateHooks() });
     this.#state = state;
     this.time = state.time;
-    const { clients, roster: members, members: epoch, executor, time, quota } = state;
+    const { clients, roster: members, members: epoch, executor, time, turns, unfinished, quota } = state;
     this.#epoch = epoch;
     this.#history = historyInEpoch(given.history, epoch);
     const silence = new Silence(peersOf(self, faults.n));
@@ -132,12 +132,13 @@ export class Replica {
     this.#checkpointer = checkpointer;
     this.#work = new CheckpointWork(parameters.checkpointBytes, quota);
     const handler: RequestHandler = new RequestHandler({
-      ...{ self, orderer, parameters, clients, executor, time, epoch, port: this.#port, proofs },
+      ...{ self, orderer, parameters, clients, executor, time, turns, epoch, port: this.#port, proofs },
       reply: (reply) => outbox.push({ type: "reply", reply }),
     });
     this.#handler = handler;
     const isBehind = (): boolean => checkpointer.behind;
-    this.#clock = new ClockReader({ ...options, ...common, time, quota, orderer, handler, isBehind });
+    const timed = { time, rounds: executor.rounds, unfinished, quota };
+    this.#clock = new ClockReader({ ...options, ...common, ...timed, orderer, handler, isBehind });
     this.#batches = new BatchSource({ ...options, handler, port: this.#port, checkpointer, epoch });
     const { window } = this.#batches;
     this.notices = new ClientNotices({ options, state, orderer, handler, proofs, window });
@@ -301,7 +302,7 @@ export class Replica {
   status(): ReplicaStatus {
     return {
       executed: this.#orderer.executed,
-      ...statusOfState(this.#state, this.#options.service),
+      ...statusOfState(this.#state),
       stable: this.#checkpointer.settled,
       checkpoint: this.#checkpointer.checkpoint,
       queuedBytes: this.#handler.queuedBytes,

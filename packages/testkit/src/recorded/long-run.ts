@@ -67,7 +67,7 @@ export class LongRun {
   }
 
   #progress({ state: { time, executor } }: Stage): string {
-    const rounds = time;
+    const { rounds } = executor;
     const wait = rounds.millisUntilWanted({ clock: this.#clock, offset: time.elapsed.offset });
     return [
       time.round,

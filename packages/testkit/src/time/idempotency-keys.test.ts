@@ -1,9 +1,9 @@
 import { FORMER_RECEIPT } from "@destiny/core/replica/execution/keyed-runner";
-import { isTemporaryRefusal } from "@destiny/core/replica/execution/temporary-outcome";
 import { encodeKeyedCommand, type KeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { isTemporaryRefusal } from "@destiny/core/service/traits/temporary-outcome";
 import { DISK_ROUND } from "@destiny/core/wire/clock-reading";
 import { decodeOutcome, type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
@@ -82,7 +82,7 @@ test("keys of mixed ages expire each at its time, with equal digests at a replic
     expect(steady.state.keys.usage.keys).toBe(Math.min(40, 41 - second));
     expect(restarted.checkpoint().root).toBe(steady.checkpoint().root);
   }
-  expect([steady.state.keys.usage.bytes, steady.state.time.isAwaited]).toEqual([0, false]);
+  expect([steady.state.keys.usage.bytes, steady.state.executor.rounds.isAwaited]).toEqual([0, false]);
   for (let key = 0; key < 40; key += 1) {
     timestamp += 40;
     expect(call(steady, keyed(key), `client ${key % 3}`).first).toBeUndefined();

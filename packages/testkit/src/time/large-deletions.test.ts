@@ -216,14 +216,14 @@ function deletingStage(roundWork = 1): Stage {
 test("one round runs several steps, at fewer than 40 units of work for a key", () => {
   const stage = deletingStage(40_000);
   round(stage);
-  expect(stage.state.time.isDeleting).toBe(false);
+  expect(stage.state.unfinished.isPending).toBe(false);
 });
 
 test("steps count as their identity's work, and a renewal behind a waiting write keeps its lease however long they take", () => {
   const stage = deletingStage();
   expect(send(stage, "bob", txn(put(LAST, 1)), encodeRequest({ type: "keepAlive", lease: 1 }))).toEqual([]);
   expect(round(stage, NOW + 500)).toEqual([]);
-  expect(stage.state.time.turns?.allowanceOf(keyOf("ann"))).toBe(
+  expect(stage.state.turns.allowanceOf(keyOf("ann"))).toBe(
     WORK_LIMITS.identityMax - WORK_LIMITS.deletionStepMax,
   );
   const [written = NO_BYTES, renewed = NO_BYTES] = round(stage, NOW + 3_000);
@@ -237,8 +237,10 @@ test("steps go on while the clocks disagree, and until the last one no key is pr
   const newest = encodeEventRequest({ filter: { key: NO_BYTES, isPrefix: true }, after: null });
   const answers = () => [
     stage.state.sources[0]?.resolve(newest) !== null,
-    proveEntry(encodeUtf8(LAST), { part: NO_BYTES } as Anchor, stage.checkpoint().snapshot, digestOf) !==
-      null,
+    proveEntry(encodeUtf8(LAST), { part: NO_BYTES } as Anchor, stage.checkpoint().snapshot, {
+      ...stage.state,
+      hash: digestOf,
+    }) !== null,
   ];
   for (const _ of [1, 2]) {
     expect(answers()).toEqual([false, false]);
@@ -290,7 +292,8 @@ test("a replica that fetches the state in the middle of a deletion runs the rema
   until(() => timeOf(0).round > 30);
   cluster.restart(2);
   until(() => cluster.replica(2).status().transfers > 0);
-  expect([cluster.replica(2).status().transfers, timeOf(2).isDeleting]).toEqual([1, true]);
+  // Each of the 100 steps takes a round.
+  expect([cluster.replica(2).status().transfers, timeOf(2).round < 100]).toEqual([1, true]);
   // From here on, a reply needs the share of replica 2.
   cluster.crash(1);
   expect(call(put("new"), count("k/"), count("k/", 2))).toEqual([4, [0, 0, 100]]);

@@ -166,10 +166,10 @@ export class Checkpointer {
 
   /** Proves a key's value at the newest stable checkpoint; null if that state is no map in a local tree. */
   prove(key: Uint8Array): ProvenEntry | null {
-    const { service, hash } = this.#options;
+    const { service } = this.#options;
     const anchor = this.#anchors.newest;
     if (service.moveInto === undefined || anchor === null) return null;
-    return proveEntry(key, anchor, this.#snapshots.at(anchor.seq), hash);
+    return proveEntry(key, anchor, this.#snapshots.at(anchor.seq), this.#options);
   }
 
   /** Whether `bytes` of queued commands must wait, because the disk is behind with writing the state. */

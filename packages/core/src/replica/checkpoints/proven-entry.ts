@@ -1,5 +1,5 @@
 import type { Digest } from "../../kernel/ids.ts";
-import { DELETION_KEY } from "../../service/key-value/pending-deletion.ts";
+import type { ServiceTraits } from "../../service/traits/service-traits.ts";
 import { findEntry } from "../../state-tree/page-bytes.ts";
 import { type EntryProof, verifyProof } from "../../state-tree/proof.ts";
 import { type Anchor, pageLeaf } from "../../wire/anchor.ts";
@@ -32,17 +32,17 @@ export interface ProvenEntry {
 
 /**
  * Proves the service's value for a key at a stable checkpoint; null if the snapshot is missing or not a tree,
- * or still has keys that the store has deleted.
+ * or was taken between the steps of a command.
  */
 export function proveEntry(
   key: Uint8Array,
   anchor: Anchor,
   snapshot: Snapshot | null,
-  hash: Hash,
+  { hash, traits }: { readonly hash: Hash; readonly traits?: ServiceTraits },
 ): ProvenEntry | null {
   if (!(snapshot instanceof TreeSnapshot)) return null;
-  const deletion = partKey(Part.Map, DELETION_KEY);
-  if (findEntry(snapshot.prove(deletion).page, deletion) >= 0) return null;
+  const mark = traits?.steps && partKey(Part.Map, traits.steps.unfinishedKey);
+  if (mark && findEntry(snapshot.prove(mark).page, mark) >= 0) return null;
   const part = pageLeaf(0, anchor.part, hash);
   return { checkpoint: anchor.proof, part, entry: snapshot.prove(partKey(Part.Map, key)) };
 }

@@ -9,6 +9,7 @@ import { signHostRequest } from "../base/sign-host-request.ts";
 import type { AgreedTime } from "../execution/time/agreed-time.ts";
 import type { CountedReading } from "../execution/time/agreement.ts";
 import { LocalClock, withinRange } from "../execution/time/local-clock.ts";
+import type { Rounds } from "../execution/time/rounds.ts";
 import type { StateQuota } from "../state/quota/state-quota.ts";
 import { DiskReporter } from "./disk-reporter.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
@@ -66,6 +67,8 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly time: AgreedTime;
+  readonly rounds: Rounds;
+  readonly unfinished: { readonly isPending: boolean };
   readonly quota?: StateQuota | undefined;
   readonly epoch?: { readonly number: number } | undefined;
   /** Whether this replica is catching up with its peers. It then submits no readings. */
@@ -140,13 +143,13 @@ export class ClockReader {
     const host = options.hostKeys?.[options.self];
     this.#disk = options.quota && host !== undefined ? new DiskReporter(options.quota, host) : undefined;
     // A new epoch may begin with background work, which should not wait for the first status period.
-    if (options.time.mayHaveBackgroundWork) this.#seenChanges = -1;
+    if (options.rounds.hasPacedTasks) this.#seenChanges = -1;
     this.#clock = options.clock === undefined ? null : new LocalClock(options.clock, options.monotonicClock);
   }
 
   get status(): TimeStatus {
-    const { now: agreed, deferred, scheduled, round, isAwaited, leaseTime } = this.#options.time;
-    const clocksDisagree = this.#disagreedRound === round && isAwaited;
+    const { now: agreed, deferred, scheduled, round, leaseTime } = this.#options.time;
+    const clocksDisagree = this.#disagreedRound === round && this.#options.rounds.isAwaited;
     const [aheadMillis, jumpMillis] = [this.#aheadMillis, this.#jumpMillis];
     const extension = leaseTime && { leaseExtensionMillis: leaseTime.pausedMillis };
     return {
@@ -182,17 +185,17 @@ export class ClockReader {
    * in every status period, because an operator can set the machine's clock at any moment.
    */
   tick(): void {
-    const { time, isBehind } = this.#options;
+    const { time, rounds, isBehind } = this.#options;
     const clock = this.#clock;
     this.#seenChanges = time.changes;
     if (clock === null || !time.isAvailable) return;
     this.#learnFromRound(clock);
     this.#sample(clock);
-    if (!time.isAwaited || !clock.isUsable || isBehind()) return this.#cancelTimer();
+    if (!rounds.isAwaited || !clock.isUsable || isBehind()) return this.#cancelTimer();
     const { now } = clock;
     const wait = Math.min(
-      time.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset }),
-      time.hasBackgroundWork ? this.#pace.millisUntilReading(time.round, now) : Number.POSITIVE_INFINITY,
+      rounds.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset }),
+      rounds.hasPacedWork ? this.#pace.millisUntilReading(time.round, now) : Number.POSITIVE_INFINITY,
     );
     if (wait > 0) this.#setTimer(wait);
     else this.#readIfDue(now);
@@ -226,8 +229,8 @@ export class ClockReader {
     const pausedMillis = time.leaseTime?.pausedMillis ?? 0;
     if (pausedMillis > this.#pausedMillis)
       this.#options.onLeasesExtended?.(pausedMillis - this.#pausedMillis);
-    // The pause for a deletion is no outage.
-    this.#pausedMillis = time.isDeleting ? Number.POSITIVE_INFINITY : pausedMillis;
+    // The pause for the steps of a command is no outage.
+    this.#pausedMillis = this.#options.unfinished.isPending ? Number.POSITIVE_INFINITY : pausedMillis;
   }
 
   /**

@@ -4,8 +4,9 @@ import type { Digest } from "../../kernel/ids.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { BackgroundWork } from "../../service/background-work.ts";
-import { isKeyValue } from "../../service/key-value.ts";
 import type { PagedState } from "../../service/service.ts";
+import type { ServiceTraits } from "../../service/traits/service-traits.ts";
+import { traitsOf } from "../../service/traits/traits-of.ts";
 import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
 import type { Change } from "../../wire/change.ts";
 import type { ReadSource } from "../base/read-source.ts";
@@ -24,6 +25,7 @@ import { Executor, type ExecutorOptions } from "./executor.ts";
 import { KeyedRunner } from "./keyed-runner.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
+import { UnfinishedCommand } from "./time/unfinished-command.ts";
 import { WorkTurns } from "./time/work-turns.ts";
 
 type RequiredOption = "self" | "clientPolicy" | "replies" | "hash" | "service";
@@ -81,6 +83,7 @@ export interface StateParts {
   readonly service: PagedState;
   readonly direct?: readonly DirectPart[] | undefined;
   readonly quota?: StateQuota | undefined;
+  readonly traits?: ServiceTraits;
   /** Level 1 if absent. */
   readonly rules?: Rules | undefined;
 }
@@ -90,7 +93,10 @@ export interface ExecutionState extends StateParts {
   /** The page with the roster and the pending change. */
   readonly members: EpochState;
   readonly roster: Membership;
+  readonly traits: ServiceTraits;
   readonly time: AgreedTime;
+  readonly turns: WorkTurns;
+  readonly unfinished: UnfinishedCommand;
   readonly events: EventLog;
   readonly keys: KeyTable;
   readonly executor: Executor;
@@ -120,27 +126,21 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   // After the end of an epoch, the service's state may be that of the next version.
   const background = (): BackgroundWork | undefined =>
     epoch.hasEnded ? undefined : service.state.background;
-  const turns = new WorkTurns();
-  const time = new AgreedTime({
-    turns: rulesOf(parameters).workLimits ? turns : undefined,
-    ...{ faults, parameters, hash, hostKeys, keys, isForLeases: isKeyValue(service) },
-    hasBackgroundWork:
-      isKeyValue(service) || service.state.background || rulesOf(parameters).storageAccount
-        ? (): boolean => background()?.isPending() === true || (!epoch.hasEnded && quota?.needsTrim === true)
-        : undefined,
-  });
-  const sources = readSourcesOf(options, events, time);
+  const rules = rulesOf(parameters);
+  const traits = traitsOf(service, rules);
+  const unfinished = new UnfinishedCommand();
+  const turns = new WorkTurns(unfinished);
+  const time = new AgreedTime({ faults, parameters, hash, hostKeys, traits, unfinished });
+  const sources = readSourcesOf(options, events, unfinished);
   const accounted = { clients, keys, events, shares, schedule: time.commands };
-  const quota: StateQuota | undefined = rulesOf(parameters).stateQuota
-    ? new StateQuota({ ...options, ...accounted, hostKeys, isStore: isKeyValue(service) })
+  const quota: StateQuota | undefined = rules.stateQuota
+    ? new StateQuota({ ...options, ...accounted, hostKeys, traits })
     : undefined;
   const executor = new Executor({
     ...options,
-    quota,
+    ...{ quota, traits, keys, unfinished, turns: rules.workLimits ? turns : undefined },
     ...{ n: faults.n, clients, members, epoch, time, events, schedule: time.commands },
-    keyed: rulesOf(parameters).idempotencyKeys
-      ? new KeyedRunner(keys, time, hash, rulesOf(parameters).keyedPositions)
-      : undefined,
+    keyed: rules.idempotencyKeys ? new KeyedRunner(keys, time, { hash, traits, rules }) : undefined,
     get partitioned() {
       return isPartitioned();
     },
@@ -162,7 +162,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     // Each part that keeps its entries directly in the state tree must be listed here.
     direct: [events, time, keys, turns],
     quota,
-    rules: rulesOf(parameters),
+    ...{ rules, traits, turns, unfinished },
   };
   return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
 }
@@ -186,11 +186,15 @@ function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuo
   };
 }
 
-function readSourcesOf(options: ExecutionStateOptions, events: EventLog, time: AgreedTime): ReadSource[] {
+function readSourcesOf(
+  options: ExecutionStateOptions,
+  events: EventLog,
+  unfinished: UnfinishedCommand,
+): ReadSource[] {
   const { parameters, service, epoch, clientPolicy: policy, readSources = [] } = options;
   const ofDriver = readSources.map((source) => restrictHistory(source, events, epoch?.administrators?.keys));
   // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
   if (parameters.treeFrom !== 0) return ofDriver;
   const clients = rulesOf(parameters).eventReaders ? { epoch: epoch?.number ?? 0, policy } : undefined;
-  return [new EventSource(events, service, time, clients), ...ofDriver];
+  return [new EventSource(events, service, unfinished, clients), ...ofDriver];
 }

@@ -27,6 +27,7 @@ import {
   type RunningEntry,
 } from "./request-runner.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
+import type { Rounds } from "./time/rounds.ts";
 
 export type { ExecutedRequest };
 
@@ -109,6 +110,10 @@ export class Executor {
 
   get commands(): number {
     return this.#commands;
+  }
+
+  get rounds(): Rounds {
+    return this.#runner.rounds;
   }
 
   /** Background steps run since the start. */

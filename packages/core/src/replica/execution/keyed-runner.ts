@@ -1,19 +1,15 @@
-import { isStoreRequest } from "../../service/key-value/requests.ts";
-import { encodeResult } from "../../service/key-value/results.ts";
+import type { Rules } from "../../kernel/rules.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
+import type { ServiceTraits } from "../../service/traits/service-traits.ts";
 import { Reader, unlessMalformed } from "../../wire/reader.ts";
-import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode, sameBytes } from "../../wire/reply.ts";
+import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
 import { decodeKeyedCommand, type KeyedCommand } from "../state/idempotency/keyed-command.ts";
 import { KEY_LIMITS } from "../state/retention/key-limits.ts";
 import type { Occasion } from "./invocation/running-invocation.ts";
-import { isTemporaryRefusal } from "./temporary-outcome.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
-
-/** The store's answer to a request that it has not executed, because it is still building its index. */
-const INDEXING = encodeResult({ type: "indexing" });
 
 /**
  * The text of the outcome `KeyReused` if a former identity has got the receipt. No receipt may name another
@@ -26,6 +22,12 @@ const DISKS_FULL: Outcome = {
   code: OutcomeCode.QuotaExceeded,
   text: "the replicas' disks have no room for idempotency keys: delete data without such a key, or give the replicas more disk space",
 };
+
+interface Context {
+  readonly hash: Hash;
+  readonly traits: ServiceTraits;
+  readonly rules: Rules;
+}
 
 type Time = Pick<AgreedTime, "isAvailable" | "now" | "serviceTime">;
 
@@ -47,10 +49,12 @@ export class KeyedRunner {
   readonly #table: KeyTable;
   readonly #time: Time;
   readonly #hash: Hash;
+  readonly #traits: ServiceTraits;
   readonly #namesPositions: boolean;
 
-  constructor(table: KeyTable, time: Time, hash: Hash, namesPositions: boolean) {
-    this.#namesPositions = namesPositions;
+  constructor(table: KeyTable, time: Time, { hash, traits, rules }: Context) {
+    this.#traits = traits;
+    this.#namesPositions = rules.keyedPositions;
     this.#table = table;
     this.#time = time;
     this.#hash = hash;
@@ -83,7 +87,7 @@ export class KeyedRunner {
 
     const plain = encodeOperation(OperationKind.Command, body);
     const outcome = execute(isForReceipt ? encodeOperation(OperationKind.Receipt, plain) : plain);
-    if (outcome === null || !isFinal(outcome, body)) return outcome;
+    if (outcome === null || this.#traits.isTemporary(outcome, body)) return outcome;
     const repeated = encodeOutcome({ ...outcome, first: occasion });
     const record = Writer.pooled(digest.length + repeated.length)
       .digest(digest)
@@ -119,10 +123,4 @@ function repeatOf(record: Uint8Array, digest: string, isOwn: boolean): Outcome {
   const outcome = decodeOutcome(input.raw(input.remaining));
   if (isOwn || outcome.stamp === undefined) return outcome;
   return { ok: false, code: OutcomeCode.KeyReused, text: FORMER_RECEIPT };
-}
-
-function isFinal(outcome: Outcome, body: Uint8Array): boolean {
-  return outcome.ok
-    ? !(isStoreRequest(body) && sameBytes(outcome.result, INDEXING))
-    : !isTemporaryRefusal(outcome);
 }

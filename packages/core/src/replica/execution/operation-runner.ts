@@ -2,10 +2,10 @@ import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { withDetails } from "../../service/failure-details.ts";
 import { failureText } from "../../service/failure-text.ts";
-import { DeletionPending } from "../../service/key-value/pending-deletion.ts";
-import { isKeyValue } from "../../service/key-value.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
+import { type ServiceTraits, StepsPending } from "../../service/traits/service-traits.ts";
+import { traitsOf } from "../../service/traits/traits-of.ts";
 import { WORK, type WorkMeter } from "../../service/work.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -26,6 +26,8 @@ export interface ObservedCall {
 
 export interface OperationRunnerOptions extends InvocationOptions {
   readonly service: Service;
+  /** Selected for the service if absent. */
+  readonly traits?: ServiceTraits | undefined;
   /** Runs commands with idempotency keys; absent below feature level 5. */
   readonly keyed?: KeyedRunner | undefined;
   /**
@@ -52,6 +54,7 @@ export type Awaited = "time" | "turn";
 export class OperationRunner {
   /** The work of the last call of `run`. `runOne` adds to the count. */
   readonly work: WorkMeter;
+  readonly traits: ServiceTraits;
   readonly #options: OperationRunnerOptions;
   /** The invocation that the service gets with each operation; undefined below feature level 3. */
   readonly #invocation: RunningInvocation | undefined;
@@ -64,7 +67,8 @@ export class OperationRunner {
   constructor(options: OperationRunnerOptions) {
     this.#options = options;
     const rules = rulesOf(options.parameters);
-    const large = rules.largeValues && isKeyValue(options.service) ? LIMITS.largeBytesMax : undefined;
+    this.traits = options.traits ?? traitsOf(options.service, rules);
+    const large = this.traits.largeBytesMax;
     this.#operationBytesMax = large ?? LIMITS.operationBytesMax;
     this.#resultBytesMax = large ?? LIMITS.resultBytesMax;
     this.#invocation = rules.applications ? new RunningInvocation(options, large) : undefined;
@@ -112,7 +116,7 @@ export class OperationRunner {
   }
 
   /**
-   * Runs one operation. Returns null if the operation must wait for the agreed time or a deletion; nothing
+   * Runs one operation. Returns null if the operation must wait for the agreed time or for steps; nothing
    * has changed then.
    */
   runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
@@ -208,7 +212,7 @@ export class OperationRunner {
     // replicas lack.
     if (error instanceof DamagedStateError) throw error;
     if (this.#invocation?.needsTime === true) return null;
-    if (error instanceof DeletionPending) {
+    if (error instanceof StepsPending) {
       this.#awaited = "turn";
       this.work.units += WORK.failure;
       return null;

@@ -1,37 +1,28 @@
 import type { Digest } from "../../kernel/ids.ts";
-import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
-import { retryMillisOf } from "../../service/collections/errors.ts";
-import { DELETION_LIMITS } from "../../service/key-value/limits.ts";
-import { DELETION_STEP_TAG } from "../../service/key-value/pending-deletion.ts";
-import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import { LIMITS } from "../../wire/limits.ts";
-import { encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
+import { encodeOutcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Request } from "../../wire/request.ts";
-import { encodeUtf8 } from "../../wire/utf8.ts";
-import { Writer } from "../../wire/writer.ts";
 import type { ClientChange } from "../state/members/client-change.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
-import { QUOTA_LIMITS } from "../state/quota/state-quota.ts";
 import { NO_TIME, type TimeAnswer } from "./invocation/running-invocation.ts";
-import type { ScheduledCommand } from "./invocation/schedule-changes.ts";
 import { type Awaited, OperationRunner, type OperationRunnerOptions } from "./operation-runner.ts";
-import type { AgreedTime } from "./time/agreed-time.ts";
+import { roundTasks, type TaskParts } from "./round-tasks.ts";
+import { type AgreedTime, Ending } from "./time/agreed-time.ts";
 import { bytesOf, type Deferred } from "./time/deferred-requests.ts";
-import { TIME_LIMITS } from "./time/limits.ts";
+import { Rounds, type RoundTask } from "./time/rounds.ts";
 import { WORK_LIMITS } from "./time/work-limits.ts";
 
-export interface RequestRunnerOptions extends OperationRunnerOptions {
-  /** The state of the agreed time; absent if the cluster has no agreed time. */
-  readonly time?: AgreedTime | undefined;
+/** `time`, `keys` and `unfinished` are absent if the cluster has no agreed time. */
+export interface RequestRunnerOptions
+  extends OperationRunnerOptions,
+    Partial<Pick<TaskParts, "time" | "keys" | "unfinished" | "turns" | "onScheduledFailure">> {
   readonly epoch?: Pick<EpochState, "hasEnded" | "clientChange"> | undefined;
   /**
    * Called when a request was deferred or a clock reading was executed. The request gets no reply now, but
    * must not be proposed again.
    */
   readonly taken?: ((client: Digest, timestamp: number) => void) | undefined;
-  /** Called when a scheduled command has failed. No client learns of the failure. */
-  readonly onScheduledFailure?: ((scheduled: ScheduledCommand, outcome: Outcome) => void) | undefined;
 }
 
 /** A request with the encoded outcome of each of its operations. */
@@ -66,15 +57,13 @@ const REMOVED_OUTCOME = encodeOutcome({
   text: "the client's key was removed while this operation waited for the agreed time",
 });
 const OVERLOADED_OUTCOME = encodeOutcome({ ok: false, code: OutcomeCode.Overloaded });
-const DELETION_STEP = Uint8Array.of(OperationKind.Command, DELETION_STEP_TAG);
-const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
 /**
  * Runs requests, and defers those that need the agreed time or have used their turn
- * (docs/adr/work-limits.md). When a round of clock readings ends, this class runs the scheduled commands that
- * are due, and then the deferred requests.
+ * (docs/adr/work-limits.md). The tasks of `round-tasks.ts` continue them.
  */
 export class RequestRunner {
+  readonly rounds: Rounds<RunningEntry>;
   readonly #options: RequestRunnerOptions;
   readonly #operations: OperationRunner;
   #steps = 0;
@@ -82,6 +71,24 @@ export class RequestRunner {
   constructor(options: RequestRunnerOptions) {
     this.#options = options;
     this.#operations = new OperationRunner(options);
+    this.rounds = new Rounds(this.#tasks());
+  }
+
+  #tasks(): RoundTask<RunningEntry>[] {
+    const { time, keys, unfinished } = this.#options;
+    if (time === undefined || keys === undefined || unfinished === undefined) return [];
+    const { service, hash, parameters = {}, epoch, quota, turns, onScheduledFailure } = this.#options;
+    const parts = {
+      ...{ service, hash, parameters, epoch, quota, turns, onScheduledFailure, time, keys, unfinished },
+      operations: this.#operations,
+      onStep: () => {
+        this.#steps += 1;
+      },
+    };
+    return roundTasks(parts, {
+      resumeAll: (entry) => this.#resumeAll(time, entry),
+      runTurn: (identity, entry) => this.#runTurn(time, identity, entry),
+    });
   }
 
   /** Background steps run since the start. */
@@ -94,7 +101,7 @@ export class RequestRunner {
     const { time, taken } = this.#options;
     if (time?.isReading(request) !== true) return false;
     if (request.valid !== true) return true;
-    time.executeReading(request);
+    time.executeReading(request, this.rounds);
     this.#options.quota?.takeReading(request);
     taken?.(request.client, request.timestamp);
     return true;
@@ -142,39 +149,13 @@ export class RequestRunner {
 
   /** Called after the requests of each entry. Runs what has waited for the end of a round or for a turn. */
   endEntry(entry: RunningEntry): void {
-    const { time, epoch } = this.#options;
+    const { time, epoch, turns, quota } = this.#options;
     if (epoch?.hasEnded === true) return this.#endEpoch(epoch.clientChange, entry);
     if (time === undefined) return;
-    const { turns } = time;
-    const hasRoundEnded = time.endEntry();
-    turns?.repay(hasRoundEnded);
-    this.#options.quota?.sequences?.pace.advance(time.isStalled(hasRoundEnded) ? null : time.now);
-    if (hasRoundEnded) this.#endRound(time, entry);
-    if (turns !== undefined && turns.waiting.size > 0)
-      turns.giveTurns((identity) => this.#runTurn(time, identity, entry));
-    this.#options.quota?.trim();
-  }
-
-  /**
-   * Runs a background step, the due scheduled commands and then the deferred requests, so a request sees the
-   * effects of all commands that were due at its time. Only checks of leases may be left for later rounds.
-   */
-  #endRound(time: AgreedTime, entry: RunningEntry): void {
-    if (time.hasBackgroundWork) {
-      const { background } = this.#options.service.state;
-      if (background?.isPending() === true) background.step();
-      this.#steps += 1;
-    }
-    const { work } = this.#operations;
-    work.units = 0;
-    this.#options.quota?.sequences?.begin();
-    this.#runDeletionSteps(time, entry.delivery);
-    for (let count = 0; time.hasDueCommand; count += 1) {
-      if (count === TIME_LIMITS.scheduledPerEntryMax) break;
-      if (time.turns !== undefined && work.units >= WORK_LIMITS.scheduledMax) break;
-      this.#runScheduled(time, entry.delivery);
-    }
-    if (!time.awaitsDueCommands) this.#resumeAll(time, entry);
+    const ending = time.endEntry(this.rounds);
+    turns?.repay(ending !== Ending.Entry);
+    quota?.sequences?.pace.advance(time.isStalled(ending) ? null : time.now);
+    this.rounds.run(ending, entry);
   }
 
   /**
@@ -193,7 +174,7 @@ export class RequestRunner {
       time.deferred.remove(deferred);
       end(entry, { request, results, wasDeferred: true });
     }
-    time.commands.checkLeases(change);
+    time.commands.onClientChange(change);
   }
 
   /**
@@ -203,7 +184,7 @@ export class RequestRunner {
   #resumeAll(time: AgreedTime, entry: RunningEntry): void {
     for (const deferred of time.deferred.all()) {
       if (
-        time.turns?.waiting.has(deferred.request.identity) !== true &&
+        this.#options.turns?.waiting.has(deferred.request.identity) !== true &&
         this.#resume(time, deferred, entry) &&
         entry.bytes >= LIMITS.entryResultsBytesMax
       )
@@ -215,7 +196,7 @@ export class RequestRunner {
   #runTurn(time: AgreedTime, identity: Digest, entry: RunningEntry): void {
     for (const deferred of time.deferred.ofIdentity(identity)) {
       this.#resume(time, deferred, entry);
-      if (time.turns?.waiting.has(identity) === true) return;
+      if (this.#options.turns?.waiting.has(identity) === true) return;
     }
   }
 
@@ -227,7 +208,7 @@ export class RequestRunner {
     const { request } = deferred;
     if (time.deferred.of(request.client)[0] !== deferred) return false;
     const hasTime =
-      deferred.round <= time.agreedRound && !(time.turns !== undefined && time.awaitsDueCommands);
+      deferred.round <= time.agreedRound && !(this.#options.turns !== undefined && time.commands.holdsTime);
     if (deferred.needsTime && !hasTime) return true;
 
     const results = [...deferred.results];
@@ -261,7 +242,8 @@ export class RequestRunner {
   ): Awaited | null {
     const { identity: caller, digest: origin, operations } = request;
     const { seq, entry } = delivery;
-    const turns = this.#options.time?.turns;
+    // A turn needs rounds, and so a cluster with an agreed time.
+    const turns = this.#options.time?.isAvailable === true ? this.#options.turns : undefined;
     const sequences = this.#options.quota?.sequences;
     if (turns !== undefined && sequences?.pace.mustWait(caller) === true) turns.waiting.add(caller);
     sequences?.begin();
@@ -278,53 +260,6 @@ export class RequestRunner {
     const seconds = sequences?.charge(caller, awaited === null ? request.bytes.length : 0) ?? 0;
     if (seconds > 0) sequences?.pace.add(caller, seconds);
     return awaited;
-  }
-
-  /** Runs the next steps of the store's pending deletion, if there is one. Each step requests the next. */
-  #runDeletionSteps({ turns, now, serviceTime }: AgreedTime, { seq, entry }: Delivery): void {
-    if (turns === undefined || turns.deleter === null) return;
-    const caller = turns.deleter;
-    const occasion = { caller, origin: caller, isScheduled: true, seq, entry, time: now, serviceTime };
-    const { work } = this.#operations;
-    let outcome: Outcome | null;
-    do {
-      turns.deleter = null;
-      outcome = this.#operations.runOne(DELETION_STEP, occasion, 0);
-    } while (turns.deleter !== null && work.units < DELETION_LIMITS.roundWork);
-    if (outcome?.ok !== true) {
-      // The store refuses no step, but a program that wraps the store may.
-      turns.deleter = caller;
-      if (outcome)
-        this.#options.onScheduledFailure?.({ at: now, caller, command: DELETION_STEP.subarray(1) }, outcome);
-    }
-    this.#options.quota?.sequences?.charge(caller);
-    turns.isBetweenSteps = turns.deleter !== null;
-    turns.addDebt(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
-    this.#steps += 1;
-  }
-
-  #runScheduled(time: AgreedTime, { seq, entry }: Delivery): void {
-    const { hash, onScheduledFailure, parameters = {} } = this.#options;
-    const scheduled = time.commands.take();
-    // These bytes are shorter than any request, so no request has this digest.
-    const origin = hash(new Writer(32).raw(SCHEDULED_PREFIX).u48(scheduled.number).finish());
-    const occasion = {
-      ...{ caller: scheduled.caller, origin, isScheduled: true, scheduledBytes: scheduled.command.length },
-      ...{ seq, entry, time: time.now, serviceTime: time.serviceTime },
-    };
-    const operation = encodeOperation(OperationKind.Command, scheduled.command);
-    const before = this.#operations.work.units;
-    const outcome = this.#operations.runOne(operation, occasion, 0);
-    const { units } = this.#operations.work;
-    this.#options.quota?.sequences?.charge(scheduled.caller);
-    const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
-    if (charged > before) time.turns?.addDebt(scheduled.caller, charged - before);
-    if (outcome?.ok !== false) return;
-    if (outcome.code === OutcomeCode.QuotaExceeded)
-      return time.commands.postpone(scheduled, QUOTA_LIMITS.retryMillis);
-    const retryMillis = rulesOf(parameters).largeCollections ? retryMillisOf(outcome) : undefined;
-    if (retryMillis === undefined) onScheduledFailure?.(scheduled, outcome);
-    else time.commands.postpone(scheduled, retryMillis);
   }
 }
 

@@ -89,8 +89,8 @@ export class RequestHandler {
     const coordinator = this.coordinatorOf(client);
     const ours = coordinator === this.#options.self;
     // After `Busy`, a client sends the refused requests again, oldest first.
-    const { time } = this.#options;
-    const isCrowded = time?.turns?.waiting.has(request.identity) && time.deferred.isCrowded(request.identity);
+    const { time, turns } = this.#options;
+    const isCrowded = turns?.waiting.has(request.identity) && time?.deferred.isCrowded(request.identity);
     const outcome =
       isCrowded || this.#predecessors.isMissing(request) ? "busy" : this.#queue.add(request, ours);
     if (outcome === "busy") return this.responder.refuse(request, RefusalCode.Busy);

@@ -6,6 +6,7 @@ import { RefusalCode, type Reply } from "../../wire/reply.ts";
 import type { Request } from "../../wire/request.ts";
 import { type Executor, lastOrdered } from "../execution/executor.ts";
 import type { AgreedTime } from "../execution/time/agreed-time.ts";
+import type { WorkTurns } from "../execution/time/work-turns.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
@@ -20,6 +21,7 @@ export interface RequestParts {
   readonly clients: ClientTable;
   readonly executor: Executor;
   readonly time?: AgreedTime;
+  readonly turns?: WorkTurns;
   readonly epoch?: EpochState;
   readonly proofs: ExecutionProofs;
   readonly reply: (reply: Reply) => void;

@@ -3,7 +3,6 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
-import { isKeyValue } from "../../service/key-value.ts";
 import type { Outcome } from "../../wire/reply.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
@@ -68,10 +67,10 @@ export class StateQueries {
   #lastEntry: OrderPosition = START;
 
   constructor(options: StateQueriesOptions) {
-    const { parameters = {}, service, state, faults, outbox, port, runId } = options;
+    const { parameters = {}, state, faults, outbox, port, runId } = options;
     this.#options = options;
     this.#runner = new OperationRunner({ ...options, events: state.events });
-    this.#keepsState = rulesOf(parameters).plainReferences || isKeyValue(service);
+    this.#keepsState = this.#runner.traits.hasPureQueries;
     if (runId === undefined || !rulesOf(parameters).polls) return;
     this.polls = new Polls({
       ...{ faults, outbox, port, runId },

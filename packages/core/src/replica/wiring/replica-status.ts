@@ -2,8 +2,6 @@ import type { Configuration } from "../../kernel/configurations.ts";
 import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
 import type { InstanceStatus } from "../../ordering/orderer.ts";
 import type { CollectionProgress } from "../../service/background-work.ts";
-import { KeyValue } from "../../service/key-value.ts";
-import type { Service } from "../../service/service.ts";
 import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
 import type { TimeStatus } from "../clock/clock-reader.ts";
 import type { EpochStatus } from "../epochs/epochs.ts";
@@ -55,7 +53,6 @@ export interface ReplicaStatus {
 /** The members of a status that describe the replicated state. */
 export function statusOfState(
   state: ExecutionState,
-  service: Service,
 ): Pick<
   ReplicaStatus,
   | "commands"
@@ -75,7 +72,7 @@ export function statusOfState(
     configuration: executed,
     admittedWith: Number.isFinite(ownSince) ? ownSince : null,
     quota: state.quota?.status,
-    importing: state.quota !== undefined && service instanceof KeyValue && service.isImporting,
+    importing: state.quota !== undefined && state.traits.isImporting?.() === true,
     conversions: state.background()?.progress(),
   };
 }

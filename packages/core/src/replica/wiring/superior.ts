@@ -63,7 +63,7 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
     get behind() {
       return partsOf().checkpointer.behind;
     },
-    hasBacklog: () => partsOf().state.time.hasBacklog,
+    hasBacklog: () => partsOf().state.executor.rounds.hasBacklog,
     forward: (client) => !partsOf().notices.leavesToClient(client) && partsOf().handler.forward(client),
     disseminated: (value) => partsOf().window?.onTaken(value),
     dropped: (value) => {

@@ -1,7 +1,8 @@
+import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
-import { compareBytes, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
+import { type Interval, intervalOf, RESERVED, type Selection } from "./bytes.ts";
 import { quoted, StoreRefusal } from "./refusal.ts";
 
 /** Lets clients read, or read and write, the keys that begin with some prefixes. */

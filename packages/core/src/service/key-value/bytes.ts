@@ -1,3 +1,4 @@
+import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
 import { DecodeError, type Reader } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 
@@ -8,20 +9,6 @@ import { encodeUtf8 } from "../../wire/utf8.ts";
 export const RESERVED = 0xff;
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
-
-/** Negative, zero or positive, as `a` is before, equal to or after `b` in the order of bytes. */
-export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const common = Math.min(a.length, b.length);
-  for (let i = 0; i < common; i += 1) if (a[i] !== b[i]) return (a[i] as number) - (b[i] as number);
-  return a.length - b.length;
-}
-
-export function joinBytes(a: Uint8Array, b: ArrayLike<number>): Uint8Array {
-  const joined = new Uint8Array(a.length + b.length);
-  joined.set(a);
-  joined.set(b, a.length);
-  return joined;
-}
 
 /** Reads a byte that is an index into `choices`. */
 export function readChoice<T>(input: Reader, choices: readonly T[], first = 0): T {

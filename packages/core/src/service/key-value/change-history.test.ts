@@ -3,6 +3,7 @@ import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { present } from "../../kernel/invariant.ts";
 import { Random } from "../../kernel/random.ts";
+import { RETENTION_LIMITS } from "../../replica/state/retention/retention.ts";
 import type { Invocation } from "../invocation.ts";
 import { contains, type Interval, intervalOfPrefix, NO_BYTES } from "./bytes.ts";
 import {
@@ -269,7 +270,7 @@ test("a compacted revision serves a page until it is freed, with its index and d
       .reduce((sum, { key, value }) => sum + 6 + key.length + value.length, 0);
   expect(draftOf(store).history?.countedBytes).toBe(measured());
   ask(store, { type: "compact", revision: 152 }, "done");
-  trim(store, ETCD_LIMITS.compactedBytesKept);
+  trim(store, RETENTION_LIMITS.compactedBytesKept);
   expect(draftOf(store).history?.countedBytes).toBe(0);
   const page = { ...range(ALL, 5), type: "page" } as const;
   expect(lastOf(store, page).entries.map(({ key }) => nameOf(key))).toEqual(["3"]);

@@ -1,6 +1,7 @@
 import type { Rules } from "../../kernel/rules.ts";
 import type { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
+import type { Retention } from "../traits/service-traits.ts";
 import type { WorkMeter } from "../work.ts";
 import { HistoryChunks } from "./history-chunks.ts";
 import { firstMarks, type Marks, readMarks, writeMarks } from "./history-marks.ts";
@@ -189,15 +190,6 @@ export class ChangeHistory {
       marks.liveChunk += 1;
     }
   }
-}
-
-/** How much of the history stays. */
-export interface Retention {
-  readonly bytesKept: number;
-  /**
-   * The newest compacted changes stay stored up to this size, for the watches and ranges that are under way.
-   */
-  readonly compactedBytesKept: number;
 }
 
 function replacedBytesOf(changes: readonly PastChange[]): number {

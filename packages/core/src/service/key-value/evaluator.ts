@@ -1,9 +1,10 @@
+import { compareBytes } from "../../kernel/bytes.ts";
 import type { Rules } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { fromDigest } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import type { Rights } from "./access.ts";
-import { compareBytes, type Interval } from "./bytes.ts";
+import type { Interval } from "./bytes.ts";
 import type { EtcdComparison, EtcdTransaction, WithValues } from "./etcd/requests.ts";
 import { KeyReader } from "./key-reader.ts";
 import { deleteInterval } from "./large-deletions.ts";

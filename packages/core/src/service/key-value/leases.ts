@@ -1,3 +1,4 @@
+import { joinBytes } from "../../kernel/bytes.ts";
 import { isWithinShare } from "../../kernel/fair-share.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
@@ -6,7 +7,7 @@ import { fromDigest, Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Rights } from "./access.ts";
-import { type Interval, intervalOfPrefix, joinBytes, NO_BYTES } from "./bytes.ts";
+import { type Interval, intervalOfPrefix, NO_BYTES } from "./bytes.ts";
 import { CHOSEN_BASE, CHOSEN_ID_BYTES, type EtcdLeaseId, readChosenId, writeChosenId } from "./lease-id.ts";
 import { LEASE_LIMITS, STORE_LIMITS } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";

@@ -96,13 +96,6 @@ export const ETCD_LIMITS = {
   visitedKeysMax: 10_000,
   /** A page of an old revision or of changes ends after this many units of work. */
   pageWorkMax: 40_000,
-  /**
-   * The default of the parameter `historyBytesKept`, while the quota and the disks have twice this room: 1
-   * GiB.
-   */
-  historyBytesKept: 1_073_741_824,
-  /** The newest compacted changes stay stored up to this size, outside the quota: 32 MiB. */
-  compactedBytesKept: 33_554_432,
   /** At feature level 4, the history keeps at most this many changes. */
   historyChangesMax: 100_000,
   /** At feature level 4, the maximum size of the history: 32 MiB. */

@@ -1,3 +1,4 @@
+import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import {
   compareKey,
@@ -15,7 +16,7 @@ import {
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { WORK } from "../work.ts";
-import { compareBytes, type Interval, joinBytes, NO_BYTES } from "./bytes.ts";
+import { type Interval, NO_BYTES } from "./bytes.ts";
 import { type RecordKind, type Records, recordKey } from "./pending-writes.ts";
 
 /**

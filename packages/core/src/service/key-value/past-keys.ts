@@ -1,4 +1,5 @@
-import { compareBytes, type Interval } from "./bytes.ts";
+import { compareBytes } from "../../kernel/bytes.ts";
+import type { Interval } from "./bytes.ts";
 import type { HistoryChunks } from "./history-chunks.ts";
 import type { PastChange, Position } from "./history-records.ts";
 import { nameOf } from "./pending-writes.ts";

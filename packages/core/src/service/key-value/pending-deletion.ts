@@ -1,7 +1,9 @@
+import { compareBytes } from "../../kernel/bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
-import { compareBytes, contains, type Interval, readList } from "./bytes.ts";
+import { StepsPending } from "../traits/service-traits.ts";
+import { contains, type Interval, readList } from "./bytes.ts";
 import { RecordKind, recordKey } from "./pending-writes.ts";
 
 /**
@@ -24,7 +26,7 @@ export const DELETION_KEY: Uint8Array = recordKey(RecordKind.Deletion, encodeUtf
 export const DELETION_STEP_TAG = 31;
 
 /** An operation has changed nothing, and must run again after the last step of the pending deletion. */
-export class DeletionPending extends Error {
+export class DeletionPending extends StepsPending {
   override readonly name = "DeletionPending";
   readonly remaining: number;
 

@@ -1,6 +1,7 @@
+import { joinBytes } from "../../kernel/bytes.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { WORK, type WorkMeter } from "../work.ts";
-import { joinBytes, RESERVED } from "./bytes.ts";
+import { RESERVED } from "./bytes.ts";
 
 /** The kinds of the store's own entries: the byte after {@link RESERVED} in their keys. */
 export const RecordKind = {

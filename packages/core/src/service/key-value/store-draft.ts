@@ -2,9 +2,10 @@ import { present } from "../../kernel/invariant.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { Entries, TreeView } from "../../state-tree/state-tree.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
+import type { Retention } from "../traits/service-traits.ts";
 import { WORK } from "../work.ts";
 import { type Interval, NO_BYTES } from "./bytes.ts";
-import { ChangeHistory, type Retention } from "./change-history.ts";
+import { ChangeHistory } from "./change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
 import { indexNextPages } from "./index-scan.ts";
 import {

@@ -1,7 +1,8 @@
+import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
 import type { Entry } from "../../state-tree/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import { compareBytes, type Interval, joinBytes, RESERVED } from "./bytes.ts";
+import { type Interval, RESERVED } from "./bytes.ts";
 import type { PastChange, Position } from "./history-records.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
 import { RecordKind, type Records } from "./pending-writes.ts";

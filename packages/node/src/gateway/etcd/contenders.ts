@@ -1,5 +1,6 @@
 import { awaitTurn, type Listing, type LockEntry } from "@destiny/client/store/lock-queue";
-import { compareBytes, type Interval, NO_BYTES } from "@destiny/core/service/key-value/bytes";
+import { compareBytes } from "@destiny/core/kernel/bytes";
+import { type Interval, NO_BYTES } from "@destiny/core/service/key-value/bytes";
 import { type EtcdRange, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
 import type { EtcdLeaseId } from "@destiny/core/service/key-value/lease-id";
 import type { Revisions } from "@destiny/core/service/key-value/results";

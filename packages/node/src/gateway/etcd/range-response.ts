@@ -1,4 +1,5 @@
-import { compareBytes, joinBytes, NO_BYTES } from "@destiny/core/service/key-value/bytes";
+import { compareBytes, joinBytes } from "@destiny/core/kernel/bytes";
+import { NO_BYTES } from "@destiny/core/service/key-value/bytes";
 import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import type { Listed } from "@destiny/core/service/key-value/results";
 import type { AddressShares } from "../http/address-shares.ts";

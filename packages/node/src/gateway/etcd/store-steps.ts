@@ -1,11 +1,7 @@
 // Checks etcd's requests as etcd does, and translates them into steps of the store. Every function throws a `GrpcError`.
-import {
-  contains,
-  type Interval,
-  joinBytes,
-  NO_BYTES,
-  RESERVED,
-} from "@destiny/core/service/key-value/bytes";
+
+import { joinBytes } from "@destiny/core/kernel/bytes";
+import { contains, type Interval, NO_BYTES, RESERVED } from "@destiny/core/service/key-value/bytes";
 import {
   type EtcdComparison,
   type EtcdPut,

@@ -56,7 +56,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "reads the clock only for requests: in an idle cluster no lease expires",
     source: TIME,
     file: "packages/core/src/replica/clock/clock-reader.ts",
-    find: "!time.isAwaited || !clock.isUsable",
+    find: "!rounds.isAwaited || !clock.isUsable",
     replace: "time.deferred.size === 0 || !clock.isUsable",
     oracle: "L11 schedule",
   },

@@ -18,7 +18,7 @@ export const CLIENT_CHANGE_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "lets a removed key keep its leases",
     source: SOURCE,
     file: RUNNER,
-    find: "time.commands.checkLeases(change);",
+    find: "time.commands.onClientChange(change);",
     test: [TESTS, "a removed key loses its leases and its requests"],
   },
   "removal-forgets-reply": {

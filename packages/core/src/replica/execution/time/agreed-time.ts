@@ -14,7 +14,22 @@ import { DeferredRequests } from "./deferred-requests.ts";
 import { ElapsedTime } from "./elapsed-time.ts";
 import { LeaseTime } from "./lease-time.ts";
 import { decodeTime, encodeTime, type TimeParts } from "./time-record.ts";
-import type { WorkTurns } from "./work-turns.ts";
+
+/** What the agreement asks about the work that waits for rounds. */
+export interface RoundDemand {
+  /** Whether any work wants this reading. Other readings are ignored. */
+  wants(reading: CountedReading): boolean;
+  /** Whether these readings may end a round although they disagree. */
+  acceptsDisagreement(readings: readonly CountedReading[]): boolean;
+  /** Whether work that is due at the present time must run before the time advances. */
+  readonly holdsTime: boolean;
+  /** Whether renewals may be waiting for the work, so that the lease time must stand still. */
+  readonly pausesLeases: boolean;
+}
+
+/** What has ended: an entry, also a round, or a round that has given a new time. */
+export const Ending = { Entry: 0, Round: 1, RoundWithTime: 2 } as const;
+export type Ending = (typeof Ending)[keyof typeof Ending];
 
 /**
  * The replicated state of the agreed time (docs/adr/agreed-time.md): the current round with its readings, the
@@ -22,20 +37,18 @@ import type { WorkTurns } from "./work-turns.ts";
  *
  * A command that reads the time is deferred by `RequestRunner`, which begins a round. Each replica's
  * `ClockReader` then submits a reading of its clock as an ordered request. The round ends when f + 1 readings
- * lie within the tolerance. The lowest of these readings becomes the time, and `RequestRunner` runs the
- * scheduled commands that are due and then the deferred requests.
+ * lie within the tolerance. The lowest of these readings becomes the time, and `Rounds` runs the work that
+ * has waited.
  */
 export class AgreedTime implements DirectPart {
   readonly part: Part = Part.Time;
   readonly commands: CommandScheduler;
   readonly elapsed: ElapsedTime;
-  /** Present for the key-value store from feature level 5. */
+  /** Present if it is the service's clock. */
   readonly leaseTime: LeaseTime | undefined;
   readonly toleranceMillis: number;
   /** Whether the service reads the elapsed time, and readings may name one. */
   readonly hasElapsedTime: boolean;
-  /** Undefined while work is not limited. A turn needs rounds, and so a cluster with an agreed time. */
-  turns: WorkTurns | undefined;
   readonly #options: AgreedTimeOptions;
   /**
    * This part's entries in the state tree; null until the state is a tree, and in a cluster without host
@@ -71,9 +84,8 @@ export class AgreedTime implements DirectPart {
     this.commands = new CommandScheduler(options, this);
     this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     this.elapsed = new ElapsedTime(this.toleranceMillis);
-    this.hasElapsedTime = options.isForLeases && rulesOf(options.parameters).elapsedTime;
-    const hasLeaseTime = options.isForLeases && rulesOf(options.parameters).leaseTime;
-    this.leaseTime = hasLeaseTime ? new LeaseTime(this.toleranceMillis) : undefined;
+    this.hasElapsedTime = options.traits.clock !== "agreed";
+    this.leaseTime = options.traits.clock === "lease" ? new LeaseTime(this.toleranceMillis) : undefined;
     this.#deferred = this.#noDeferredRequests();
   }
 
@@ -133,58 +145,9 @@ export class AgreedTime implements DirectPart {
     return this.commands.pending ?? undefined;
   }
 
-  /**
-   * Whether a request, a scheduled command, an idempotency key or a background step waits for the end of a
-   * round.
-   */
-  get isAwaited(): boolean {
-    return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork || this.isDeleting;
-  }
-
-  /** Whether the service has collections, or the state has retentions that rounds enforce. */
-  get mayHaveBackgroundWork(): boolean {
-    return this.#options.hasBackgroundWork !== undefined;
-  }
-
-  get hasBackgroundWork(): boolean {
-    return this.#options.hasBackgroundWork?.() === true;
-  }
-
-  /** Whether each round runs steps of the store's pending deletion. No scheduled command is due meanwhile. */
-  get isDeleting(): boolean {
-    return typeof this.turns?.deleter === "string";
-  }
-
-  /** Whether a limit of work has left steps, due commands or requests for later entries. */
-  get hasBacklog(): boolean {
-    const hasWaiting = this.turns !== undefined && this.turns.waiting.size > 0;
-    return hasWaiting || this.isDeleting || this.hasDueCommand || this.hasBackgroundWork;
-  }
-
-  get hasDueCommand(): boolean {
-    return this.#nextDueTime <= this.serviceTime;
-  }
-
-  /**
-   * Whether the time and the requests that read it wait for due commands. Renewals must not wait while many
-   * other leases expire.
-   */
-  get awaitsDueCommands(): boolean {
-    return this.leaseTime === undefined && this.hasDueCommand;
-  }
-
   /** A number that grows with every change of this state. It is not replicated. */
   get changes(): number {
     return this.#changeCount;
-  }
-
-  get #hasTimedWork(): boolean {
-    return this.scheduled > 0 || this.#options.keys?.isEmpty === false;
-  }
-
-  get #nextDueTime(): number {
-    if (this.isDeleting) return Number.POSITIVE_INFINITY;
-    return this.commands.pending?.due ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -206,36 +169,24 @@ export class AgreedTime implements DirectPart {
   }
 
   /**
-   * How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and
-   * infinite if none waits.
+   * How long it takes on this clock until the service's time reaches `due`. A clock that was set back needs a
+   * round at once.
    */
-  millisUntilWanted(
-    { clock, offset }: CountedReading,
-    isAsked: boolean = this.#deferred.size > 0 || this.isDeleting,
-  ): number {
-    if (isAsked) return 0;
-    const due = Math.min(
-      this.#nextDueTime,
-      this.#options.keys?.dueTime(this.serviceTime) ?? this.#nextDueTime,
-    );
+  millisUntil(due: number, { clock, offset }: CountedReading): number {
     if (!this.hasElapsedTime) return due - clock;
     const elapsed = clock - offset;
-    const { leaseTime } = this;
-    if (this.#hasTimedWork && this.elapsed.isSetBack(elapsed)) return 0;
-    if (leaseTime === undefined) return due - elapsed;
-    if (this.hasDueCommand) return 0;
-    return Math.min(due, leaseTime.nextRound(this.#nextDueTime)) + leaseTime.pausedMillis - elapsed;
+    return this.elapsed.isSetBack(elapsed) ? 0 : due + (this.leaseTime?.pausedMillis ?? 0) - elapsed;
   }
 
   /** Executes an authentic request for which {@link isReading} holds. */
-  executeReading(request: Request): void {
+  executeReading(request: Request, demand: RoundDemand): void {
     if (request.timestamp <= this.lastReading(request.client)) return;
     const replica = this.#options.hostKeys.indexOf(request.client);
     const { round, clock, elapsed } = readingOf(request) as ClockReading;
     this.#timestamps.set(replica, request.timestamp);
     this.#changeCount += 1;
     const reading = { clock, offset: elapsed === undefined ? this.elapsed.offset : clock - elapsed };
-    if (round !== this.#round || (this.millisUntilWanted(reading) > 0 && !this.hasBackgroundWork)) return;
+    if (round !== this.#round || !demand.wants(reading)) return;
 
     this.#readings.set(replica, reading);
     this.#hasNewReading = true;
@@ -261,37 +212,39 @@ export class AgreedTime implements DirectPart {
     this.#changeCount += 1;
   }
 
-  /** To be called after the requests of each entry. Returns whether the entry has ended a round. */
-  endEntry(): boolean {
+  /** To be called after the requests of each entry. */
+  endEntry(demand: RoundDemand): Ending {
     this.#isRoundNew = false;
-    if (!this.#hasNewReading) return false;
+    if (!this.#hasNewReading) return Ending.Entry;
     this.#hasNewReading = false;
     const agreed = this.agreement();
-    if (agreed === null || agreed === "offsets differ") return this.#endRoundWithoutTime();
+    const hasAgreed = agreed !== null && agreed !== "offsets differ";
+    const hasEnough = this.#readings.size >= this.readingsNeeded;
+    if (!(hasAgreed || (hasEnough && demand.acceptsDisagreement([...this.#readings.values()]))))
+      return Ending.Entry;
 
-    // The agreed time does not advance until all commands and requests that are due at the current time have
-    // run. That backlog is finite.
-    if (!this.#hasBacklog()) {
-      this.#now = Math.max(this.#now, agreed.clock);
-      if (this.hasElapsedTime) this.elapsed.advance(agreed);
-      if (this.turns?.isBetweenSteps === true) this.leaseTime?.standStill(this.elapsed.now);
-      else this.leaseTime?.advance(this.elapsed.now, this.commands.pending?.due ?? Number.POSITIVE_INFINITY);
-      this.#options.keys?.advance(this.serviceTime);
-      this.#agreedRound = this.#round;
-      this.#lastAgreement = { round: this.#round, clock: agreed.clock };
-    }
+    const advances = hasAgreed && !demand.holdsTime;
+    if (advances) this.#advance(agreed, demand);
     this.#beginRound();
-    return true;
+    return advances ? Ending.RoundWithTime : Ending.Round;
+  }
+
+  #advance(agreed: CountedReading, demand: RoundDemand): void {
+    this.#now = Math.max(this.#now, agreed.clock);
+    if (this.hasElapsedTime) this.elapsed.advance(agreed);
+    if (demand.pausesLeases) this.leaseTime?.standStill(this.elapsed.now);
+    else this.leaseTime?.advance(this.elapsed.now, this.commands.pending?.due ?? Number.POSITIVE_INFINITY);
+    this.#agreedRound = this.#round;
+    this.#lastAgreement = { round: this.#round, clock: agreed.clock };
   }
 
   /**
    * Whether the entry has found enough readings, but they cannot advance the time: they disagree, the clocks
-   * were set back, or a backlog holds the time. `hasRoundEnded` is the result of {@link endEntry}.
+   * were set back, or a backlog holds the time. `ending` is the result of {@link endEntry}.
    */
-  isStalled(hasRoundEnded: boolean): boolean {
-    if (!hasRoundEnded) return this.#readings.size >= this.readingsNeeded;
-    const isAgreed = this.#agreedRound === this.#round - 1;
-    return !isAgreed || this.#lastAgreement.clock < this.#now - 2 * this.toleranceMillis;
+  isStalled(ending: Ending): boolean {
+    if (ending === Ending.Entry) return this.#readings.size >= this.readingsNeeded;
+    return ending === Ending.Round || this.#lastAgreement.clock < this.#now - 2 * this.toleranceMillis;
   }
 
   /** What the readings of the current round agree on. */
@@ -321,7 +274,6 @@ export class AgreedTime implements DirectPart {
   open(entries: Entries): void {
     if (this.#options.hostKeys.length === 0) return;
     this.#entries = entries;
-    this.turns = this.#options.turns;
     this.commands.open(entries);
     this.#deferred = this.#noDeferredRequests();
     const record = readRecord(entries);
@@ -358,28 +310,9 @@ export class AgreedTime implements DirectPart {
     return new DeferredRequests(hash, parameters.pipeline, rulesOf(parameters).clientShares);
   }
 
-  /**
-   * Ends a round that only turns or a background step wait for, so that these also run while the clocks
-   * disagree.
-   */
-  #endRoundWithoutTime(): boolean {
-    const hasTurns = (this.turns?.waiting.size ?? 0) > 0 || this.isDeleting;
-    if (this.#readings.size < this.readingsNeeded || !(hasTurns || this.hasBackgroundWork)) return false;
-    const isAsked = [...this.#deferred.all()].some(({ needsTime }) => needsTime || !hasTurns);
-    if ([...this.#readings.values()].some((reading) => this.millisUntilWanted(reading, isAsked) <= 0))
-      return false;
-    this.#beginRound();
-    return true;
-  }
-
   #beginRound(): void {
     this.#round += 1;
     this.#isRoundRestarted = false;
     this.#readings.clear();
-  }
-
-  #hasBacklog(): boolean {
-    const oldest = this.#deferred.oldestExcept(this.turns?.waiting);
-    return this.awaitsDueCommands || (oldest !== undefined && oldest.round <= this.#agreedRound);
   }
 }

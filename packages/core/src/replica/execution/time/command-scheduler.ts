@@ -1,8 +1,6 @@
 import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
-import { earlyCheckOf } from "../../../service/key-value/early-check.ts";
-import { LEASE_LIMITS } from "../../../service/key-value/limits.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import type { ClientChange } from "../../state/members/client-change.ts";
 import { NO_TIME } from "../invocation/running-invocation.ts";
@@ -10,13 +8,11 @@ import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../invocati
 import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import type { LeaseTime } from "./lease-time.ts";
 import { Schedule } from "./schedule.ts";
-import type { WorkTurns } from "./work-turns.ts";
 
 /** What the scheduler uses of `AgreedTime`. */
 interface SchedulerTime {
   readonly serviceTime: number;
   readonly leaseTime: LeaseTime | undefined;
-  readonly turns: WorkTurns | undefined;
   onChange(): void;
 }
 
@@ -39,7 +35,25 @@ export class CommandScheduler implements ScheduleSink {
   }
 
   get runsSteps(): boolean {
-    return this.#time.turns !== undefined && this.#options.isForLeases;
+    return this.pending !== null && this.#options.traits.steps !== undefined;
+  }
+
+  /** When the next command runs. None runs while a command is unfinished. */
+  get dueTime(): number {
+    if (this.pending === null || this.#options.unfinished.isPending) return Number.POSITIVE_INFINITY;
+    return this.pending.due;
+  }
+
+  get hasDue(): boolean {
+    return this.dueTime <= this.#time.serviceTime;
+  }
+
+  /**
+   * Whether the time and the requests that read it wait for due commands. Renewals must not wait while many
+   * other leases expire.
+   */
+  get holdsTime(): boolean {
+    return this.#time.leaseTime === undefined && this.hasDue;
   }
 
   refusal(demand: ScheduleDemand): string | null {
@@ -58,7 +72,7 @@ export class CommandScheduler implements ScheduleSink {
   }
 
   requestStep(identity: Digest): void {
-    present(this.#time.turns, "turns for a deletion").deleter = identity;
+    this.#options.unfinished.caller = identity;
     this.#time.onChange();
   }
 
@@ -82,15 +96,13 @@ export class CommandScheduler implements ScheduleSink {
     return present(this.pending, "the schedule must exist").take();
   }
 
-  /**
-   * Has the store check at once the leases of the clients from which a change takes something. The scheduled
-   * commands of other services stay, because those services may depend on them.
-   */
-  checkLeases(change: ClientChange): void {
-    if (!this.#options.isForLeases) return;
+  /** Brings forward the commands of the clients from which a change takes something, if the service wants that. */
+  onClientChange(change: ClientChange): void {
+    const { earlyCommandOf } = this.#options.traits;
+    if (earlyCommandOf === undefined) return;
     const count = this.pending?.bringForward(this.#time.serviceTime + 1, ({ caller, command }) => {
       const loss = change.lossOf(caller);
-      return loss && earlyCheckOf(command, loss === "admission" ? "expireNow" : "expireIfForbidden");
+      return loss && earlyCommandOf(command, loss === "admission");
     });
     if (!count) return;
     this.#time.leaseTime?.allowLongestInterval();
@@ -104,10 +116,7 @@ export class CommandScheduler implements ScheduleSink {
   }
 
   open(entries: Entries): void {
-    const { clientShares, largeLeases } = rulesOf(this.#options.parameters);
-    // Each lease has one check. The store's own limit must be reached first, also beside checks that a
-    // lower level has left.
-    const countMax = this.#options.isForLeases && largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined;
-    this.pending = new Schedule(entries, clientShares, countMax);
+    const { parameters, traits } = this.#options;
+    this.pending = new Schedule(entries, rulesOf(parameters).clientShares, traits.scheduledMax);
   }
 }

@@ -4,6 +4,7 @@ import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { readRecord, writeRecord } from "../../state/tree/long-record.ts";
 import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
+import type { UnfinishedCommand } from "./unfinished-command.ts";
 import { WORK_LIMITS } from "./work-limits.ts";
 
 /**
@@ -16,15 +17,17 @@ export class WorkTurns implements DirectPart {
   readonly part: Part = Part.Work;
   /** The identities that wait for a turn, the next one first. */
   readonly waiting: Set<Digest> = new Set();
-  /** The identity whose deletion needs a further step (docs/adr/large-deletions.md). */
-  deleter: Digest | null = null;
-  /** Whether that deletion has had a step. The time of leases then stands still. */
-  isBetweenSteps = false;
+  /** Its bytes lie inside this part's record. */
+  readonly #unfinished: UnfinishedCommand;
   readonly #debts = new Map<Digest, number>();
   #totalDebt = 0;
   /** The work that is left of the running turn; infinite outside turns. */
   #turnLeft = Number.POSITIVE_INFINITY;
   #entries: Entries | null = null;
+
+  constructor(unfinished: UnfinishedCommand) {
+    this.#unfinished = unfinished;
+  }
 
   /** The work after which the identity begins no further operation; at most 0 if the identity must wait. */
   allowanceOf(identity: Digest): number {
@@ -80,25 +83,23 @@ export class WorkTurns implements DirectPart {
     this.#totalDebt = 0;
     this.#debts.clear();
     this.waiting.clear();
-    [this.deleter, this.isBetweenSteps] = [null, false];
     const record = readRecord(entries);
-    if (record === null) return;
+    if (record === null) return this.#unfinished.read(null);
     const input = new Reader(record);
     this.#totalDebt = input.u32();
     for (let left = input.u32(); left > 0; left -= 1) this.#debts.set(input.digest(), input.u32());
-    if (input.flag()) [this.deleter, this.isBetweenSteps] = [input.digest(), input.flag()];
+    this.#unfinished.read(input);
     while (input.remaining > 0) this.waiting.add(input.digest());
   }
 
-  /** Without debts, waiting identities and a deletion, this part has no entries. */
+  /** Without debts, waiting identities and an unfinished command, this part has no entries. */
   flush(): void {
     if (this.#entries === null) return;
     const out = new Writer(64);
-    if (this.#totalDebt + this.#debts.size + this.waiting.size > 0 || this.deleter !== null) {
+    if (this.#totalDebt + this.#debts.size + this.waiting.size > 0 || this.#unfinished.isPending) {
       out.u32(this.#totalDebt).u32(this.#debts.size);
       for (const [identity, debt] of this.#debts) out.digest(identity).u32(debt);
-      out.u8(Number(this.deleter !== null));
-      if (this.deleter !== null) out.digest(this.deleter).u8(Number(this.isBetweenSteps));
+      this.#unfinished.write(out);
       for (const identity of this.waiting) out.digest(identity);
     }
     writeRecord(this.#entries, out.finish());

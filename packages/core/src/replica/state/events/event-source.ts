@@ -55,7 +55,7 @@ export class EventSource implements ReadSource {
   readonly topic: ReadTopic = ReadTopic.Events;
   readonly #log: EventLog;
   readonly #clients: EpochClients | undefined;
-  readonly #time: { readonly isDeleting: boolean } | undefined;
+  readonly #unfinished: { readonly isPending: boolean } | undefined;
   readonly #service: Pick<Service, "id" | "mayReadEvents">;
   /**
    * The number of the last event of the newest page. Pages for slower readers end at the same event, so that
@@ -66,11 +66,11 @@ export class EventSource implements ReadSource {
   constructor(
     log: EventLog,
     service: Pick<Service, "id" | "mayReadEvents">,
-    time?: { readonly isDeleting: boolean },
+    unfinished?: { readonly isPending: boolean },
     clients?: EpochClients,
   ) {
     this.#clients = clients;
-    this.#time = time;
+    this.#unfinished = unfinished;
     this.#log = log;
     this.#service = service;
   }
@@ -95,7 +95,7 @@ export class EventSource implements ReadSource {
     // The client or this replica has yet to enter the other's epoch.
     if (!this.#serves(audience)) return null;
     // A watch from the newest event must not begin between the steps of a deletion.
-    if (after === null && this.#time?.isDeleting === true) return null;
+    if (after === null && this.#unfinished?.isPending === true) return null;
     const question =
       after === null
         ? { type: "facts" as const, last: this.#log.count }

@@ -1,5 +1,5 @@
+import { joinBytes } from "../../../kernel/bytes.ts";
 import type { Digest } from "../../../kernel/ids.ts";
-import { joinBytes } from "../../../service/key-value/bytes.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";

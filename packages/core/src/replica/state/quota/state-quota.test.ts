@@ -117,9 +117,9 @@ test("an idle cluster compacts a history of level 4 to a lower retention in roun
   stage.agree(1_000);
   const both = [stage, store({ historyBytesKept: MIB }, { after: stage })];
   for (const each of both) {
-    expect(each.state.time.isAwaited).toBe(true);
+    expect(each.state.executor.rounds.isAwaited).toBe(true);
     each.agree(2_000);
-    expect(each.state.time.isAwaited).toBe(false);
+    expect(each.state.executor.rounds.isAwaited).toBe(false);
   }
   expect(both.map((each) => statusOf(each)?.bytes)).toEqual([
     expect.closeTo(1_250_000, -4),

@@ -3,10 +3,8 @@ import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
 import type { StateSize } from "../../../service/invocation.ts";
-import type { ChangeHistory, Retention } from "../../../service/key-value/change-history.ts";
-import { ETCD_LIMITS } from "../../../service/key-value/limits.ts";
-import { StoreDraft } from "../../../service/key-value/store-draft.ts";
 import type { Service } from "../../../service/service.ts";
+import type { KeptHistory, Retention, ServiceTraits } from "../../../service/traits/service-traits.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import { DISK_ROUND, readingOf } from "../../../wire/clock-reading.ts";
 import { Reader } from "../../../wire/reader.ts";
@@ -14,10 +12,11 @@ import { type Outcome, OutcomeCode } from "../../../wire/reply.ts";
 import type { Request } from "../../../wire/request.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { Writer } from "../../../wire/writer.ts";
+import { RETENTION_LIMITS } from "../retention/retention.ts";
 import type { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { AMPLE, DiskReports } from "./disk-reports.ts";
-import { type EntryChange, Journal, type MapKind } from "./journal.ts";
+import { type EntryChange, Journal } from "./journal.ts";
 import { Owners } from "./owners.ts";
 import { holdingsOf, type QuotaStatus } from "./quota-status.ts";
 import { SequenceShares } from "./sequence-shares.ts";
@@ -46,7 +45,7 @@ interface StateQuotaOptions extends AccountedParts {
   readonly hash: Hash;
   readonly hostKeys: readonly Digest[];
   readonly service: Service;
-  readonly isStore: boolean;
+  readonly traits: ServiceTraits;
   readonly shares: Shares;
 }
 
@@ -76,7 +75,6 @@ export class StateQuota implements DirectPart {
   /** Whether the service keeps its state in pages of its own, and not in the tree. */
   readonly isPaged: boolean;
   readonly #options: StateQuotaOptions;
-  readonly #kind: MapKind;
   readonly #quotaBytes: number;
   #tree!: StateTree;
   #serviceEntries!: WatchedEntries;
@@ -101,14 +99,12 @@ export class StateQuota implements DirectPart {
   #refusedCount = 0;
 
   constructor(options: StateQuotaOptions) {
-    const { parameters, service, isStore } = options;
+    const { parameters, service } = options;
     this.#options = options;
     this.disks = new DiskReports(options.hostKeys, options.faults.oneCorrect);
     this.isPaged = service.state.moveInto === undefined;
-    if (isStore) this.#kind = "store";
-    else this.#kind = service.state.background === undefined ? "other" : "collections";
     this.#quotaBytes = parameters.quotaBytes ?? UNLIMITED;
-    const own = { bytes: () => this.#serviceBytes, history: () => this.#storeDraft()?.history ?? null };
+    const own = { bytes: () => this.#serviceBytes, history: () => this.#history() };
     if (rulesOf(parameters).storageAccount) this.account = new StorageAccount(options, own, this.disks);
   }
 
@@ -173,7 +169,7 @@ export class StateQuota implements DirectPart {
   /** Whether more is stored than the retentions allow. */
   get needsTrim(): boolean {
     if (this.account?.needsTrim === true) return true;
-    const history = this.#storeDraft()?.history;
+    const history = this.#history();
     return history?.needsTrim(this.#retentionOf(history)) === true;
   }
 
@@ -263,7 +259,7 @@ export class StateQuota implements DirectPart {
     const journal = this.#journal;
     if (journal === null) return null;
     this.#journal = null;
-    const changes = journal.dataChanges(this.#kind);
+    const changes = journal.dataChanges(this.#options.traits);
     const share = this.#options.shares.of(caller);
     const reason =
       this.#lackFor(changes, eventBytes, scheduledBytes) ?? this.#lackOfShare(caller, share, changes);
@@ -280,29 +276,29 @@ export class StateQuota implements DirectPart {
   trim(): void {
     this.sequences?.endEntry();
     if (this.account !== undefined) this.#options.events.trim(this.account.limits.events);
-    const draft = this.#storeDraft();
-    if (draft?.history) draft.trimHistory(this.#retentionOf(draft.history));
+    const history = this.#history();
+    history?.trim(this.#retentionOf(history));
   }
 
-  /** A store without events has no history, which spares plain stores the lookup. */
-  #storeDraft(): StoreDraft | null {
-    const { events, parameters } = this.#options;
-    if (this.#kind !== "store" || this.#records === null || events.count === 0) return null;
-    return new StoreDraft(this.#serviceEntries, 0, { featureLevel: parameters.featureLevel });
+  /** A service without events has no history, which spares it the lookup. */
+  #history(): KeptHistory | null {
+    const { events, traits } = this.#options;
+    if (this.#records === null || events.count === 0) return null;
+    return traits.historyIn?.(this.#serviceEntries) ?? null;
   }
 
-  #retentionOf(history: ChangeHistory): Retention {
+  #retentionOf(history: KeptHistory): Retention {
     if (this.account !== undefined) return this.account.retentionOf(history);
-    const { historyBytesKept, compactedBytesKept } = ETCD_LIMITS;
-    const room = Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) + history.chunks.storedBytes;
+    const { historyBytesKept, compactedBytesKept } = RETENTION_LIMITS;
+    const room = Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) + history.storedBytes;
     const bytesKept = this.#options.parameters.historyBytesKept ?? Math.min(historyBytesKept, room / 2);
     return { bytesKept, compactedBytesKept };
   }
 
   #countedBytes(withHistory: boolean): number {
-    const history = this.#storeDraft()?.history;
+    const history = this.#history();
     if (!history) return this.#serviceBytes;
-    return this.#serviceBytes - history.chunks.storedBytes + (withHistory ? history.countedBytes : 0);
+    return this.#serviceBytes - history.storedBytes + (withHistory ? history.countedBytes : 0);
   }
 
   #activate(): void {
@@ -335,8 +331,9 @@ export class StateQuota implements DirectPart {
       (sum, each) => sum + Math.sign(each.bytesAfter) - Math.sign(each.bytesBefore),
       0,
     );
-    // The events of a deletion are not refused, nor is the event with which a read makes the store keep revisions.
-    const isExempt = added < 0 || (this.#kind === "store" && changes.every((each) => each.bytesAfter === 0));
+    // The events of a deletion are not refused.
+    const isExempt =
+      added < 0 || (!this.#options.traits.countsLoneEvents && changes.every((each) => each.bytesAfter === 0));
     return this.#lackOfRoom(growth, isExempt ? 0 : eventBytes, 0, added < 0 ? 0 : scheduledBytes);
   }
 
@@ -346,8 +343,7 @@ export class StateQuota implements DirectPart {
    */
   #lackOfRoom(growth: number, eventBytes: number, unwritten: number, scheduledBytes: number): string | null {
     // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
-    const keepsHistory =
-      this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#storeDraft()?.history);
+    const keepsHistory = this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#history());
     const grows = growth > 0 || (keepsHistory && eventBytes > 0);
     if (grows && this.#countedBytes(keepsHistory) + unwritten > this.#quotaBytes) {
       const remedy = keepsHistory ? "compact the history" : "delete data";

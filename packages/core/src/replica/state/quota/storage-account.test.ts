@@ -54,8 +54,8 @@ function onDisks(stage: Stage, capacity: number): Stage {
 /** Runs the rounds of an idle cluster, and returns their number. */
 function settle(stage: Stage): number {
   let rounds = 0;
-  for (; stage.state.time.hasBackgroundWork && rounds < 100; rounds += 1) stage.agree(1_000);
-  expect(stage.state.time.hasBackgroundWork).toBe(false);
+  for (; stage.state.executor.rounds.hasPacedWork && rounds < 100; rounds += 1) stage.agree(1_000);
+  expect(stage.state.executor.rounds.hasPacedWork).toBe(false);
   return rounds;
 }
 

@@ -1,6 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Parameters } from "../../../parameters.ts";
-import type { ChangeHistory, Retention } from "../../../service/key-value/change-history.ts";
+import type { KeptHistory, Retention } from "../../../service/traits/service-traits.ts";
 import type { ClientTable } from "../clients/client-table.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { KeyTable } from "../idempotency/key-table.ts";
@@ -38,7 +38,7 @@ export interface AccountedParts {
 interface ServicePart {
   /** The size of the service's state with the store's history. */
   bytes(): number;
-  history(): ChangeHistory | null;
+  history(): KeptHistory | null;
 }
 
 /**
@@ -108,7 +108,7 @@ export class StorageAccount {
     const log = Math.min(RETENTION_LIMITS.logBytesMax, parameters.retention?.log ?? Number.POSITIVE_INFINITY);
     return {
       events,
-      storedHistoryBytes: () => this.#service.history()?.chunks.storedBytes ?? 0,
+      storedHistoryBytes: () => this.#service.history()?.storedBytes ?? 0,
       measure: () => {
         const [{ data, history, compacted }, kept] = [this.#measure(), this.limits];
         const limits = { events: kept.events, history: this.#inQuota(kept.history, data), log };
@@ -129,9 +129,9 @@ export class StorageAccount {
     return { replyBytes: clients.replyBytesOf(identity), idempotencyBytes: keys.bytesOf(identity) };
   }
 
-  retentionOf({ chunks }: ChangeHistory): Retention {
+  retentionOf({ storedBytes }: KeptHistory): Retention {
     const { history, compacted } = this.limits;
-    const dataBytes = this.#service.bytes() - chunks.storedBytes;
+    const dataBytes = this.#service.bytes() - storedBytes;
     return { bytesKept: this.#inQuota(history, dataBytes), compactedBytesKept: compacted };
   }
 
@@ -145,7 +145,7 @@ export class StorageAccount {
   #measure(): Usage {
     const { clients, events, keys, schedule } = this.#parts;
     const changes = this.#service.history();
-    const [stored, history] = [changes?.chunks.storedBytes ?? 0, changes?.countedBytes ?? 0];
+    const [stored, history] = [changes?.storedBytes ?? 0, changes?.countedBytes ?? 0];
     return {
       data: this.#service.bytes() - stored,
       history,

@@ -1,5 +1,4 @@
 import { DEFAULT_RETENTION, type Parameters } from "../../../parameters.ts";
-import { ETCD_LIMITS } from "../../../service/key-value/limits.ts";
 import { KEPT_BYTES_MAX } from "./kept-replies.ts";
 import { KEY_LIMITS } from "./key-limits.ts";
 
@@ -14,6 +13,13 @@ export const RETENTION_LIMITS = {
   marginBytesMax: 536_870_912,
   /** Shares count the requests in this much of the log, unless its retention is lower: 512 MiB. */
   logBytesMax: 536_870_912,
+  /**
+   * The default of the parameter `historyBytesKept`, while the quota and the disks have twice this room: 1
+   * GiB.
+   */
+  historyBytesKept: 1_073_741_824,
+  /** The newest compacted changes stay stored up to this size, outside the quota: 32 MiB. */
+  compactedBytesKept: 33_554_432,
 } as const;
 
 /** The log stores an eighth more than its retention, and the writers' shares up to a quarter. */
@@ -44,8 +50,8 @@ export function configuredLimits(parameters: Partial<Parameters>): Limits {
   return {
     // `destiny init` writes the default into the genesis.
     events: retention.events ?? (events === DEFAULT_RETENTION.eventBytesKept ? inQuota(events) : events),
-    history: parameters.historyBytesKept ?? ETCD_LIMITS.historyBytesKept,
-    compacted: retention.compacted ?? inQuota(ETCD_LIMITS.compactedBytesKept),
+    history: parameters.historyBytesKept ?? RETENTION_LIMITS.historyBytesKept,
+    compacted: retention.compacted ?? inQuota(RETENTION_LIMITS.compactedBytesKept),
     replies: retention.replies ?? inQuota(KEPT_BYTES_MAX),
     idempotency: retention.idempotency ?? 2 * KEY_LIMITS.shareBytesMax,
   };

@@ -1,6 +1,7 @@
+import { joinBytes } from "../../../kernel/bytes.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { LIMITS } from "../../../wire/limits.ts";
-import { contains, joinBytes, NO_BYTES } from "../bytes.ts";
+import { contains, NO_BYTES } from "../bytes.ts";
 import type { ChangeHistory } from "../change-history.ts";
 import { type PastChange, REPLACED_BYTES, type Replaced } from "../history-records.ts";
 import { CHOSEN_ID_BYTES } from "../lease-id.ts";

@@ -1,8 +1,8 @@
 import { isUtf8 as isUtf8OfNode } from "node:buffer";
 import { expect, test } from "vitest";
+import { compareBytes } from "../../../kernel/bytes.ts";
 import { unlessMalformed } from "../../../wire/reader.ts";
 import { isUtf8 } from "../../../wire/utf8.ts";
-import { compareBytes } from "../bytes.ts";
 import { checkStoredKey, fromStoredKey, toStoredKey } from "./stored-key.ts";
 
 const BYTES = [0, 1, 2, 0xa0, 0xc2, 0xe0, 0xfe, 0xff];

@@ -1,4 +1,4 @@
-import { joinBytes } from "@destiny/core/service/key-value/bytes";
+import { joinBytes } from "@destiny/core/kernel/bytes";
 import type { EtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import type { EtcdAnswer, EtcdResult, WholeChange } from "@destiny/core/service/key-value/etcd/results";
 import { ofType } from "../../store/ask-store.ts";

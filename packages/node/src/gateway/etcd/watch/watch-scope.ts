@@ -1,6 +1,7 @@
+import { joinBytes } from "@destiny/core/kernel/bytes";
 import { passes } from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
-import { type Interval, intervalOfPrefix, joinBytes } from "@destiny/core/service/key-value/bytes";
+import { type Interval, intervalOfPrefix } from "@destiny/core/service/key-value/bytes";
 
 /** What a feed reads: the changes of one key or one prefix, with or without previous values. */
 export interface Scope extends EventFilter {

@@ -1,4 +1,4 @@
-import { compareBytes } from "@destiny/core/service/key-value/bytes";
+import { compareBytes } from "@destiny/core/kernel/bytes";
 import type { AddressShares } from "../../http/address-shares.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";

@@ -1,7 +1,12 @@
-import { retryMillisOf } from "../../service/collections/errors.ts";
-import { readFailure } from "../../service/failure-details.ts";
-import { readRefusal } from "../../service/key-value/refusal.ts";
-import { type Outcome, OutcomeCode } from "../../wire/reply.ts";
+import { type Outcome, OutcomeCode, sameBytes } from "../../wire/reply.ts";
+import { retryMillisOf } from "../collections/errors.ts";
+import { readFailure } from "../failure-details.ts";
+import { readRefusal } from "../key-value/refusal.ts";
+import { isStoreRequest } from "../key-value/requests.ts";
+import { encodeResult } from "../key-value/results.ts";
+
+/** The store's answer to a request that it has not executed, because it is still building its index. */
+const INDEXING = encodeResult({ type: "indexing" });
 
 /**
  * The texts with which replicas refuse a command that finds no room among the deferred requests or the
@@ -25,4 +30,11 @@ export function isTemporaryRefusal(outcome: Outcome): boolean {
     readRefusal(text)?.code === "LIMIT_EXCEEDED" ||
     NO_ROOM.test(text)
   );
+}
+
+/** Whether the outcome is a temporary refusal, or a result that asks for the command again. */
+export function isTemporary(outcome: Outcome, command: Uint8Array): boolean {
+  return outcome.ok
+    ? isStoreRequest(command) && sameBytes(outcome.result, INDEXING)
+    : isTemporaryRefusal(outcome);
 }

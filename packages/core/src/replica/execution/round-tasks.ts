@@ -1,0 +1,151 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
+import type { Delivery } from "../../ordering/orderer.ts";
+import type { KeyTable } from "../state/idempotency/key-table.ts";
+import { runDueCommands, runSteps, type ScheduledParts } from "./run-scheduled.ts";
+import { Ending } from "./time/agreed-time.ts";
+import type { RoundTask } from "./time/rounds.ts";
+
+interface Delivered {
+  readonly delivery: Delivery;
+}
+
+/** The parts of a replica on which the tasks work. */
+export interface TaskParts extends ScheduledParts {
+  readonly keys: KeyTable;
+  readonly epoch?: { readonly hasEnded: boolean } | undefined;
+  /** Counts a step, which brings the next checkpoint nearer. */
+  readonly onStep: () => void;
+}
+
+/** Continues deferred requests. */
+interface Requests<Entry> {
+  resumeAll(entry: Entry): void;
+  runTurn(identity: Digest, entry: Entry): void;
+}
+
+/**
+ * All work of rounds, in the order in which it runs. That order is replicated behaviour. Requests follow the
+ * scheduled commands, so a request sees the effects of all commands that were due at its time; only checks
+ * of leases may be left for later rounds.
+ */
+export function roundTasks<Entry extends Delivered>(
+  parts: TaskParts,
+  requests: Requests<Entry>,
+): RoundTask<Entry>[] {
+  const hasBackground = parts.operations.traits.hasBackgroundWork || rulesOf(parts.parameters).storageAccount;
+  return [
+    keyExpiry(parts),
+    hasBackground && conversions(parts),
+    commandSteps(parts),
+    scheduledCommands(parts),
+    deferredRequests(parts, requests),
+    workTurns(parts, requests),
+    hasBackground && trimming(parts),
+  ].filter((task) => task !== false);
+}
+
+function keyExpiry({ keys, time }: TaskParts): RoundTask<unknown> {
+  return {
+    hasWork: () => !keys.isEmpty,
+    due: (reading) => time.millisUntil(keys.dueTime(time.serviceTime), reading),
+    needsClocks: () => true,
+    after: Ending.RoundWithTime,
+    step: () => keys.advance(time.serviceTime),
+  };
+}
+
+/** Converts and indexes the entries of collections (docs/adr/background-steps.md). */
+function conversions({ service, epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
+  // After the end of an epoch, the service's state may be that of the next version.
+  const hasWork = (): boolean => epoch?.hasEnded !== true && service.state.background?.isPending() === true;
+  return {
+    hasWork,
+    due: "paced",
+    after: Ending.Round,
+    step() {
+      const converts = hasWork();
+      if (converts) service.state.background?.step();
+      // A round counts one step for conversions and trimming together.
+      if (converts || quota?.needsTrim === true) onStep();
+    },
+  };
+}
+
+function commandSteps(parts: TaskParts): RoundTask<Delivered> {
+  const { unfinished, operations, onStep } = parts;
+  return {
+    hasWork: () => unfinished.isPending,
+    due: () => 0,
+    pausesLeases: () => unfinished.isBetweenSteps,
+    after: Ending.Round,
+    step({ delivery }) {
+      // The work of these steps also counts against the round's limit for scheduled commands.
+      operations.work.units = 0;
+      parts.quota?.sequences?.begin();
+      if (runSteps(parts, delivery)) onStep();
+    },
+  };
+}
+
+function scheduledCommands(parts: TaskParts): RoundTask<Delivered> {
+  const { time } = parts;
+  const { commands, leaseTime } = time;
+  return {
+    hasWork: () => time.scheduled > 0,
+    due(reading) {
+      const { dueTime } = commands;
+      if (leaseTime === undefined) return time.millisUntil(dueTime, reading);
+      return commands.hasDue ? 0 : time.millisUntil(Math.min(dueTime, leaseTime.nextRound(dueTime)), reading);
+    },
+    needsClocks: () => true,
+    isBehind: () => commands.hasDue,
+    holdsTime: () => commands.holdsTime,
+    after: Ending.Round,
+    step: ({ delivery }) => runDueCommands(parts, delivery),
+  };
+}
+
+function deferredRequests<Entry>(
+  { time, turns, unfinished }: TaskParts,
+  requests: Requests<Entry>,
+): RoundTask<Entry> {
+  return {
+    hasWork: () => time.deferred.size > 0,
+    due: () => 0,
+    needsClocks() {
+      const hasOtherCause = (turns?.waiting.size ?? 0) > 0 || unfinished.isPending;
+      return !hasOtherCause || [...time.deferred.all()].some(({ needsTime }) => needsTime);
+    },
+    holdsTime() {
+      const oldest = time.deferred.oldestExcept(turns?.waiting);
+      return oldest !== undefined && oldest.round <= time.agreedRound;
+    },
+    after: Ending.Round,
+    step(entry) {
+      if (!time.commands.holdsTime) requests.resumeAll(entry);
+    },
+  };
+}
+
+/** A request that waits for a turn is deferred, and so asks for rounds. */
+function workTurns<Entry>({ turns }: TaskParts, requests: Requests<Entry>): RoundTask<Entry> {
+  return {
+    hasWork: () => turns !== undefined && turns.waiting.size > 0,
+    due: "never",
+    after: Ending.Entry,
+    step(entry) {
+      if (this.hasWork()) turns?.giveTurns((identity) => requests.runTurn(identity, entry));
+    },
+  };
+}
+
+/** Frees events and history beyond their retentions. */
+function trimming({ epoch, quota }: TaskParts): RoundTask<unknown> {
+  return {
+    hasWork: () => epoch?.hasEnded !== true && quota?.needsTrim === true,
+    due: "paced",
+    after: Ending.Entry,
+    step: () => quota?.trim(),
+  };
+}

@@ -1,0 +1,53 @@
+import type { Rules } from "../../kernel/rules.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { KeyValue } from "../key-value.ts";
+import type { Service } from "../service.ts";
+import type { CommandSteps, KeptHistory, ServiceTraits } from "../traits/service-traits.ts";
+import { RESERVED } from "./bytes.ts";
+import { earlyCheckOf } from "./early-check.ts";
+import { DELETION_LIMITS, LEASE_LIMITS } from "./limits.ts";
+import { DELETION_KEY, DELETION_STEP_TAG } from "./pending-deletion.ts";
+import { StoreDraft } from "./store-draft.ts";
+
+/** The traits in which the store differs from other services. */
+export function storeTraits(service: Service, rules: Rules): Partial<ServiceTraits> {
+  const deletion: CommandSteps = {
+    command: Uint8Array.of(DELETION_STEP_TAG),
+    roundWork: DELETION_LIMITS.roundWork,
+    unfinishedKey: DELETION_KEY,
+  };
+  return {
+    clock: clockOf(rules),
+    largeBytesMax: rules.largeValues ? LIMITS.largeBytesMax : undefined,
+    // Each lease has one check. The store's own limit must be reached first, also beside checks that a
+    // lower level has left.
+    scheduledMax: rules.largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined,
+    hasPureQueries: true,
+    hasBackgroundWork: true,
+    steps: rules.workLimits ? deletion : undefined,
+    isData: (key) => key[0] !== RESERVED,
+    // A read emits an event when it makes the store keep revisions.
+    countsLoneEvents: false,
+    historyIn: (entries) => historyOf(new StoreDraft(entries, 0, { featureLevel: rules.level })),
+    earlyCommandOf: (scheduled, isRemoved) =>
+      earlyCheckOf(scheduled, isRemoved ? "expireNow" : "expireIfForbidden"),
+    isImporting: () => service instanceof KeyValue && service.isImporting,
+  };
+}
+
+function historyOf(draft: StoreDraft): KeptHistory | null {
+  const { history } = draft;
+  return (
+    history && {
+      storedBytes: history.chunks.storedBytes,
+      countedBytes: history.countedBytes,
+      needsTrim: (retention) => history.needsTrim(retention),
+      trim: (retention) => draft.trimHistory(retention),
+    }
+  );
+}
+
+function clockOf(rules: Rules): ServiceTraits["clock"] {
+  if (rules.leaseTime) return "lease";
+  return rules.elapsedTime ? "elapsed" : "agreed";
+}

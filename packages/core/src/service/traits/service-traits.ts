@@ -1,0 +1,72 @@
+import type { Entries } from "../../state-tree/state-tree.ts";
+import type { Outcome } from "../../wire/reply.ts";
+
+/** How the replica continues a command that has called `Invocation.requestStep`. */
+export interface CommandSteps {
+  /** The command that runs one step. It requests the next step, if there is one. */
+  readonly command: Uint8Array;
+  /** A round begins no further step after this many units of work. */
+  readonly roundWork: number;
+  /** While the service's state has this key, its entries show a half-done command and must not be proven. */
+  readonly unfinishedKey: Uint8Array;
+}
+
+/** How much of the history stays. */
+export interface Retention {
+  readonly bytesKept: number;
+  /**
+   * The newest compacted changes stay stored up to this size, for the watches and ranges that are under way.
+   */
+  readonly compactedBytesKept: number;
+}
+
+/** The past changes that a service keeps among its entries. It is valid until those entries change. */
+export interface KeptHistory {
+  readonly storedBytes: number;
+  /** The part of `storedBytes` that is not compacted. */
+  readonly countedBytes: number;
+  needsTrim(retention: Retention): boolean;
+  /** Frees a bounded part of what exceeds the retention. */
+  trim(retention: Retention): void;
+}
+
+/**
+ * What the replica does differently for the store, for collections and for other services, at one feature
+ * level. Traits decide results, so a change needs a feature level.
+ */
+export interface ServiceTraits {
+  /**
+   * The time that the service reads and schedules by. Steps of the clocks do not change the `elapsed` time,
+   * and the `lease` time also leaves out outages.
+   */
+  readonly clock: "agreed" | "elapsed" | "lease";
+  /** Replaces the usual limits on the size of an operation, a result and an event. */
+  readonly largeBytesMax?: number | undefined;
+  /** Replaces the usual limit on one client's scheduled commands. */
+  readonly scheduledMax?: number | undefined;
+  /** Whether no query can change the state. Otherwise every replica must run each query. */
+  readonly hasPureQueries: boolean;
+  /** Whether the service can need rounds for conversions or to free its history. */
+  readonly hasBackgroundWork: boolean;
+  readonly steps?: CommandSteps | undefined;
+  /** Whether an entry is users' data. The quota refuses no growth of others, which a deletion or a read may cause. */
+  isData(key: Uint8Array): boolean;
+  /** Whether the quota can refuse the events of a command that stores no data. */
+  readonly countsLoneEvents: boolean;
+  /** Null if the service keeps no history yet. */
+  historyIn?(entries: Entries): KeptHistory | null;
+  /** Whether a repeat of the command under its idempotency key executes again. */
+  isTemporary(outcome: Outcome, command: Uint8Array): boolean;
+  /** After how long a scheduled command with this outcome runs again; undefined if it does not. */
+  retryMillisOf(outcome: Outcome): number | undefined;
+  /**
+   * The command that runs at once in place of a scheduled one whose caller is removed or loses a right; null
+   * if the scheduled command stays.
+   */
+  readonly earlyCommandOf?: (scheduled: Uint8Array, isRemoved: boolean) => Uint8Array | null;
+  /** Whether an import has closed the service to other calls. */
+  isImporting?(): boolean;
+}
+
+/** An operation has changed nothing, and must run again after the last step of an unfinished command. */
+export class StepsPending extends Error {}
