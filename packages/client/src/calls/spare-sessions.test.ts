@@ -1,6 +1,7 @@
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { expect, test } from "vitest";
 import type { Executed } from "../proofs/verified-reply.ts";
+import type { ExecuteOptions } from "./bundler.ts";
 import { SpareSessions } from "./spare-sessions.ts";
 
 const MAIN = -1;
@@ -14,13 +15,16 @@ function stage(replicas = 7) {
       this.stop = () => timers.clear();
     }
   }
-  const sent = new Map<number, { answer(): void; fail(error: Error): void }>();
+  const sent = new Map<
+    number,
+    { answer(): void; fail(error: Error): void; signal: AbortSignal | undefined }
+  >();
   const state = { coordinator: 5, mayRepeat: true, closed: [] as number[] };
   const open = (position: number) => ({
     close: () => void state.closed.push(position),
-    execute: () =>
+    execute: (_: Uint8Array, { signal }: ExecuteOptions) =>
       new Promise<Executed>((resolve, fail) => {
-        sent.set(position, { answer: () => resolve({ position } as Executed), fail });
+        sent.set(position, { answer: () => resolve({ position } as Executed), fail, signal });
       }),
   });
   const source = { coordinator: () => state.coordinator, replicas: () => replicas, open };
@@ -68,4 +72,14 @@ test("a connection keeps at most three further sessions, and closes them", async
   expect(state.closed).toEqual([1, 2]);
   sessions.close();
   expect(state.closed).toEqual([1, 2, 3, 4, 5]);
+});
+
+test("the repeats have a signal of their own, which cancels them when the call ends", async () => {
+  const { sent, callLate } = stage();
+  const call = callLate();
+  const aborted = () => [6, 0, 1].map((replica) => sent.get(replica)?.signal?.aborted);
+  expect(aborted()).toEqual([false, false, false]);
+  sent.get(MAIN)?.answer();
+  await call;
+  expect(aborted()).toEqual([true, true, true]);
 });

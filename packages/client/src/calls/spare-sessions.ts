@@ -44,12 +44,15 @@ export class SpareSessions {
     if (mayRepeat === undefined) return first;
 
     let countdowns: { stop(): void }[] = [];
+    // The caller's signal ends the repeats through the main call, so it gets no further listeners.
+    let repeats: AbortController | undefined;
     const tried: ReplicaId[] = [];
     const repeated = new Promise<Executed>((resolve) => {
       const repeat = (): void => {
         if (!mayRepeat() || options.receipt?.isWanted === true) return;
+        repeats ??= new AbortController();
         this.#spareBesides(tried)
-          ?.execute(operation, options)
+          ?.execute(operation, { ...options, signal: repeats.signal })
           .then((executed) => mayRepeat() && resolve(executed))
           .catch(() => undefined);
       };
@@ -57,6 +60,7 @@ export class SpareSessions {
     });
     return Promise.race([first, repeated]).finally(() => {
       for (const countdown of countdowns) countdown.stop();
+      repeats?.abort();
     });
   }
 
