@@ -158,3 +158,15 @@ test("f peers cannot raise the round trip, and closed connections do not lower i
   for (const peer of [1, 2]) Object.assign(of(peer), { isUp: false, roundTrip: 0 });
   expect(roundTrip()).toBe(100_000);
 });
+
+test("f peers cannot raise the load delay, and only to 2 s while another link is down", () => {
+  const { transit, of, secondsWhile } = stage();
+  const loadDelay = (): number => {
+    secondsWhile(0, () => transit.isCrowded);
+    return transit.loadDelay;
+  };
+  for (const peer of [1, 2]) Object.assign(of(peer), { roundTrip: 60e6, loadDelay: 59e6 });
+  expect(loadDelay()).toBe(0);
+  of(3).isUp = false;
+  expect(loadDelay()).toBe(2e6);
+});

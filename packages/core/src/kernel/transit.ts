@@ -143,7 +143,7 @@ export class Transit {
     const connected = states.filter(({ isUp }) => isUp);
     const roundTrips = connected.map(({ roundTrip }) => roundTrip);
     const queueDelays = states.map((link) => Math.max(0, link.queueDelay - link.roundTrip));
-    const loadDelay = this.#confirmed(connected.map((link) => link.loadDelay ?? 0));
+    const loadDelay = Math.min(ROUND_TRIP_MAX, this.#confirmed(connected.map((link) => link.loadDelay ?? 0)));
     this.loadDelay = Math.max(loadDelay, (this.loadDelay * RATE_MICROS) / (RATE_MICROS + elapsed));
     const queueDelay = Math.min(QUEUE_DELAY_MAX, this.#confirmed(queueDelays));
     this.roundTrip = Math.min(ROUND_TRIP_MAX, this.#confirmed(roundTrips));
