@@ -73,7 +73,7 @@ The fourth table shows what the disks hold, and the limits in force, which desti
 changes. Its last four lines are files, each of the replica that has the most.
 While a share is set, a fifth table shows what each client holds.
 
-With external signers, a fifth table has a line for each signer:
+With external signers, a further table has a line for each signer:
   boot epoch  that of the admitted signer, for destiny signer approve --replaces
   tier        T0 is embedded, T1 a child process of a version before 0.4.0, T2 external,
               T3 has its keys in memory only. The signer reports its own tier, which is no proof
