@@ -14,10 +14,12 @@ const built = (path: string): URL => new URL(`../packages/${path}.js`, import.me
 function resultOf(body: string): unknown {
   const program = `
     import { collection, defineService } from "${built("destiny/dist/index")}";
-    import { guardService, hardenProcess } from "${built("node/dist/service/guard-service")}";
+    import { hardenWhenShared, shareBuiltIns } from "${built("node/dist/service/guard-process")}";
+    import { guardService } from "${built("node/dist/service/guard-service")}";
     const run = (state, args, context) => { ${body} };
     const defined = defineService({ name: "s", collections: { notes: collection() }, commands: { run } });
-    hardenProcess();
+    hardenWhenShared();
+    shareBuiltIns();
     const service = guardService(defined.create(), { featureLevel: 3 }, () => undefined);
     process.stdout.write(service.apply(defined.command("run", { list: [1] })));`;
   const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {

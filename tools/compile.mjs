@@ -7,6 +7,7 @@ import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { isAbsolute, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
+import { bundleRealm } from "./bundle-realm.mjs";
 import { SHIPPED } from "./shipped-packages.mjs";
 
 const PACKAGES = fileURLToPath(new URL("../packages", import.meta.url));
@@ -51,11 +52,14 @@ const licenceOf = (name) =>
 const pathOf = (id) => relative(PACKAGES, id).replaceAll(sep, posix.sep);
 const outputOf = (path) => path.replace("/src/", "/dist/").replace(/\.ts$/, "");
 
-/** The source files of a package. The files for browsers are bundled by packages/destiny/bundle-browser.mjs. */
+/** The files that packages/destiny/bundle-browser.mjs and bundle-realm.mjs compile. */
+const BUNDLED = /^(destiny\/src\/browser|node\/src\/service\/realm\/inside)\//;
+
+/** The source files of a package. */
 function sourcesOf(name) {
   return readdirSync(join(PACKAGES, name, "src"), { recursive: true })
     .map((file) => `${name}/src/${file.replaceAll(sep, posix.sep)}`)
-    .filter((path) => /(?<!\.test|\.d)\.ts$/.test(path) && !path.startsWith("destiny/src/browser/"));
+    .filter((path) => /(?<!\.test|\.d)\.ts$/.test(path) && !BUNDLED.test(path));
 }
 
 /** The ids of the modules that these files import, directly or indirectly. */
@@ -106,7 +110,7 @@ const ownUrl = {
 function chunkFileOf({ name, moduleIds }) {
   if (name.includes("/")) return `${name}.js`;
   // The bundler asks for a name for the chunk of its own helpers, also when that chunk is empty.
-  if (moduleIds.length === 0) return `core/dist/${name}.js`;
+  if (moduleIds.every((id) => !isAbsolute(id))) return `core/dist/${name}.js`;
   return `${outputOf(pathOf(moduleIds.at(-1)))}-shared.js`;
 }
 
@@ -134,6 +138,8 @@ const { output } = await build({
     codeSplitting: { groups: [{ name: mergedFileOf }], includeDependenciesRecursively: false },
   },
 });
+
+await bundleRealm();
 
 // Files of sources that were deleted or renamed would otherwise be packed.
 const written = new Set(output.map(({ fileName }) => fileName));

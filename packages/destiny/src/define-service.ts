@@ -28,6 +28,7 @@ import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/even
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { Compatibility, Signatures } from "@destiny/core/service/versions/from-previous";
+import { revertedDefinition } from "@destiny/core/service/versions/reverted-definition";
 import { withVersion } from "@destiny/core/service/versions/version-tag";
 import type { Call } from "./call.ts";
 import type { Connection } from "./connection.ts";
@@ -170,18 +171,10 @@ export function revertTo<Commands, Queries, Events, State, Old, Before = unknown
   reversion: Reversion<Old, State, Before, Signatures<Commands, Queries, Events>>,
 ): Service<Commands, Queries, Events, State> {
   checkOptionNames(reversion, REVERSION_NAMES, (message) => new TypeError(`revertTo: ${message}`));
-  const { version, previous, convert, convertEach, repairEach, fromPrevious, unversioned } = reversion;
-  const definition = definitions.get(earlier);
-  if (definition === undefined) throw new TypeError("revertTo takes what defineService returns");
-  if (version === undefined || previous === undefined)
-    throw new TypeError('revertTo needs version and previous, such as { version: "3", previous: v2 }');
-  const form = previous.succession?.form;
-  const kept = form?.kind === "collections" ? form.names.map((name) => [name, {}]) : [];
-  const collections = "collections" in definition && {
-    collections: { ...Object.fromEntries(kept), ...definition.collections },
-  };
-  const own = { version, previous, convert, convertEach, repairEach, fromPrevious, unversioned };
-  return callableService({ ...definition, ...collections, ...own } as never, earlier.contract) as never;
+  return callableService(
+    revertedDefinition(definitions.get(earlier), reversion as never),
+    earlier.contract,
+  ) as never;
 }
 
 /** The arguments, if they are as many as a function of a service takes. */

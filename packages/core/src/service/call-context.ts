@@ -4,13 +4,13 @@ import { agreedRandom } from "./agreed-random.ts";
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { NamedCommandContext } from "./context.ts";
+import { StateOutsideCommandError } from "./data-errors.ts";
 import { NO_READERS, readersOf } from "./event-readers.ts";
 import { freezeClass } from "./freeze-class.ts";
 import type { StateRules } from "./held-state.ts";
 import { cancelThrough, type Invocation } from "./invocation.ts";
 import { copyData, encodeData, encodeWrapped } from "./plain-data.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
-import { StateOutsideCommandError } from "./transaction.ts";
 import { withVersion } from "./versions/version-tag.ts";
 
 /**

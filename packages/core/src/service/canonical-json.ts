@@ -1,5 +1,6 @@
 import { DecodeError } from "../wire/reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
+import { PLAIN_PROTOTYPES, PlainDataError, type Step } from "./data-errors.ts";
 
 /** Plain data: the values that survive encoding as JSON and decoding unchanged. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
@@ -7,28 +8,7 @@ export type Json = null | boolean | number | string | readonly Json[] | { readon
 /** Plain data whose objects may also have members that are `undefined`. Such members are dropped. */
 export type JsonInput = Json | readonly JsonInput[] | { readonly [key: string]: JsonInput | undefined };
 
-/**
- * Thrown for a value that is not plain data, and for a forbidden operation on the state. The message is equal
- * at all replicas, so a reply may contain it.
- */
-export class PlainDataError extends TypeError {
-  override readonly name = "PlainDataError";
-  readonly #path: Step[] = [];
-
-  /** The keys and indexes that lead from the checked value to the refused one. Empty for any other error. */
-  static pathOf(error: unknown): readonly Step[] {
-    return error instanceof PlainDataError ? error.#path : [];
-  }
-
-  /** Notes that an error arose in the member or item `step`, and returns the error. */
-  static within(step: Step, error: unknown): unknown {
-    if (error instanceof PlainDataError) error.#path.unshift(step);
-    return error;
-  }
-}
-
-/** A key of an object, or an index of a list. */
-export type Step = string | number;
+export { PlainDataError, type Step };
 
 /** The maximum depth to which lists and objects may be nested. */
 const DEPTH_MAX = 64;
@@ -153,8 +133,13 @@ function stringifyList(list: readonly unknown[], depth: number, dropsUndefined: 
 
 function checkContainer(value: object, depth: number): void {
   if (depth >= DEPTH_MAX) throw new PlainDataError(`more than ${DEPTH_MAX} levels are not plain data`);
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== Array.prototype && prototype !== null) {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (
+    prototype !== Object.prototype &&
+    prototype !== Array.prototype &&
+    prototype !== null &&
+    !PLAIN_PROTOTYPES.has(prototype)
+  ) {
     throw new PlainDataError("an instance of a class is not plain data");
   }
   if (Object.getOwnPropertySymbols(value).length > 0) {

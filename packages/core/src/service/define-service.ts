@@ -264,6 +264,7 @@ export function buildService(
     contract,
     allow,
     create: () => Object.assign(new TypedService(id, parts), { allow }),
+    lendFunctions: (service) => (service as TypedService<object>).useFunctions(parts, form),
     previous: definition.previous,
     succession: { form, convert: definition.convert },
   };

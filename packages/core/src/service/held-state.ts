@@ -1,6 +1,7 @@
 import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../kernel/rules.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
+import type { LayoutRules } from "./collections/layout-rules.ts";
 import type { InheritedMembers } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { copyData } from "./plain-data.ts";
@@ -18,6 +19,8 @@ export interface HeldState<State> {
   rules: StateRules;
   /** Throws a `ConfigurationError` if the state's declarations need a higher feature level. */
   setFeatureLevel?(featureLevel: number): void;
+  /** Takes the key functions, conversions or serialization of an equal definition. */
+  useFunctions?(functions: StateFunctions): void;
   /** Runs a command. If it throws, the state is as it was before. */
   change<Result>(
     run: (state: State) => Result,
@@ -26,6 +29,12 @@ export interface HeldState<State> {
   ): Result;
   /** Runs a query. */
   read<Result>(run: (state: State) => Result, invocation?: Invocation, inherited?: InheritedMembers): Result;
+}
+
+/** The functions of a definition that its state calls. */
+export interface StateFunctions {
+  readonly rules?: LayoutRules | undefined;
+  readonly snapshots?: Snapshots<object>;
 }
 
 /** The rules of a state that depend on the feature level. */
@@ -108,7 +117,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
     view: (): StateView => ({ form: "custom", value: this.#snapshots.restore(copyOf(this.#bytes)) }),
   });
-  readonly #snapshots: Snapshots<State>;
+  #snapshots: Snapshots<State>;
   rules: StateRules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
   #bytes: Uint8Array = new Uint8Array(0);
   #state!: State;
@@ -119,6 +128,10 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
     if (initial === undefined) return;
     this.#bytes = snapshots.snapshot(initial());
     this.#state = snapshots.restore(copyOf(this.#bytes));
+  }
+
+  useFunctions({ snapshots }: StateFunctions): void {
+    this.#snapshots = snapshots as unknown as Snapshots<State>;
   }
 
   change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {

@@ -57,6 +57,8 @@ export interface Invocation {
   readonly clientName?: string | undefined;
   /** Whether the replica runs the operation because an earlier command scheduled it. */
   readonly isScheduled: boolean;
+  /** Whether all replicas run the operation at the same position. False for a query outside the order. */
+  readonly isOrdered?: boolean | undefined;
   /**
    * In a cluster that was made from an export: the number of the newest event directly after the restore,
    * which is above every number that the exported cluster gave out. Otherwise 0 or absent.

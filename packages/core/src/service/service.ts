@@ -75,6 +75,11 @@ export interface PagedState {
    * service anew calls the method again when the level is raised.
    */
   setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean): void;
+  /**
+   * Called when the replica takes a checkpoint or continues from one. Whatever the service keeps outside its
+   * state must then be as it is at a replica that starts from that checkpoint.
+   */
+  readonly onCheckpoint?: (() => void) | undefined;
   /** Present for a state of collections. A state that wraps another must forward this member. */
   readonly background?: BackgroundWork | undefined;
   /** Present if `defineService` made the state. To be called between commands. Counts as no call's work. */

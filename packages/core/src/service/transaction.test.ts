@@ -2,7 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeJson, encodeJson, PlainDataError } from "./canonical-json.ts";
-import { StateOutsideCommandError, Transaction } from "./transaction.ts";
+import { StateOutsideCommandError } from "./data-errors.ts";
+import { Transaction } from "./transaction.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: random programs have no static types.
 type Free = any;

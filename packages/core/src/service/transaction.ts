@@ -1,22 +1,11 @@
 import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
+import { StateOutsideCommandError } from "./data-errors.ts";
 import type { Draft, DraftOwner, Location } from "./draft.ts";
 import { Growth } from "./growth.ts";
 import type { InheritedMembers } from "./inherited-members.ts";
 import { ListDraft } from "./list-draft.ts";
 import { ObjectDraft } from "./object-draft.ts";
 import { withPath } from "./plain-data.ts";
-
-/** The state was used while the command or query that received it was not running. */
-export class StateOutsideCommandError extends Error {
-  override readonly name = "StateOutsideCommandError";
-
-  constructor() {
-    super(
-      "the state was used after its command or query had ended: " +
-        "do not keep parts of the state in outer variables, callbacks or promises",
-    );
-  }
-}
 
 /**
  * One command or query on a tree of plain data. The function sees the stored objects through proxies that

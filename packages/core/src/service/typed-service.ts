@@ -23,6 +23,7 @@ import {
 import type { ServiceDescription } from "./service-description.ts";
 import { applySchema } from "./standard-schema.ts";
 import type { Contract } from "./versions/contract.ts";
+import type { StoredForm } from "./versions/conversion.ts";
 import { convertBack, convertForward, type Route, routeOfCall } from "./versions/routes.ts";
 import { versionOf, withVersion } from "./versions/version-tag.ts";
 import { WORK } from "./work.ts";
@@ -51,7 +52,7 @@ export class TypedService<State> implements Service {
   readonly id: ServiceId;
   readonly state: PagedState;
   readonly #heldState: HeldState<State>;
-  readonly #parts: ServiceParts<State>;
+  #parts: ServiceParts<State>;
   /** What commands may emit and schedule, at the cluster's feature level. */
   #declarations: Declarations;
   #rules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
@@ -90,6 +91,13 @@ export class TypedService<State> implements Service {
       invocation,
       this.#inheritedIn(question),
     );
+  }
+
+  /** Continues on the same state with the functions of an equal definition. */
+  useFunctions(parts: ServiceParts<State>, form: StoredForm): void {
+    this.#parts = parts;
+    this.#declarations = { ...parts, taggedVersion: this.#declarations.taggedVersion };
+    this.#heldState.useFunctions?.(form);
   }
 
   #inheritedIn(call: Uint8Array): InheritedMembers | undefined {

@@ -4,9 +4,10 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
-import { parametersOf } from "../genesis/genesis.ts";
-import { guardProcess } from "../service/guard-service.ts";
+import { installDeterminismGuard } from "../service/determinism-guard.ts";
+import { prepareForProgram } from "../service/guard-process.ts";
 import { loadService } from "../service/loading/load-service.ts";
+import { modulesOf } from "../service/program-files.ts";
 import { isDiskFailure } from "./disk-failure.ts";
 import { editedReplicaProgram, replicaProgram } from "./replica-program.ts";
 import { ExitCode } from "./run-replica.ts";
@@ -37,10 +38,9 @@ async function runProgram(program: string): Promise<never> {
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);
   process.argv = [runtime, program, ...args];
   const { config, edits } = parseArgs({ args, options: OPTIONS, strict: false }).values;
-  // Install the guards against non-determinism before the module is loaded, because the module may keep a
-  // reference to `Date.now` or compute a local date.
   if (typeof config === "string")
-    guardProcess(parametersOf(present(readEpochs(resolve(config)).at(-1), "the genesis")));
+    prepareForProgram(modulesOf(program), present(readEpochs(resolve(config)).at(-1), "the genesis"));
+  if (typeof edits === "string") installDeterminismGuard();
   if (typeof edits === "string") return editedReplicaProgram(edits);
   return replicaProgram({ service: await loadService(program) });
 }

@@ -13,7 +13,8 @@ import { catchUp } from "../host/epochs/catch-up.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
 import { EditedPrograms, type EditQuestion } from "../service/edited-programs.ts";
 import { checkNoOpenEdit } from "../service/edits-file.ts";
-import { guardProcess, guardService, hardenProcess } from "../service/guard-service.ts";
+import { hardenWhenShared, shareBuiltIns, useFeatureLevel } from "../service/guard-process.ts";
+import { guardService } from "../service/guard-service.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { inspectProgram } from "../service/program-files.ts";
 import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "./describe-flags.ts";
@@ -96,7 +97,7 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
   const replicated = service ?? STORE_PROGRAM;
   const programCode = program === null || edits ? undefined : await inspect(program, replicated);
-  if (service !== undefined) hardenProcess();
+  if (service !== undefined) hardenWhenShared();
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
@@ -119,7 +120,7 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
       if (edits === undefined) checkNoOpenEdit(dirname(configuration.directory), configuration.genesis);
       checkAndRecordService(configuration, replicated, program);
       if (service !== undefined) {
-        guardProcess(parametersOf(configuration.genesis));
+        useFeatureLevel(parametersOf(configuration.genesis));
         checkAndRecordRuntime(configuration);
       }
       const openSocket = wanSocketOpener(argv.slice(2), configuration.member);
@@ -155,7 +156,8 @@ async function inspect(file: string, program: Program): Promise<ProgramCode | un
  * founding data throws a `ConfigurationError`.
  */
 async function sendServiceId(program: Program): Promise<never> {
-  if (program !== STORE_PROGRAM) hardenProcess();
+  hardenWhenShared();
+  if (program !== STORE_PROGRAM) shareBuiltIns();
   const service = newestOf(program);
   const isGiven = process.argv.includes(`--${FOUNDING_ON_STDIN}`);
   const founding = isGiven ? ((await json(process.stdin)) as Json) : undefined;

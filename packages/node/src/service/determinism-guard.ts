@@ -40,11 +40,16 @@ const restorers: (() => void)[] = [];
 export function installDeterminismGuard(): void {
   if (isInstalled) return;
   isInstalled = true;
+  guardResources(assign);
+  guardBuiltIns();
+}
+
+/** The part of {@link installDeterminismGuard} that a service's realm applies to its own built-ins. */
+export function guardBuiltIns(): void {
   guardClock();
   guardRandomness();
   guardTimers();
   guardLocale();
-  guardResources(assign);
   assign(Reflect, FUNCTION_GUARD, VIOLATION_GUARD);
   // A service's state consists of proxies, which `structuredClone` refuses. So the proxies are replaced by
   // plain copies first.

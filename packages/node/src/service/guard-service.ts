@@ -6,21 +6,17 @@ import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
-import { inScope, setPortable } from "./built-ins/command-scope.ts";
-import { freezeBuiltIns } from "./built-ins/freeze-built-ins.ts";
-import { listBuiltIns } from "./built-ins/list-built-ins.ts";
+import { inScope } from "./built-ins/command-scope.ts";
 import { noteRefusedChange } from "./built-ins/refused-changes.ts";
-import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
 import { framesOf } from "./error-description.ts";
 import { BACKGROUND_STEP, observed } from "./function-observer.ts";
+import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 import { surviveLateErrors } from "./late-errors.ts";
-import { installPortableBuiltIns } from "./portable/portable-built-ins.ts";
-import { usePortablePowers } from "./portable/portable-powers.ts";
 import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";
 import { repeatThrough, setViolationPolicy, type ViolationPolicy } from "./violations.ts";
 
-type Policy = ResourcePolicy & Pick<ViolationPolicy, "onCaught">;
+type Policy = ResourcePolicy & Pick<ViolationPolicy, "onCaught"> & { readonly isInRealm?: boolean };
 
 interface WithFeatureLevel {
   readonly featureLevel?: number | undefined;
@@ -30,37 +26,6 @@ interface WithFeatureLevel {
 interface Origin {
   readonly founding?: Json | undefined;
   readonly continues?: boolean | undefined;
-}
-
-/**
- * Installs the determinism guard, and sets the time zone if the cluster's feature level guards commands.
- * Returns whether it does. From level 4 on, also selects the portable built-ins.
- */
-export function guardProcess(parameters: WithFeatureLevel): boolean {
-  const isPortable = rulesOf(parameters).portableBuiltIns;
-  setPortable(isPortable);
-  if (isPortable) usePortablePowers();
-  // At every level, because a module keeps the functions that it has stored when the level is raised.
-  installDeterminismGuard();
-  if (!rulesOf(parameters).guardedCommands) return false;
-  useUtc();
-  return true;
-}
-
-let isHardened = false;
-
-/**
- * Freezes the built-ins for good, so that no command can change one. To be called by every process that
- * executes a user's service, after the service's module is loaded, because a module may add to the built-ins.
- */
-export function hardenProcess(): void {
-  if (isHardened) return;
-  isHardened = true;
-  // The guard cannot be installed later, when a conversion or a higher feature level needs it.
-  installDeterminismGuard();
-  const replaced = listBuiltIns();
-  installPortableBuiltIns();
-  freezeBuiltIns(replaced);
 }
 
 /**
@@ -74,11 +39,17 @@ export function guardService(
   service: Service,
   { featureLevel = 1, founding, continues }: WithFeatureLevel & Origin,
   log: HostLog,
-  { allow = service.allow ?? [], onUse = () => undefined, onCaught = () => undefined }: Partial<Policy> = {},
+  {
+    allow = service.allow ?? [],
+    onUse = () => undefined,
+    onCaught = () => undefined,
+    isInRealm,
+  }: Partial<Policy> = {},
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
-  const isGuarded = guardProcess({ featureLevel });
+  const isGuarded = useFeatureLevel({ featureLevel });
+  if (isInRealm !== true) shareBuiltIns();
   setResourcePolicy({ allow, onUse: rulesOf({ featureLevel }).guardedResources ? refuseUse : onUse });
   setViolationPolicy({ isStrict: rulesOf({ featureLevel }).caughtViolations, onCaught });
   const scope = isGuarded ? "guarded service" : "unguarded service";
@@ -166,6 +137,7 @@ function withUnguardedStore(state: PagedState): PagedState {
           ),
         ),
     },
+    onCheckpoint: state.onCheckpoint,
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),

@@ -68,6 +68,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
     return this.#inner.isScheduled;
   }
 
+  get isOrdered(): boolean | undefined {
+    return this.#inner.isOrdered;
+  }
+
   get work(): Invocation["work"] {
     return this.#inner.work;
   }

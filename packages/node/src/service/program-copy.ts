@@ -8,6 +8,7 @@ import { importCopy } from "./loading/import-copy.ts";
 import { definitionsIn } from "./loading/load-service.ts";
 import { digestOfModules } from "./loading/program-digest.ts";
 import { LOAD_MILLIS_MAX, type ProgramModule } from "./loading/program-trace.ts";
+import { noteModules } from "./realm/placement.ts";
 
 const FILE_NAME = "approved-program.json";
 const FORMAT = 1;
@@ -79,6 +80,7 @@ async function serviceOf(modules: readonly ProgramModule[], given: GivenProgram)
     const found =
       definitionsIn(await importCopy(modules, given.file, served))[0] ?? definitionsIn(await served)[0];
     if (found === undefined) throw new Error("the program gives no result of defineService");
+    noteModules(found, () => modules);
     return found;
   } finally {
     clearTimeout(timer);

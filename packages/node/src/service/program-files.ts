@@ -1,11 +1,12 @@
 import { lstatSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { isInstance, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import type { ProgramCode } from "./approved-code.ts";
 import { digestOfModules } from "./loading/program-digest.ts";
 import { type ProgramModule, traceProgram } from "./loading/program-trace.ts";
 import { sourceDigestOf } from "./loading/source-digest.ts";
 import { dropUnboundCopy, loadCopy, saveCopy } from "./program-copy.ts";
+import { type ModuleSource, noteModules } from "./realm/placement.ts";
 
 /** A program that this process has loaded for the replica in `directory`. */
 interface LoadedProgram {
@@ -21,27 +22,62 @@ const DYNAMIC_LOADING = /\b(import|require)\s*\(|\bcreateRequire\b|\bmodule\.exp
 
 type Trace = { readonly modules: readonly ProgramModule[]; readonly digest: string } | Error;
 
+/** The modules of a program's file, as this process has loaded them or will load them. */
+class ProgramTraces {
+  readonly #file: string;
+  #trace: Trace | undefined;
+  #read: Trace | undefined;
+
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** Runs the program in a child process, once. */
+  readonly traced = (): Trace => {
+    this.#trace ??= traceOf(this.#file);
+    return this.#trace;
+  };
+
+  /** Reading is quicker than a trace, and runs no code. */
+  readonly listed = (): Trace => {
+    this.#read ??= this.#trace ?? traceOf(this.#file, "read");
+    const read = this.#read;
+    return read instanceof Error || read.modules.some(({ content }) => DYNAMIC_LOADING.test(content))
+      ? this.traced()
+      : read;
+  };
+
+  readonly modules: ModuleSource = () => {
+    const listed = this.listed();
+    if (listed instanceof Error) throw listed;
+    return listed.modules;
+  };
+}
+
+const tracesByFile = new Map<string, ProgramTraces>();
+
+function tracesOf(file: string): ProgramTraces {
+  const traces = tracesByFile.get(resolve(file)) ?? new ProgramTraces(resolve(file));
+  tracesByFile.set(resolve(file), traces);
+  return traces;
+}
+
+/** The modules of the program in this file. They are read when they are first needed. */
+export function modulesOf(file: string): ModuleSource {
+  return tracesOf(file).modules;
+}
+
 /** Takes the digests of a program, and loads the copy of the approved program if that copy has to run. */
 export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode> {
   const { file, program, directory, mayDiffer } = loaded;
   const sourceDigest = sourceDigestIfReadable(file);
+  const { traced, listed, modules } = tracesOf(file);
+  if (program !== STORE_PROGRAM) noteModules(program, modules);
   // A trace costs a process, and a program with one version needs it only if an epoch names a digest.
-  let trace = versionsOf(program).length > 1 ? traceOf(file) : undefined;
-  const traced = (): Trace => {
-    trace ??= traceOf(file);
-    return trace;
-  };
+  if (versionsOf(program).length > 1) traced();
   const loadedDigest = (): string | Error => {
     const result = traced();
     return result instanceof Error ? result : result.digest;
-  };
-  let read: Trace | undefined;
-  /** The modules of a program without a digest. Reading is quicker than a trace, and runs no code. */
-  const listed = (): Trace => {
-    read ??= trace ?? traceOf(file, "read");
-    return read instanceof Error || read.modules.some(({ content }) => DYNAMIC_LOADING.test(content))
-      ? traced()
-      : read;
   };
   const has = (digest: string): boolean => digest === sourceDigest || digest === loadedDigest();
   return {

@@ -27,7 +27,8 @@ type AnyFunction = (...args: unknown[]) => unknown;
 
 /** The modules of Node that read source files to describe an error. */
 const ERROR_DESCRIBERS = /^node:(assert|internal\/(assert|source_map)\/)/;
-const OTHER_TRAPS = [
+/** The uses of `process.env` besides reading a variable. */
+export const OTHER_TRAPS = [
   "set",
   "has",
   "ownKeys",
@@ -129,6 +130,11 @@ function functionNamesOf(owner: object): string[] {
   return Object.keys(owner).filter((name) => /^[a-z]/.test(name));
 }
 
+/** Applies the policy to a use that has no guarded function. */
+export function checkUse(resource: Resource, name: string): void {
+  if (isRestricted(resource)) policy.onUse(resource, name);
+}
+
 function isRestricted(resource: Resource): boolean {
   return currentScope() === "guarded service" && !policy.allow.includes(resource);
 }
@@ -146,7 +152,7 @@ function guardFunction(original: AnyFunction, resource: Resource, name: string):
   return new Proxy(original, {
     apply,
     construct(target, args, derived) {
-      if (isRestricted(resource)) policy.onUse(resource, name);
+      checkUse(resource, name);
       return Reflect.construct(target, args, derived);
     },
   });
@@ -181,19 +187,24 @@ function checkVariable(key: PropertyKey | undefined, trap: Callee): void {
   policy.onUse("environment", key === undefined ? "process.env" : `process.env.${key}`);
 }
 
-/** Whether the caller of the running function `callee` is in one of these files, or is formatting a stack. */
-function isCalledFrom(files: RegExp, callee: Callee): boolean {
+/**
+ * Whether the caller of the running function `callee` is in one of these files, or is formatting a stack.
+ * Callers in the `skipped` files do not count.
+ */
+export function isCalledFrom(files: RegExp, callee: Callee, skipped?: RegExp): boolean {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const hadFormatter = Object.hasOwn(Error, "prepareStackTrace");
   const trace: { stack?: NodeJS.CallSite[] | string } = {};
   try {
     Error.prepareStackTrace = (_, frames) => frames;
     // Built-in functions such as `Object.hasOwn` have frames without a file.
-    Error.stackTraceLimit = 3;
+    Error.stackTraceLimit = skipped ? 8 : 3;
     Error.captureStackTrace(trace, callee);
     // V8 does not call a formatter inside another one, such as a test runner's, which reads source maps.
     if (typeof trace.stack === "string") return true;
-    return files.test(trace.stack?.map((frame) => frame.getFileName()).find(Boolean) ?? "");
+    return files.test(
+      trace.stack?.map((frame) => frame.getFileName()).find((file) => file && !skipped?.test(file)) ?? "",
+    );
   } finally {
     Object.assign(Error, { prepareStackTrace, stackTraceLimit });
     if (!hadFormatter) Reflect.deleteProperty(Error, "prepareStackTrace");

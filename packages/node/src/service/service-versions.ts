@@ -6,7 +6,7 @@ import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
-import { lineOf } from "@destiny/core/service/versions/versions";
+import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { withState } from "@destiny/core/service/with-state";
 import type { Change } from "@destiny/core/wire/change";
 import {
@@ -29,6 +29,8 @@ import type { EditedPrograms } from "./edited-programs.ts";
 import { guardForGenesis } from "./guard-service.ts";
 import { runConversion, tryConversion } from "./guarded-conversion.ts";
 import { lastingState } from "./lasting-state.ts";
+import { createPlaced, evaluatedAnew } from "./placed-service.ts";
+import { RealmService } from "./realm/realm-service.ts";
 import { ResourceUses } from "./resource-uses.ts";
 import type { ServiceEdit } from "./service-edit.ts";
 
@@ -136,9 +138,9 @@ export class ServiceVersions {
     this.#ids = versionsOf(this.#program);
     const place = this.#versionIndexOf(genesis);
     if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
-    const made = this.#approved?.open(genesis)?.create() ?? this.#createService(place);
+    const line = this.#line.slice(place);
+    const made = createPlaced(this.#approved?.open(genesis) ?? line[0] ?? this.#program, genesis, log);
     applyAccessRules(made, genesis);
-    const line = isInstance(this.#program) ? [] : lineOf(this.#program).slice(place);
     const convertible = new Convertible(
       this.#sharedState ? withState(made, this.#sharedState) : made,
       line,
@@ -152,6 +154,7 @@ export class ServiceVersions {
         allow: made.allow ?? [],
         onUse: uses.note,
         onCaught: uses.noteCaught,
+        isInRealm: made instanceof RealmService,
       });
       service = watch?.(guarded) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
@@ -207,7 +210,7 @@ export class ServiceVersions {
     if (running !== null && place < running.place) return this.#downgradeReason(place, running);
     const refusal = this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
-    return this.#runTrial(running, place, this.#callUpgrade(running, next, scheduled));
+    return this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled));
   }
 
   /**
@@ -232,20 +235,27 @@ export class ServiceVersions {
     if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
     if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
     this.#approved?.check(next, running.genesis);
-    const calls = this.#callUpgrade(running, next, scheduled);
-    return place === running.place
-      ? null
-      : calls.run(() => runConversion(running.convertible, this.#versionAt(place)));
+    if (place === running.place) return null;
+    const calls = this.#prepareUpgrade(running, next, scheduled);
+    return calls.run(() => runConversion(running.convertible, this.#versionAt(place)));
   }
 
-  #callUpgrade({ place }: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): CallUpgrade {
-    const line = isInstance(this.#program) ? [] : lineOf(this.#program);
-    return new CallUpgrade(line.slice(place, this.#versionIndexOf(next) + 1), parametersOf(next), scheduled);
+  /** Gives the running service the conversions of a new evaluation, which no trial has used. */
+  #prepareUpgrade(running: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): CallUpgrade {
+    const passed = this.#line.slice(running.place, this.#versionIndexOf(next) + 1);
+    const { line, converters } = evaluatedAnew(passed, next);
+    running.convertible.follow([...line, ...this.#line.slice(running.place + line.length)], converters);
+    return new CallUpgrade(line, parametersOf(next), scheduled);
   }
 
-  #runTrial(running: OpenEpoch, place: number, calls: CallUpgrade): string | null {
+  get #line(): ServiceVersion[] {
+    return isInstance(this.#program) ? [] : lineOf(this.#program);
+  }
+
+  #runTrial(running: OpenEpoch, place: number, prepare: () => CallUpgrade): string | null {
     const start = performance.now();
     if (this.#lastTrial?.place !== place || start >= this.#lastTrial.until) {
+      const calls = prepare();
       const failure =
         calls.flaw() ?? calls.withResources(() => tryConversion(running.convertible, this.#versionAt(place)));
       const end = performance.now();

@@ -3,7 +3,7 @@ import { present } from "../../kernel/invariant.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../background-work.ts";
 import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
-import type { HeldState, StateRules } from "../held-state.ts";
+import type { HeldState, StateFunctions, StateRules } from "../held-state.ts";
 import type { Invocation } from "../invocation.ts";
 import { OpenValues } from "../open-values.ts";
 import { PagedMap } from "../paged-map.ts";
@@ -72,6 +72,10 @@ export class CollectionsState<State> implements HeldState<State> {
           `feature level 4 and has ${featureLevel}: first raise the level alone, with destiny upgrade`,
       );
     }
+  }
+
+  useFunctions({ rules }: StateFunctions): void {
+    for (const [name, table] of this.#tables) table.rules = present(rules?.get(name), "an equal definition");
   }
 
   change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {

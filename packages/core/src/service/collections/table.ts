@@ -26,7 +26,7 @@ export interface Storage {
  */
 export class Table {
   readonly name: string;
-  readonly rules: CollectionRules;
+  rules: CollectionRules;
   readonly keys: KeyIndex;
   /** The beginning of the names of the entries. */
   readonly prefix: string;

@@ -19,8 +19,20 @@ export type Supervisor = <Result>(attempt: (read: StoreRead) => Result) => Resul
 
 const UNSUPERVISED: Supervisor = (attempt) => attempt((read) => read());
 
+/** The code that calls a conversion, which must be of the conversion's own realm. */
+export interface Converters {
+  readonly convertCollections: typeof convertCollections;
+  readonly convertSnapshot: typeof convertSnapshot;
+}
+
+const OWN_CONVERTERS: Converters = { convertCollections, convertSnapshot };
+
 /** A version in the line of an upgrade. */
-type Step = Succession & { readonly version: string; readonly endsTrial: boolean };
+type Step = Succession & {
+  readonly version: string;
+  readonly endsTrial: boolean;
+  readonly converters: Converters;
+};
 
 /**
  * One version of a service, whose data can be converted for later versions. The converted data is
@@ -31,6 +43,7 @@ export class Convertible {
   readonly service: Service;
   /** The running version, then the later ones. */
   #versions: readonly ServiceVersion[];
+  #converters = OWN_CONVERTERS;
   readonly #runningState: PagedState;
   readonly #featureLevel: number | undefined;
   /**
@@ -39,7 +52,7 @@ export class Convertible {
    */
   #converted: PagedState | null = null;
 
-  /** Only with `isEditable` may {@link follow} be called. */
+  /** Only with `isEditable` may {@link follow} add a version. */
   constructor(service: Service, line: readonly ServiceVersion[], featureLevel?: number, isEditable = false) {
     this.#featureLevel = featureLevel;
     this.#versions = line;
@@ -48,9 +61,10 @@ export class Convertible {
     this.service = holdsSnapshots ? this.#wrapForConversion(service) : service;
   }
 
-  /** Takes the versions of an edited program. The second may have the number of the running version. */
-  follow(line: readonly ServiceVersion[]): void {
+  /** Takes the versions of an edit or of a new evaluation. The second may have the number of the running version. */
+  follow(line: readonly ServiceVersion[], converters: Converters = OWN_CONVERTERS): void {
     this.#versions = line;
+    this.#converters = converters;
   }
 
   /**
@@ -65,6 +79,7 @@ export class Convertible {
     const steps = line.map((each) => ({
       ...present(each.succession, "versions that defineService made"),
       version: each.version,
+      converters: this.#converters,
       endsTrial: supervise !== UNSUPERVISED && each.version === version,
     }));
     invariant(steps.length > 1, "a conversion needs at least two versions");
@@ -89,6 +104,7 @@ export class Convertible {
       get pageCount() {
         return current().pageCount;
       },
+      onCheckpoint: this.#runningState.onCheckpoint,
       takeDirty: () => current().takeDirty(),
       page: (index) => current().page(index),
       load: (pages) => this.#load(pages),
@@ -121,11 +137,11 @@ function convertSnapshots(
   supervise: Supervisor,
 ): Uint8Array {
   let bytes = first;
-  for (const [index, { form, convert }] of steps.entries()) {
+  for (const [index, { form, convert, converters }] of steps.entries()) {
     const from = steps[index - 1]?.form;
     const supervised: typeof convert = convert && ((...given) => supervise(() => convert(...given)));
     if (from?.kind === "snapshot" && form.kind === "snapshot")
-      bytes = convertSnapshot(bytes, [from.snapshots, form.snapshots], supervised, rules);
+      bytes = converters.convertSnapshot(bytes, [from.snapshots, form.snapshots], supervised, rules);
   }
   return bytes;
 }
@@ -142,10 +158,10 @@ function prepareCollections(
     delete: (name) => saved.delete(name),
   });
   try {
-    for (const [index, { version, form, convert, endsTrial }] of steps.entries()) {
+    for (const [index, { version, form, convert, endsTrial, converters }] of steps.entries()) {
       const from = steps[index - 1]?.form;
       if (from?.kind === "collections" && form.kind === "collections")
-        convertCollections(entries, {
+        converters.convertCollections(entries, {
           version,
           from: rulesIn(from),
           to: rulesIn(form),

@@ -13,6 +13,8 @@ export interface Succession {
 /** One version of a service, as far as a replica needs it. `defineService` returns such an object. */
 export interface ServiceVersion extends ServiceId {
   create(): Service;
+  /** Makes a service that another evaluation of this definition has created run this evaluation's functions. */
+  lendFunctions?(service: Service): void;
   readonly allow?: Service["allow"];
   /** The version from which a cluster can be upgraded to this one. */
   readonly previous?: ServiceVersion | undefined;

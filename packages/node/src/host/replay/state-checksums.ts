@@ -68,6 +68,7 @@ export class StateChecksums {
       setFeatureLevel: (...given) => state.setFeatureLevel?.(...given),
       background: state.background,
       view: state.view,
+      onCheckpoint: state.onCheckpoint,
       takeDirty: () => state.takeDirty(),
       page: (index) => state.page(index),
       load: (pages) => {

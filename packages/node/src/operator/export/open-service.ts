@@ -3,9 +3,10 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
-import { guardProcess, hardenProcess } from "../../service/guard-service.ts";
+import { hardenWhenShared, prepareForProgram } from "../../service/guard-process.ts";
 import { loadService } from "../../service/loading/load-service.ts";
-import { inspectProgram } from "../../service/program-files.ts";
+import { inspectProgram, modulesOf } from "../../service/program-files.ts";
+import { noteModules } from "../../service/realm/placement.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { Execution } from "./replay-log.ts";
 
@@ -33,11 +34,10 @@ export async function openService(
   genesis: Genesis,
   { program, assumed, directory, executesCommands = true, log }: OpenServiceOptions,
 ): Promise<Execution> {
-  // Install the guards against non-determinism before the module is loaded, because the module may keep a
-  // reference to `Date.now` or compute a local date.
-  if (program !== undefined) guardProcess(parametersOf(genesis));
+  if (program !== undefined) prepareForProgram(modulesOf(program), genesis);
   const loaded =
     program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);
+  if (program && loaded) noteModules(loaded, modulesOf(program));
   const served = () => interceptReplicaProgram(loaded);
   const inspected =
     program && loaded && directory && (genesis.programDigest || rulesOf(parametersOf(genesis)).loadedDigests)
@@ -45,7 +45,7 @@ export async function openService(
       : undefined;
   // An export must also work when the approved program is lost.
   const code = inspected && { ...inspected, mayDiffer: true, keep: undefined, forget: undefined };
-  if (program !== undefined && executesCommands) hardenProcess();
+  if (program !== undefined && executesCommands) hardenWhenShared();
   const versions = new ServiceVersions(loaded, { assumed, code, log: (_, event) => log(event) });
   return { service: versions.open(genesis), convert: versions.convert };
 }

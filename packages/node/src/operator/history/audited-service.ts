@@ -7,10 +7,12 @@ import {
   versionsOf,
 } from "../../configuration/program.ts";
 import { decodeDescription } from "../../genesis/description.ts";
-import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
-import { guardProcess, hardenProcess } from "../../service/guard-service.ts";
+import { hardenWhenShared, prepareForProgram } from "../../service/guard-process.ts";
 import { loadService } from "../../service/loading/load-service.ts";
+import { modulesOf } from "../../service/program-files.ts";
+import { noteModules } from "../../service/realm/placement.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
 
@@ -23,12 +25,13 @@ export async function loadAuditedServices(
   file: string | undefined,
   log: (line: string) => void,
 ): Promise<AuditedServices> {
-  // Install the guards against non-determinism before the module is loaded, because the module may keep a
-  // reference to `Date.now` or compute a local date.
-  if (file !== undefined) guardProcess(parametersOf(first));
+  if (file !== undefined) prepareForProgram(modulesOf(file), first);
   const program =
     file === undefined ? STORE_PROGRAM : await Promise.race([interceptReplicaProgram(), loadService(file)]);
-  if (file !== undefined) hardenProcess();
+  if (file !== undefined) {
+    noteModules(program, modulesOf(file));
+    hardenWhenShared();
+  }
   const ids = versionsOf(program);
   const check = ({ service, epoch = 0 }: Genesis): void => {
     if (service === undefined || ids.some((id) => isSameService(service, id))) return;

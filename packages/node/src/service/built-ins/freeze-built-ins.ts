@@ -1,16 +1,22 @@
-import { listBuiltIns } from "./list-built-ins.ts";
-
 /** Members of `Error` that libraries set while they run, and that affect only the text of a stack. */
 const STACK_SETTINGS: readonly PropertyKey[] = ["stackTraceLimit", "prepareStackTrace"];
 
 /**
- * Makes all built-in constructors, prototypes and functions of this process unchangeable, for good
- * (docs/adr/frozen-built-ins.md). `replaced` has the built-ins that accessors now hide.
+ * Makes built-in constructors, prototypes and functions unchangeable, for good
+ * (docs/adr/frozen-built-ins.md). In a realm, modules load after this call and derive classes by assignment.
  */
-export function freezeBuiltIns(replaced: Iterable<object>): void {
+export function freezeBuiltIns(builtIns: Iterable<object>, isRealm = false): void {
   // Node 20 has no such member until a library sets it.
   if (!("prepareStackTrace" in Error)) Reflect.set(Error, "prepareStackTrace", undefined);
-  for (const object of new Set([...replaced, ...listBuiltIns()])) {
+  for (const object of builtIns) {
+    if (isRealm && object instanceof Error) {
+      const type = object.constructor;
+      Object.defineProperty(
+        object,
+        "constructor",
+        shadowableAccessor(object, "constructor", () => type),
+      );
+    }
     freeze(object);
     restoreFastAccess(object);
   }

@@ -17,8 +17,8 @@ let builtIns: readonly object[] | undefined;
 export class SavedBuiltIns {
   readonly #saved: readonly Saved[];
 
-  constructor() {
-    builtIns ??= [...listBuiltIns()];
+  constructor(given?: readonly object[]) {
+    builtIns ??= given ?? [...listBuiltIns()];
     this.#saved = builtIns.map((object) => {
       const keys = Reflect.ownKeys(object);
       const descriptors = keys.map((key) => Reflect.getOwnPropertyDescriptor(object, key) ?? {});

@@ -126,11 +126,12 @@ function moduleAt(path: string): Module {
   return Object.assign(new Module(path), { filename: path, paths: LOADER._nodeModulePaths(dirname(path)) });
 }
 
-function isEsModule({ path, exports }: ProgramModule): boolean {
+export function isEsModule({ path, exports }: ProgramModule): boolean {
   return exports === null && !/\.(json|node)$/.test(path);
 }
 
-function sourceOf({ path, content }: ProgramModule): string {
+/** The JavaScript or JSON of a module. */
+export function sourceOf({ path, content }: ProgramModule): string {
   const text = new TextDecoder().decode(Buffer.from(content, "latin1"));
   return /\.[cm]?ts$/i.test(path) ? withoutTypes(text, path) : text;
 }

@@ -37,8 +37,9 @@ const NEWER_MEMBERS: readonly (readonly [owner: object, members: object])[] = [
   [Math, absent("f16round", "sumPrecise")],
   [Promise, absent("try", "withResolvers")],
   [RegExp, absent("escape")],
-  [Uint8Array, absent("fromBase64", "fromHex")],
-  [Uint8Array.prototype, absent("toBase64", "toHex", "setFromBase64", "setFromHex")],
+  // In a realm's script, the plain name means the process's class.
+  [globalThis.Uint8Array, absent("fromBase64", "fromHex")],
+  [globalThis.Uint8Array.prototype, absent("toBase64", "toHex", "setFromBase64", "setFromHex")],
 ];
 for (const [, members] of NEWER_MEMBERS) freezeClass(members);
 

@@ -119,6 +119,7 @@ export class TreeForm implements StateForm {
     this.#earlyWrite = null;
     for (const each of this.#parts) each.copyToTree(this.#checkpointRoot === null);
     for (const each of this.#directParts) each.flush?.();
+    this.#service.onCheckpoint?.();
     const root = this.#captureRoot();
     const replaced = this.#replacedNodes;
     this.#replacedNodes = [];
@@ -197,6 +198,7 @@ export class TreeForm implements StateForm {
 
   #adoptRoot(root: Branch): void {
     this.#tree.adopt(root);
+    this.#service.onCheckpoint?.();
     for (const each of this.#parts) each.load(findPart(this.#tree.part(each.part)));
     this.#openDirectParts();
   }

@@ -105,6 +105,10 @@ export class RunningInvocation implements Invocation {
     return this.#occasion.isScheduled;
   }
 
+  get isOrdered(): boolean {
+    return this.#occasion.origin !== null;
+  }
+
   get restoreMark(): number {
     return this.#options.events?.restoreMark ?? 0;
   }

@@ -1,0 +1,130 @@
+import { freezeBuiltIns } from "../../built-ins/freeze-built-ins.ts";
+import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
+import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
+import { guardBuiltIns } from "../../determinism-guard.ts";
+import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
+import { fixedRandom, fixedTime } from "../loading.ts";
+
+type Global = typeof globalThis;
+type Callback = (...args: unknown[]) => void;
+
+const ERRORS = [
+  "Error",
+  "EvalError",
+  "RangeError",
+  "ReferenceError",
+  "SyntaxError",
+  "TypeError",
+  "URIError",
+] as const;
+/** The further classes of the values that Node's modules return. */
+const RETURNED = ["Object", "Function", "Array", "ArrayBuffer", "Uint8Array"] as const;
+
+/**
+ * Makes the built-ins of this realm deterministic, and freezes them unless the realm is for a trial. `outer` is
+ * the global object of the process. Returns a function that throws if a built-in has changed.
+ */
+export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
+  const replaced = [...listBuiltIns()];
+  fixClock();
+  Object.assign(Math, { random: () => fixedRandom() });
+  Object.assign(Error, { prepareStackTrace: undefined });
+  Object.assign(process, { nextTick: afterCall });
+  Object.assign(globalThis, { global: globalThis, queueMicrotask: afterCall, ...WITHOUT_COLLECTOR });
+  guardBuiltIns();
+  replaced.push(...listBuiltIns());
+  installPortableBuiltIns();
+  for (const name of [...ERRORS, ...RETURNED]) acceptInstances(globalThis[name], outer[name]);
+  printPlainly(outer);
+  // The guard leads to objects of the process, which must stay as they are.
+  const builtIns = [...new Set([...replaced, ...listBuiltIns()])].filter(
+    (each) =>
+      !(
+        each instanceof outer.Object ||
+        each === outer.Object.prototype ||
+        each === outer.Array.prototype[Symbol.unscopables]
+      ),
+  );
+  // The replica then recognises what a service throws.
+  for (const name of ERRORS) Object.setPrototypeOf(globalThis[name].prototype, outer[name].prototype);
+  if (isTrial) return watchChanges(builtIns);
+
+  freezeBuiltIns(builtIns, true);
+  for (const [name, { writable }] of Object.entries(Object.getOwnPropertyDescriptors(globalThis)))
+    Object.defineProperty(globalThis, name, { configurable: false, ...(writable && { writable: false }) });
+  return () => undefined;
+}
+
+function watchChanges(builtIns: readonly object[]): () => void {
+  const saved = new SavedBuiltIns(builtIns);
+  const { stackTraceLimit } = Error;
+  const globals = Object.getOwnPropertyNames(globalThis).map((name) => [name, Reflect.get(globalThis, name)]);
+  return () => {
+    Object.assign(Error, { stackTraceLimit, prepareStackTrace: undefined });
+    saved.refuseChanges();
+    for (const [name, value] of globals)
+      if (!Object.is(Reflect.get(globalThis, name), value))
+        throw new Error(`a module replaces the global ${name}`);
+  };
+}
+
+/** The guard gives the agreed time in a call. This clock is what all other code of the realm finds. */
+function fixClock(): void {
+  Date.now = () => fixedTime();
+  const Fixed: DateConstructor = new Proxy(Date, {
+    apply: (Native) => String(new Native(fixedTime())),
+    construct: (Native, args, derived) =>
+      Reflect.construct(
+        Native,
+        args.length === 0 ? [fixedTime()] : args,
+        derived === Fixed ? Native : derived,
+      ),
+  });
+  Object.assign(globalThis, { Date: Fixed });
+}
+
+function afterCall(callback: Callback, ...args: unknown[]): void {
+  void Promise.resolve().then(() => callback(...args));
+}
+
+/** Replicas collect garbage at different moments, so a service must not see that. */
+const WITHOUT_COLLECTOR = {
+  WeakRef: class {
+    readonly #target: unknown;
+
+    constructor(target: unknown) {
+      this.#target = target;
+    }
+
+    deref(): unknown {
+      return this.#target;
+    }
+  },
+  FinalizationRegistry: class {
+    register(): void {}
+
+    unregister(): boolean {
+      return false;
+    }
+  },
+};
+
+/** Node knows a plain object of another realm only by a `constructor` that is no accessor. */
+function printPlainly(outer: Global): void {
+  function value(this: object): object {
+    if (Object.getPrototypeOf(this) !== Object.prototype) return this;
+    return Object.create(outer.Object.prototype, Object.getOwnPropertyDescriptors(this));
+  }
+  const key = Symbol.for("nodejs.util.inspect.custom");
+  Object.defineProperty(Object.prototype, key, { value, writable: true, configurable: true });
+}
+
+/** Makes `instanceof` true for the process's instances of a class too, such as a `Buffer` for `Uint8Array`. */
+function acceptInstances(own: object, outer: object): void {
+  const inherits = Function.prototype[Symbol.hasInstance];
+  Object.defineProperty(own, Symbol.hasInstance, {
+    value(this: object, value: unknown): boolean {
+      return inherits.call(this, value) || (this === own && inherits.call(outer, value));
+    },
+  });
+}

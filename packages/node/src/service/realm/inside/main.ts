@@ -1,0 +1,49 @@
+// The code that runs inside a realm. tools/bundle-realm.mjs makes one script of it, with the modules that it imports.
+import { command, internal, query } from "@destiny/core/service/checked-function";
+import { collection } from "@destiny/core/service/collection";
+import { indexBuilding } from "@destiny/core/service/collections/errors";
+import { type AnyDefinition, buildService } from "@destiny/core/service/define-service";
+import { event } from "@destiny/core/service/event-kinds";
+import { freezeClass } from "@destiny/core/service/freeze-class";
+import { refusal } from "@destiny/core/service/refusal";
+import type { Contract } from "@destiny/core/service/versions/contract";
+import { convertCollections, convertSnapshot } from "@destiny/core/service/versions/conversion";
+import { revertedDefinition } from "@destiny/core/service/versions/reverted-definition";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { currentLoading, refuseAction } from "../loading.ts";
+import { prepareBuiltIns } from "./built-ins.ts";
+
+export { convertCollections, convertSnapshot, prepareBuiltIns };
+
+/** A module may import these functions for its clients. */
+const CLIENT_FUNCTIONS = ["connect", "verifyProof", "verifyReceipt"];
+
+const definitions = new WeakMap<object, AnyDefinition>();
+
+function define(definition: AnyDefinition, sameAs?: Contract): ServiceVersion {
+  const service = buildService(definition, sameAs);
+  definitions.set(service, definition);
+  return service;
+}
+
+function serve(service: unknown): Promise<never> {
+  (currentLoading() ?? refuseAction("serve()")).served ??= service;
+  return new Promise(() => undefined);
+}
+
+const defineService = (definition: AnyDefinition): ServiceVersion => define(definition);
+
+/** What a program in a realm can import from Destiny's packages. */
+export const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
+  destiny: {
+    ...{ collection, command, defineService, event, indexBuilding, internal, query, refusal, serve },
+    ...Object.fromEntries(CLIENT_FUNCTIONS.map((name) => [name, () => refuseAction(`${name}()`)])),
+    revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
+      define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),
+  },
+  "@destiny/core/service/define-service": { defineService },
+  "@destiny/node/process/replica-program": {
+    replicaProgram: ({ service }: { service?: unknown } = {}) => serve(service),
+  },
+};
+freezeClass(PACKAGES);

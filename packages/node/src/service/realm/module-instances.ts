@@ -1,0 +1,176 @@
+import { createRequire, isBuiltin } from "node:module";
+import { dirname } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Script } from "node:vm";
+import { present } from "@destiny/core/kernel/invariant";
+import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
+import type { Binding, ModuleGraph } from "./module-graph.ts";
+
+type Exports = Record<string, unknown>;
+
+/** The realm in which modules run. */
+export interface ModuleRealm {
+  readonly global: Pick<typeof globalThis, "Object" | "Promise">;
+  /** The function that a module's script gives in this realm. */
+  functionOf(script: Script): (...args: unknown[]) => unknown;
+  /** A module of Node or Destiny. Throws for any other name. */
+  provided(name: string): Exports;
+  /** Runs the callbacks of the realm's settled promises. */
+  runMicrotasks(): void;
+  /** Called before a module of the program is required. Throws if that is forbidden now. */
+  checkRequire(): void;
+}
+
+/** A linked ES module. */
+interface Linked {
+  getters: Getter[];
+  /** Absent once the evaluation has begun. */
+  steps: Iterator<unknown> | AsyncIterator<unknown> | undefined;
+  failure?: { readonly error: unknown };
+}
+
+/** Thrown if a module awaits something else than a settled promise. */
+export class StillWaiting extends Error {}
+
+/** One evaluation of a program's modules, with variables of its own. */
+export class ModuleInstances {
+  readonly #graph: ModuleGraph;
+  readonly #realm: ModuleRealm;
+  readonly #linked = new Map<string, Linked>();
+  readonly #commonJs = new Map<string, { exports: Exports }>();
+  readonly #namespaces = new Map<string, Exports>();
+  readonly #namesOf = (id: string): string[] => Object.keys(Object(this.#exportsOf(id)));
+
+  constructor(graph: ModuleGraph, realm: ModuleRealm) {
+    this.#graph = graph;
+    this.#realm = realm;
+  }
+
+  /** Evaluates a module after those that it imports, and returns its namespace. */
+  import(id: string): Exports {
+    this.#evaluate(id);
+    return this.#namespaceOf(id);
+  }
+
+  /** The function `require` of the module at this path. */
+  requireAt(path: string): (name: string) => unknown {
+    const require = (name: string): unknown => {
+      if (!isBuiltin(name)) this.#realm.checkRequire();
+      const id = this.#graph.resolve(path, "require", name);
+      if (this.#graph.at(id)?.es === undefined) return this.#exportsOf(id);
+      const namespace = this.import(id);
+      const marked = "default" in namespace ? { __proto__: null, __esModule: true, ...namespace } : namespace;
+      return namespace["module.exports"] ?? marked;
+    };
+    const main = process.mainModule && this.#commonJs.get(process.mainModule.filename);
+    return Object.assign(require, { main, resolve: (name: string) => createRequire(path).resolve(name) });
+  }
+
+  #evaluate(id: string): void {
+    const es = this.#graph.at(id)?.es;
+    if (es === undefined) return void this.#exportsOf(id);
+    const linked = this.#link(id);
+    const { steps, failure } = linked;
+    if (failure !== undefined) throw failure.error;
+    if (steps === undefined) return;
+    linked.steps = undefined;
+    try {
+      for (const name of es.requests) this.#evaluate(this.#graph.resolve(id, "import", name));
+      const step = steps.next();
+      if ("then" in step) this.#await(id, step);
+    } catch (error) {
+      linked.failure = { error };
+      throw error;
+    }
+  }
+
+  #await(id: string, step: Promise<unknown>): void {
+    // The callbacks must be functions of the realm, or they would wait in the queue of the process.
+    const ends = this.#realm.global.Object.keys({}) as unknown[];
+    void step.then(ends.push.bind(ends, true), ends.push.bind(ends, false));
+    this.#realm.runMicrotasks();
+    if (ends.length === 0) throw new StillWaiting(`${id} awaits input or a timer while it loads`);
+    if (ends[0] === false) throw ends[1];
+  }
+
+  #link(id: string): Linked {
+    const known = this.#linked.get(id);
+    if (known !== undefined) return known;
+    const { script, es } = present(this.#graph.at(id), "a module");
+    const linked: Linked = { getters: [], steps: undefined };
+    this.#linked.set(id, linked);
+    const access = this.#accessOf(id, present(es, "an ES module"), linked);
+    linked.steps = this.#realm.functionOf(script)(access) as Iterator<unknown>;
+    void linked.steps.next();
+    return linked;
+  }
+
+  #accessOf(id: string, { imports }: EsModule, linked: Linked): ModuleAccess {
+    let meta: object | undefined;
+    return {
+      link: (getters) => {
+        linked.getters = getters;
+        return imports.map((imported) => {
+          const binding = this.#graph.bindingOf(id, imported, this.#namesOf);
+          if (binding === undefined)
+            throw new SyntaxError(`${imported.from} does not export ${imported.name}`);
+          return this.#getterOf(binding);
+        });
+      },
+      get meta() {
+        meta ??= {
+          url: pathToFileURL(id).href,
+          filename: id,
+          dirname: dirname(id),
+          main: id === process.argv[1],
+        };
+        return meta;
+      },
+      import: (name) =>
+        new this.#realm.global.Promise((resolve) =>
+          resolve(this.import(this.#graph.resolve(id, "import", String(name)))),
+        ),
+    };
+  }
+
+  #getterOf({ id, member }: Binding): Getter {
+    if (typeof member === "number") return this.#link(id).getters[member] as Getter;
+    let value: unknown;
+    if (member === null) return () => (value ??= this.#namespaceOf(id));
+    if (member !== "default" && this.#graph.at(id) === undefined && !(member in this.#exportsOf(id)))
+      throw new SyntaxError(`a module imports ${member} from ${id}, which a service cannot use`);
+    return () => (value ??= member === "default" ? this.#exportsOf(id) : this.#exportsOf(id)[member]);
+  }
+
+  #namespaceOf(id: string): Exports {
+    const known = this.#namespaces.get(id);
+    if (known !== undefined) return known;
+    const bindings = this.#graph.at(id)?.es
+      ? this.#graph.exportsOf(id, this.#namesOf)
+      : new Map(["default", ...this.#namesOf(id)].sort().map((member) => [member, { id, member }]));
+    const namespace: Exports = Object.create(null, { [Symbol.toStringTag]: { value: "Module" } });
+    for (const [name, binding] of bindings)
+      Object.defineProperty(namespace, name, { get: this.#getterOf(binding), enumerable: true });
+    this.#namespaces.set(id, Object.preventExtensions(namespace));
+    return namespace;
+  }
+
+  /** The exports of a module that is no ES module. */
+  #exportsOf(id: string): Exports {
+    const known = this.#commonJs.get(id);
+    if (known !== undefined) return known.exports;
+    const compiled = this.#graph.at(id);
+    if (compiled === undefined) return this.#realm.provided(id);
+    const exports = new this.#realm.global.Object() as Exports;
+    const module = { id, filename: id, path: dirname(id), exports };
+    this.#commonJs.set(id, module);
+    const { require } = Object.assign(module, { require: this.requireAt(id) });
+    try {
+      this.#realm.functionOf(compiled.script).call(exports, exports, require, module, id, module.path);
+    } catch (error) {
+      this.#commonJs.delete(id);
+      throw error;
+    }
+    return module.exports;
+  }
+}

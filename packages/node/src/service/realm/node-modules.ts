@@ -1,0 +1,118 @@
+import nodeCrypto from "node:crypto";
+import { builtinModules, createRequire, isBuiltin } from "node:module";
+import { fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
+import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from "./machine-modules.ts";
+
+type Members = Record<string, unknown>;
+
+/** The modules and globals of Node that a realm shares with the process, because they only compute. */
+const SHARED_MODULE =
+  /^(assert|async_hooks|buffer|constants|diagnostics_channel|events|path|punycode|querystring|stream|string_decoder|tty|url|util|zlib)\b/;
+const SHARED_GLOBALS = [
+  ...["Buffer", "TextDecoder", "TextEncoder", "URL", "URLSearchParams", "atob", "btoa", "DOMException"],
+  ...["AbortController", "AbortSignal", "Event", "CustomEvent", "EventTarget", "Blob", "File", "FormData"],
+  ...["Headers", "Request", "Response", "ReadableStream", "WritableStream", "TransformStream", "CryptoKey"],
+];
+const TIMERS = ["Timeout", "Interval", "Immediate"];
+const OTHER_RANDOM = [
+  "randomFill",
+  "randomInt",
+  "generateKeySync",
+  "generateKeyPairSync",
+  "generatePrimeSync",
+];
+
+const require = createRequire(import.meta.url);
+
+/**
+ * Node's modules and globals as one realm has them. Those with a clock, randomness, timers or the machine are
+ * copies, on which the realm installs its guard.
+ */
+export class NodeModules {
+  readonly #copies: Map<string, Members>;
+
+  /** `requireAt` gives the `require` of a module, for `createRequire`. */
+  constructor(requireAt: (path: string | URL) => unknown) {
+    const starting = TIMERS.map((name) => `set${name}`);
+    const clearing = Object.fromEntries(TIMERS.map((name) => [`clear${name}`, () => undefined]));
+    const performance = { now: () => 0, timeOrigin: 0, mark() {}, measure() {} };
+    this.#copies = new Map<string, Members>([
+      ["console", quietWhileLoading(console) as never],
+      ["crypto", cryptoModule()],
+      ["module", { createRequire: requireAt, builtinModules, isBuiltin, syncBuiltinESMExports() {} }],
+      ["perf_hooks", { performance }],
+      ["process", { ...processObject(), getBuiltinModule: (name: string) => this.get(name) }],
+      ["timers", { ...refusing(starting), ...clearing }],
+      ["timers/promises", refusing(starting)],
+    ]);
+  }
+
+  /** The globals that are copies, without those that the realm makes itself. */
+  get copiedGlobals(): Members {
+    const [console, process, crypto] = [
+      this.get("console"),
+      this.get("process"),
+      this.get("crypto")["webcrypto"],
+    ];
+    return {
+      console,
+      process,
+      crypto,
+      ...this.get("perf_hooks"),
+      ...this.get("timers"),
+      ...refusing(["fetch"]),
+    };
+  }
+
+  /** Getters, because Node loads some of these globals only when they are read. */
+  get sharedGlobals(): PropertyDescriptorMap {
+    return Object.fromEntries(
+      SHARED_GLOBALS.map((name) => [name, { get: () => Reflect.get(globalThis, name) }]),
+    );
+  }
+
+  /** Throws for a module that a realm lacks. */
+  get(specifier: string): Members {
+    const name = specifier.replace(/^node:/, "");
+    if (SHARED_MODULE.test(name)) return require(`node:${name}`);
+    if (MACHINE_MODULES.has(name) && !this.#copies.has(name))
+      this.#copies.set(name, Object.freeze(machineModule(name)));
+    return this.#copies.get(name) ?? refuseAction(`node:${name}`);
+  }
+
+  /** Called once the guard is installed, so that no module keeps a value in a copy. */
+  freeze(): void {
+    for (const [name, copy] of this.#copies) if (name !== "console") Object.freeze(copy);
+  }
+}
+
+/** Functions with these names that always throw. */
+export function refusing(names: readonly string[], prefix = ""): Members {
+  return Object.fromEntries(names.map((name) => [name, () => refuseAction(`${prefix}${name}()`)]));
+}
+
+/** Packages draw seeds and markers while they load, and get the same bytes in every evaluation. */
+function cryptoModule(): Members {
+  const drawing = <Given, Result>(name: string, draw: (given: Given) => Result) =>
+    function guarded(given: Given): Result {
+      refuseInOwnFile(`crypto.${name}()`, guarded);
+      return draw(given);
+    };
+  const randomUUID = drawing("randomUUID", () =>
+    "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replaceAll("x", () => Math.floor(16 * fixedRandom()).toString(16)),
+  );
+  const getRandomValues = drawing("getRandomValues", fill);
+  const webcrypto = Object.create({ randomUUID, getRandomValues, subtle: nodeCrypto.subtle });
+  return {
+    ...{ ...nodeCrypto, ...refusing(OTHER_RANDOM, "crypto."), webcrypto, randomUUID },
+    getRandomValues: (view: ArrayBufferView) => webcrypto.getRandomValues(view),
+    randomFillSync: drawing("randomFillSync", fill),
+    randomBytes: drawing("randomBytes", (length: number) => fill(Buffer.alloc(length))),
+  };
+}
+
+function fill(view: ArrayBufferView): ArrayBufferView {
+  const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+  for (let at = 0; at < bytes.length; at += 1) bytes[at] = 256 * fixedRandom();
+  return view;
+}

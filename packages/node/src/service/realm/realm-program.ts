@@ -1,0 +1,101 @@
+import { promiseHooks } from "node:v8";
+import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
+import { isDefinition } from "../../configuration/program.ts";
+import { inScope } from "../built-ins/command-scope.ts";
+import { definitionsIn } from "../loading/load-service.ts";
+import type { ProgramModule } from "../loading/program-trace.ts";
+import { type Loading, whileLoading } from "./loading.ts";
+import { ModuleGraph } from "./module-graph.ts";
+import { ModuleInstances, StillWaiting } from "./module-instances.ts";
+import { Realm } from "./realm.ts";
+
+/** What the rules of the running version let a program do while it loads. */
+export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment">;
+
+/** One evaluation of a program in the realm. */
+export interface Evaluation {
+  /** The versions of the program's service, the oldest first. */
+  readonly line: readonly ServiceVersion[];
+  /** To be called before a function of this evaluation runs. */
+  enter(): void;
+}
+
+export const LENIENT: LoadingRules = { isStrict: false, allowsEnvironment: true };
+
+let processRealm: Realm | undefined;
+
+/** A program whose modules can be evaluated any number of times, with the same outcome. */
+export class RealmProgram {
+  readonly realm: Realm;
+  /** Whether the program imports a module of Node that reaches the machine. */
+  readonly hasMachineModule: boolean;
+  readonly #graph: ModuleGraph;
+  readonly #readings = new Map<string, unknown>();
+
+  /** Throws, with the cause, for a program that cannot run in a realm. */
+  constructor(modules: readonly ProgramModule[]) {
+    this.#graph = new ModuleGraph(modules);
+    // Outside strict mode, a change to a frozen built-in would be lost without an error.
+    const trial = new Realm(true);
+    withOwnPromises(trial, () => this.#evaluateIn(trial, LENIENT));
+    trial.checkBuiltIns();
+    if (trial.lastingGlobal !== undefined)
+      throw new Error(`a module defines the global ${String(trial.lastingGlobal)} for good`);
+    this.hasMachineModule = trial.hasMachineModule;
+    processRealm ??= new Realm(false);
+    this.realm = processRealm;
+  }
+
+  /** Runs the program's modules from their beginnings. Throws what a module throws, or what the rules refuse. */
+  evaluate(rules: LoadingRules): Evaluation {
+    return withOwnPromises(this.realm, () => this.#evaluateIn(this.realm, rules));
+  }
+
+  #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
+    const instances = new ModuleInstances(this.#graph, realm);
+    const loading: Loading = { ...rules, readings: this.#readings };
+    const load = (): unknown => {
+      try {
+        return definitionsIn(instances.import(this.#graph.entry))[0];
+      } catch (error) {
+        if (error instanceof StillWaiting && loading.served !== undefined) return undefined;
+        throw error;
+      } finally {
+        realm.runMicrotasks();
+      }
+    };
+    realm.enter(instances);
+    const exported = inScope("replica", () => whileLoading(loading, load));
+    const service = loading.served ?? exported;
+    if (!isDefinition(service)) throw new Error("the program gives no result of defineService");
+    return { line: lineOf(service), enter: () => realm.enter(instances), serves: service === loading.served };
+  }
+}
+
+/**
+ * Keeps the rejections of an evaluation from ending the process. Throws if the evaluation leaves a promise
+ * pending, whose callbacks would run between different commands at each replica.
+ */
+function withOwnPromises(
+  realm: Realm,
+  evaluate: () => Evaluation & { readonly serves: boolean },
+): Evaluation {
+  const [made, pending] = [[] as Promise<unknown>[], new Set<Promise<unknown>>()];
+  const stop = promiseHooks.createHook({
+    init(promise, parent?: Promise<unknown>) {
+      made.push(promise);
+      if (parent === undefined) pending.add(promise);
+    },
+    settled: (promise) => void pending.delete(promise),
+  });
+  try {
+    const evaluation = evaluate();
+    if (pending.size > 0 && !evaluation.serves)
+      throw new Error("a module goes on working after it has loaded");
+    return evaluation;
+  } finally {
+    stop();
+    for (const promise of made) promise.catch(realm.global.Object);
+    realm.runMicrotasks();
+  }
+}

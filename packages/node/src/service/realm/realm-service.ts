@@ -1,0 +1,110 @@
+import { present } from "@destiny/core/kernel/invariant";
+import type { BackgroundWork } from "@destiny/core/service/background-work";
+import type { Invocation } from "@destiny/core/service/invocation";
+import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
+import type { ServiceDescription } from "@destiny/core/service/service-description";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
+import { describeError } from "../error-description.ts";
+import type { Evaluation, LoadingRules, RealmProgram } from "./realm-program.ts";
+
+/** `ordered` runs only what all replicas run, in the same order. `local` runs everything else. */
+type Role = "ordered" | "local";
+
+/** A version of a program that can run in the realm. */
+export interface RealmVersion {
+  readonly program: RealmProgram;
+  /** The index of the version among the program's versions. */
+  readonly place: number;
+  readonly rules: LoadingRules;
+}
+
+/**
+ * Runs a service so that its modules' variables depend only on the operations since the last checkpoint. Every
+ * replica executes those operations, also after a restart or a state transfer (docs/adr/service-realm.md).
+ */
+export class RealmService implements Service {
+  readonly id: ServiceId;
+  readonly allow: Service["allow"];
+  readonly state: PagedState;
+  readonly #version: RealmVersion;
+  /** Holds the state, and takes its functions from one evaluation at a time. */
+  readonly #inner: Service;
+  #evaluations: Partial<Record<Role, Evaluation>>;
+  #used: Evaluation;
+
+  constructor(version: RealmVersion) {
+    this.#version = version;
+    this.#used = version.program.evaluate(version.rules);
+    this.#evaluations = { local: this.#used };
+    this.#inner = this.#versionIn(this.#used).create();
+    this.id = { ...present(this.#inner.id, "the id of a defined service") };
+    this.allow = this.#inner.allow;
+    this.state = this.#wrapState(this.#inner.state);
+  }
+
+  apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
+    return this.#run("ordered", () => this.#inner.apply(operation, invocation));
+  }
+
+  query(question: Uint8Array, invocation?: Invocation): Uint8Array {
+    const role = invocation?.isOrdered === true ? "ordered" : "local";
+    return this.#run(role, () => this.#inner.query(question, invocation));
+  }
+
+  describe(): ServiceDescription {
+    return this.#run("local", () => present(this.#inner.describe?.(), "a description"));
+  }
+
+  #run<Result>(role: Role, run: () => Result): Result {
+    this.#evaluations[role] ??= this.#evaluate();
+    const evaluation = this.#evaluations[role];
+    evaluation.enter();
+    if (evaluation !== this.#used) this.#versionIn(evaluation).lendFunctions?.(this.#inner);
+    this.#used = evaluation;
+    try {
+      return run();
+    } finally {
+      this.#version.program.realm.endCall();
+    }
+  }
+
+  #evaluate(): Evaluation {
+    try {
+      return this.#version.program.evaluate(this.#version.rules);
+    } catch (error) {
+      // Any other error would become the outcome of a command at this replica alone.
+      throw new DamagedStateError(`the service's modules cannot be loaded again: ${describeError(error)}`);
+    }
+  }
+
+  #versionIn({ line }: Evaluation): ServiceVersion {
+    return present(line[this.#version.place], "the running version");
+  }
+
+  #wrapState(state: PagedState): PagedState {
+    const { background } = state;
+    const own: Partial<PagedState> = {
+      onCheckpoint: () => {
+        this.#evaluations = {};
+      },
+      load: this.#local(state.load.bind(state)),
+      setFeatureLevel: this.#local(present(state.setFeatureLevel, "the state of a defined service")),
+      view: this.#local(present(state.view, "the state of a defined service")),
+      background: background && this.#wrapBackground(background),
+    };
+    return Object.assign(state, own);
+  }
+
+  #wrapBackground(background: BackgroundWork): BackgroundWork {
+    return {
+      ...background,
+      step: (onError) => this.#run("ordered", () => background.step(onError)),
+      checkIndexes: this.#local((check) => background.checkIndexes?.(check) ?? []),
+    };
+  }
+
+  #local<Given extends unknown[], Result>(run: (...given: Given) => Result): (...given: Given) => Result {
+    return (...given) => this.#run("local", () => run(...given));
+  }
+}

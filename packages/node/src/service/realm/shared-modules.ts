@@ -1,0 +1,17 @@
+// biome-ignore-all lint/performance: a realm takes all exports of these modules.
+// The modules of which the process and its realms have one instance: those with errors that a replica tells apart,
+// with the state of the guard, or without anything that a service can reach. tools/bundle-realm.mjs reads this list.
+export * from "@destiny/core/kernel/configuration-error";
+export * from "@destiny/core/kernel/invariant";
+export * from "@destiny/core/service/data-errors";
+export * from "@destiny/core/service/invocation";
+export * from "@destiny/core/service/key-value";
+export * from "@destiny/core/service/service";
+export * from "@destiny/core/state-tree/hot-nodes";
+export * from "@destiny/core/wire/reader";
+export * from "@destiny/core/wire/utf8";
+export * from "../built-ins/command-scope.ts";
+export * from "../guarded-invocation.ts";
+export * from "../resource-guard.ts";
+export * from "../violations.ts";
+export * from "./loading.ts";

@@ -1,0 +1,31 @@
+// Writes the script that runs inside a service's realm (docs/adr/service-realm.md). The script takes the modules that
+// shared-modules.ts lists from the process, and has its own copies of all others.
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { build } from "rolldown";
+
+const pathOf = (path) => fileURLToPath(new URL(`../packages/node/${path}`, import.meta.url));
+const LIST = pathOf("src/service/realm/shared-modules.ts");
+
+export async function bundleRealm() {
+  const shared = new Set();
+  const sharing = {
+    name: "shared-modules",
+    async buildStart() {
+      for (const [, name] of readFileSync(LIST, "utf8").matchAll(/ from "(.+)"/g))
+        shared.add((await this.resolve(name, LIST)).id);
+    },
+    async resolveId(name, importer) {
+      return shared.has((await this.resolve(name, importer))?.id) ? { id: "shared", external: true } : null;
+    },
+  };
+  await build({
+    input: pathOf("src/service/realm/inside/main.ts"),
+    platform: "node",
+    resolve: { conditionNames: ["source", "import"] },
+    plugins: [sharing],
+    transform: { target: "node20.19" },
+    checks: { pluginTimings: false },
+    output: { file: pathOf("dist/service/realm/inside.cjs"), format: "cjs", comments: { jsdoc: false } },
+  });
+}
