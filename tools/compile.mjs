@@ -116,7 +116,11 @@ function chunkFileOf({ name, moduleIds }) {
 
 const sources = SHIPPED.flatMap(sourcesOf);
 const { output } = await build({
-  input: Object.fromEntries(sources.map((path) => [outputOf(path), join(PACKAGES, path)])),
+  input: {
+    ...Object.fromEntries(sources.map((path) => [outputOf(path), join(PACKAGES, path)])),
+    // Preloads that make a coordinator faulty import this module by its path in version 0.5.0.
+    "core/dist/replica/request-handler": join(PACKAGES, "core/src/replica/intake/request-handler.ts"),
+  },
   platform: "node",
   resolve: { conditionNames: ["source", "import"] },
   external: (id) =>
