@@ -3,6 +3,7 @@
 const TESTS = "\\.test\\.ts$|^(tests|examples|benchmarks)/";
 const CORE = "^packages/core/src/";
 const REPLICA = `${CORE}replica/`;
+const GATEWAY = "^packages/gateway/src/";
 const NODE = "^packages/node/src/";
 
 /** A package's sources may import these workspaces and no other. */
@@ -11,10 +12,11 @@ const packageMayImport = {
   signer: ["core", "system"],
   crypto: ["core", "system", "signer"],
   client: ["core", "system", "signer", "crypto"],
+  gateway: ["core", "system", "signer", "crypto", "client"],
   simulator: ["core", "system", "signer", "crypto"],
-  check: ["core", "system", "signer", "crypto", "client", "simulator"],
-  node: ["core", "system", "signer", "crypto", "client"],
-  page: ["core", "node"],
+  check: ["core", "system", "signer", "crypto", "client", "gateway", "simulator"],
+  node: ["core", "system", "signer", "crypto", "client", "gateway"],
+  page: ["core", "gateway", "node"],
   viewer: ["simulator"],
   experiments: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node"],
   cli: [
@@ -23,6 +25,7 @@ const packageMayImport = {
     "signer",
     "crypto",
     "client",
+    "gateway",
     "simulator",
     "check",
     "node",
@@ -30,7 +33,18 @@ const packageMayImport = {
     "destiny",
   ],
   destiny: ["core", "system", "signer", "crypto", "client", "node", "check", "experiments"],
-  testkit: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node", "experiments"],
+  testkit: [
+    "core",
+    "system",
+    "signer",
+    "crypto",
+    "client",
+    "gateway",
+    "simulator",
+    "check",
+    "node",
+    "experiments",
+  ],
 };
 
 /** A part of the core, a folder or a file, may import these parts of the core and no other. */
@@ -86,7 +100,7 @@ const nodeFolderMayImport = {
   data: ["configuration", "observability", "service"],
   protocols: ["genesis", "configuration", "service"],
   host: ["files", "store", "genesis", "transport", "configuration", "observability", "service"],
-  gateway: ["genesis", "network", "transport", "configuration", "observability"],
+  live: ["transport", "observability"],
   process: [
     "files",
     "genesis",
@@ -98,7 +112,7 @@ const nodeFolderMayImport = {
     "protocols",
     "data",
     "host",
-    "gateway",
+    "live",
   ],
   operator: [
     "files",
@@ -123,13 +137,15 @@ const nodeSubfolders = {
   process: ["released"],
   service: ["loading", "built-ins", "portable"],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
-  gateway: ["http", "live", "idempotency", "backend", "store", "openapi", "etcd"],
   operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local", "editing"],
 };
 
+/** The gateway's folders, lowest first, under the same rule. */
+const gatewayFolders = ["metrics", "http", "idempotency", "backend", "store", "openapi", "etcd"];
+
 const betweenPackages = Object.entries(packageMayImport).map(([name, allowed]) => ({
   name: `package-${name}`,
-  comment: `${name} imports ${allowed.join(", ") || "no other package"}: core <- system <- signer <- crypto <- {simulator <- check, node, client} <- experiments <- cli`,
+  comment: `${name} imports ${allowed.join(", ") || "no other package"}: core <- system <- signer <- crypto <- {simulator, client <- gateway} <- {check, node} <- experiments <- cli`,
   severity: "error",
   from: { path: `^packages/${name}/src/`, pathNot: TESTS },
   to: { path: "^packages/[^/]+/", pathNot: `^packages/(${[name, ...allowed].join("|")})/` },
@@ -141,6 +157,14 @@ const insideCore = Object.entries(corePartMayImport).map(([name, allowed]) => ({
   severity: "error",
   from: { path: `${CORE}${name}(/|\\.ts$)`, pathNot: TESTS },
   to: { path: CORE, pathNot: `${CORE}(${[name, ...allowed].join("|")})(/|\\.ts$)` },
+}));
+
+const insideGateway = gatewayFolders.map((name, index) => ({
+  name: `gateway-${name}`,
+  comment: `Imports in the gateway have one direction: ${gatewayFolders.join(" <- ")} <- the files directly in src`,
+  severity: "error",
+  from: { path: `${GATEWAY}${name}/`, pathNot: TESTS },
+  to: { path: GATEWAY, pathNot: `${GATEWAY}(${gatewayFolders.slice(0, index + 1).join("|")})/` },
 }));
 
 /** The rules for a tree of folders: between its parts, between the subfolders of each, and that no folder is left out. */
@@ -186,6 +210,21 @@ export default {
   forbidden: [
     ...betweenPackages,
     ...insideCore,
+    ...insideGateway,
+    {
+      name: "gateway-folder-has-a-layer",
+      comment: "A new folder of the gateway needs its place in gatewayFolders.",
+      severity: "error",
+      from: { pathNot: TESTS },
+      to: { path: `${GATEWAY}[^/]+/`, pathNot: `${GATEWAY}(${gatewayFolders.join("|")})/` },
+    },
+    {
+      name: "node-only-process-opens-gateways",
+      comment: "Only node/process connects a gateway to a replica. Other folders may use gateway/metrics.",
+      severity: "error",
+      from: { path: NODE, pathNot: [TESTS, `${NODE}process/`] },
+      to: { path: GATEWAY, pathNot: `${GATEWAY}metrics/` },
+    },
     ...layersOf("replica", REPLICA, replicaPartMayImport, replicaSubfolders),
     ...layersOf("node", NODE, nodeFolderMayImport, nodeSubfolders),
     {

@@ -6,7 +6,7 @@ import { START } from "@destiny/core/replica/reads/order-position";
 import { encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { ownerOf } from "@destiny/node/gateway/idempotency/identities";
+import { ownerOf } from "@destiny/gateway/idempotency/identities";
 import { openLog } from "@destiny/node/observability/logger";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { StandaloneGateway } from "@destiny/node/process/standalone-gateway";

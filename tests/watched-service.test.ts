@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { divergences } from "@destiny/node/gateway/live/divergences";
+import { divergences } from "@destiny/node/live/divergences";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { editsFileOf, readEdits } from "@destiny/node/service/edits-file";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";

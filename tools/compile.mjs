@@ -38,7 +38,7 @@ const WITHOUT_REPLICA = [
 
 /** Dependencies with many modules are merged too: the packages in each file, whose licences it begins with. */
 const LIBRARIES = {
-  "node/dist/merged-zod": ["zod"],
+  "gateway/dist/merged-zod": ["zod"],
   "crypto/dist/merged-noble": ["@noble/curves", "@noble/hashes"],
 };
 
@@ -150,7 +150,9 @@ const written = new Set(output.map(({ fileName }) => fileName));
 for (const name of SHIPPED) {
   for (const file of readdirSync(join(PACKAGES, name, "dist"), { recursive: true })) {
     const path = `${name}/dist/${file.replaceAll(sep, posix.sep)}`;
-    const isForBrowsers = /^(node\/dist\/page\/|cli\/dist\/viewer\/|destiny\/dist\/browser\.js)/.test(path);
+    const isForBrowsers = /^(gateway\/dist\/page\/|cli\/dist\/viewer\/|destiny\/dist\/browser\.js)/.test(
+      path,
+    );
     if (/\.js(\.map)?$/.test(path) && !written.has(path) && !isForBrowsers) rmSync(join(PACKAGES, path));
   }
 }

@@ -10,6 +10,7 @@ export const SHIPPED = [
   "client",
   "simulator",
   "check",
+  "gateway",
   "node",
   "experiments",
   "cli",

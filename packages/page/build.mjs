@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
 const here = fileURLToPath(new URL("./", import.meta.url));
-const out = fileURLToPath(new URL("../node/dist/page/", import.meta.url));
+const out = fileURLToPath(new URL("../gateway/dist/page/", import.meta.url));
 const { resolve } = createRequire(import.meta.url);
 
 mkdirSync(out, { recursive: true });

@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClientKey, readClientKey } from "@destiny/node/configuration/key-files";
-import type { SlotReport } from "@destiny/node/gateway/live/live-report";
 import { type Genesis, identityOf } from "@destiny/node/genesis/genesis";
+import type { SlotReport } from "@destiny/node/live/live-report";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, onTestFinished, test } from "vitest";

@@ -62,7 +62,7 @@ const CLIENT_FRAMES: Table = {
 };
 
 export const HTTP_PATHS: Table = {
-  sources: ["node/src/gateway", "node/src/process"],
+  sources: ["gateway/src", "node/src/process"],
   pattern: PATH,
   rows: [
     [
@@ -77,7 +77,7 @@ export const HTTP_PATHS: Table = {
 };
 
 export const ETCD_METHODS: Table = {
-  sources: ["node/src/gateway/etcd"],
+  sources: ["gateway/src/etcd"],
   pattern: /"([A-Z]\w+\/[A-Z]\w+)"/g,
   rows: [
     [
@@ -101,7 +101,7 @@ export const ETCD_METHODS: Table = {
 };
 
 export const TLS_PROTOCOLS: Table = {
-  sources: ["node/src", "client/src"],
+  sources: ["node/src", "gateway/src", "client/src"],
   pattern: /"(destiny[-a-z]*\/\d+)"/g,
   rows: [
     [
@@ -178,11 +178,11 @@ export const SERVERS: Readonly<Record<string, string>> = {
   "cli/src/up/page-server.ts": "the page of destiny up",
   "cli/src/view/viewer-server.ts": "one recorded simulation, to anybody on this machine",
   "cli/src/wan/relay.ts": "the delayed bytes of another port",
+  "gateway/src/etcd/sibling-gateways.ts": "the number of etcd's port, to anybody on this machine",
+  "gateway/src/http/acceptor.ts": "gateways and etcd's port",
+  "gateway/src/http/http-server.ts": "gateways, status ports and probes",
   "node/src/configuration/addresses.ts": "nothing: it tests whether a port is free",
   "node/src/data/data-port.ts": "the data port",
-  "node/src/gateway/etcd/sibling-gateways.ts": "the number of etcd's port, to anybody on this machine",
-  "node/src/gateway/http/acceptor.ts": "gateways and etcd's port",
-  "node/src/gateway/http/http-server.ts": "gateways, status ports and probes",
   "node/src/transport/mesh/listener.ts": "the mesh and the client port",
   "signer/src/connection/tls-server.ts": "an external signer",
   "signer/src/folder/folder-lock.ts": "nothing: it locks a folder",

@@ -23,15 +23,13 @@ export function errorsPage() {
 }
 
 function httpRows() {
-  const answers = modulesIn("node/gateway").flatMap((module) => [...textOf(module).matchAll(ANSWER)]);
-  const rows = membersOf("node/gateway/http/error-codes", "GatewayErrorCode").map(
-    ({ value, description }) => {
-      const statuses = answers
-        .filter(([, , codes]) => codes.includes(`"${value}"`))
-        .map(([, status]) => status);
-      if (statuses.length === 0) throw new Error(`the gateway never answers with the code ${value}`);
-      return [[...new Set(statuses)].join(", "), code(value), description];
-    },
-  );
+  const answers = modulesIn("gateway").flatMap((module) => [...textOf(module).matchAll(ANSWER)]);
+  const rows = membersOf("gateway/http/error-codes", "GatewayErrorCode").map(({ value, description }) => {
+    const statuses = answers
+      .filter(([, , codes]) => codes.includes(`"${value}"`))
+      .map(([, status]) => status);
+    if (statuses.length === 0) throw new Error(`the gateway never answers with the code ${value}`);
+    return [[...new Set(statuses)].join(", "), code(value), description];
+  });
   return rows.sort(([a], [b]) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
 }

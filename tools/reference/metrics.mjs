@@ -8,7 +8,7 @@ export async function metricsPage() {
   const { createMetrics } = await load("node/observability/metrics");
   const registry = new Registry();
   createMetrics({ processMetrics: false, registry });
-  const { EtcdMetrics } = await load("node/gateway/etcd/metrics");
+  const { EtcdMetrics } = await load("gateway/etcd/metrics");
   return [
     "# Metrics",
     "`GET /metrics` of a replica returns these metrics, and the usual `process_…` and `nodejs_…` metrics of a Node process. " +

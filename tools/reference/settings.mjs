@@ -11,6 +11,7 @@ const SHIPPED = [
   "crypto",
   "destiny",
   "experiments",
+  "gateway",
   "node",
   "signer",
   "simulator",

@@ -1,4 +1,4 @@
-import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { argumentOf, type Field, fieldsOf, JSON_FIELD } from "./fields.ts";

@@ -1,4 +1,4 @@
-import type { LiveReport, ProcessEvent } from "@destiny/node/gateway/live/live-report";
+import type { LiveReport, ProcessEvent } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { Chart, type Mark, numberOf } from "./chart.tsx";
 import { SECONDS, type Series, spanOf, stack } from "./series.ts";

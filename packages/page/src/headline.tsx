@@ -1,5 +1,5 @@
-import type { ClusterView } from "@destiny/node/gateway/live/cluster-view";
-import type { TrafficReport } from "@destiny/node/gateway/live/live-report";
+import type { ClusterView } from "@destiny/node/live/cluster-view";
+import type { TrafficReport } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { numberOf } from "./chart.tsx";
 import { switchTraffic } from "./server.ts";

@@ -1,4 +1,4 @@
-import type { ClusterView } from "@destiny/node/gateway/live/cluster-view";
+import type { ClusterView } from "@destiny/node/live/cluster-view";
 import type { JSX } from "preact";
 
 /** Views and watermarks of each instance, for those who want to know. */

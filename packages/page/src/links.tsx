@@ -1,6 +1,6 @@
-import type { ClusterView } from "@destiny/node/gateway/live/cluster-view";
-import { ownMemberOf } from "@destiny/node/gateway/live/epoch-of-status";
-import { limitRemarksOf, linkTexts, uplinkOf } from "@destiny/node/gateway/live/link-view";
+import type { ClusterView } from "@destiny/node/live/cluster-view";
+import { ownMemberOf } from "@destiny/node/live/epoch-of-status";
+import { limitRemarksOf, linkTexts, uplinkOf } from "@destiny/node/live/link-view";
 import type { LinkReport } from "@destiny/node/observability/link-report";
 import type { JSX } from "preact";
 

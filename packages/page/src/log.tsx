@@ -1,4 +1,4 @@
-import type { BatchTimes, ReplicaLive } from "@destiny/node/gateway/live/live-report";
+import type { BatchTimes, ReplicaLive } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { OrderPosition } from "./server.ts";

@@ -1,4 +1,4 @@
-import type { ChangeReport } from "@destiny/node/gateway/live/live-report";
+import type { ChangeReport } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { changeMembers } from "./server.ts";
 import { useAction } from "./use-action.ts";

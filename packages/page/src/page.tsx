@@ -1,7 +1,7 @@
-import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
-import { clusterView } from "@destiny/node/gateway/live/cluster-view";
-import { epochNumberOf, ownMemberOf } from "@destiny/node/gateway/live/epoch-of-status";
-import type { LiveReport } from "@destiny/node/gateway/live/live-report";
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
+import { clusterView } from "@destiny/node/live/cluster-view";
+import { epochNumberOf, ownMemberOf } from "@destiny/node/live/epoch-of-status";
+import type { LiveReport } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { CallForm } from "./call-form.tsx";

@@ -1,5 +1,5 @@
-import type { ClusterView, ReplicaView } from "@destiny/node/gateway/live/cluster-view";
-import type { ChangeReport } from "@destiny/node/gateway/live/live-report";
+import type { ClusterView, ReplicaView } from "@destiny/node/live/cluster-view";
+import type { ChangeReport } from "@destiny/node/live/live-report";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { numberOf } from "./chart.tsx";

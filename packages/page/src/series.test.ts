@@ -1,4 +1,4 @@
-import type { Sample } from "@destiny/node/gateway/live/live-report";
+import type { Sample } from "@destiny/node/live/live-report";
 import { expect, test } from "vitest";
 import { SECONDS, seriesOf, spanOf, stack } from "./series.ts";
 

@@ -1,4 +1,4 @@
-import type { ReplicaLive, Sample } from "@destiny/node/gateway/live/live-report";
+import type { ReplicaLive, Sample } from "@destiny/node/live/live-report";
 
 type Column = readonly (number | null)[];
 

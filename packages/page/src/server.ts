@@ -1,6 +1,6 @@
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import type { DataQuestion, DataReport } from "@destiny/node/data/data-report";
-import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
-import type { LiveReport, SlotReport } from "@destiny/node/gateway/live/live-report";
+import type { LiveReport, SlotReport } from "@destiny/node/live/live-report";
 
 /** What can be done to a replica whose process the server runs. */
 export type Action = "stop" | "kill" | "freeze" | "resume" | "start";

@@ -1,4 +1,4 @@
-import type { BatchTimes, SlotReport } from "@destiny/node/gateway/live/live-report";
+import type { BatchTimes, SlotReport } from "@destiny/node/live/live-report";
 import { expect, test } from "vitest";
 import { journeyOf } from "./stages.ts";
 

@@ -1,4 +1,4 @@
-import type { BatchTimes, GatewayTimes, SlotReport } from "@destiny/node/gateway/live/live-report";
+import type { BatchTimes, GatewayTimes, SlotReport } from "@destiny/node/live/live-report";
 import type { OrderPosition } from "./server.ts";
 
 /** When one replica saw it. */

@@ -1,5 +1,5 @@
-import type { LiveReport } from "@destiny/node/gateway/live/live-report";
-import { powerWarningOf } from "@destiny/node/gateway/live/volatile-signers";
+import type { LiveReport } from "@destiny/node/live/live-report";
+import { powerWarningOf } from "@destiny/node/live/volatile-signers";
 import type { JSX } from "preact";
 
 /** What the cluster survives, and how to get a cluster that survives more. */

@@ -1,4 +1,4 @@
-import type { LiveReport } from "@destiny/node/gateway/live/live-report";
+import type { LiveReport } from "@destiny/node/live/live-report";
 import { useEffect, useState } from "preact/hooks";
 import { fetchLive } from "./server.ts";
 

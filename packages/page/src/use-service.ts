@@ -1,4 +1,4 @@
-import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { useEffect, useState } from "preact/hooks";
 import { fetchService } from "./server.ts";
 

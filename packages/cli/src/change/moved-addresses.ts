@@ -1,7 +1,7 @@
 import { isIPv6 } from "node:net";
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
-import { isLoopback } from "@destiny/node/configuration/addresses";
 import type { HostPort } from "@destiny/node/genesis/genesis";
+import { isLoopback } from "@destiny/system/network/loopback";
 import { InvalidArgumentError } from "commander";
 import { UsageError } from "../output/failure.ts";
 

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { ClusterMachines } from "@destiny/node/operator/local/cluster-machines";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { type ClientOptions, descriptionPath } from "../cluster/find-cluster.ts";

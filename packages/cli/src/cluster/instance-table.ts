@@ -1,7 +1,7 @@
 import { configurationOf, firstViewOf } from "@destiny/core/kernel/configurations";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
-import { memberAt } from "@destiny/node/gateway/live/epoch-of-status";
+import { memberAt } from "@destiny/node/live/epoch-of-status";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { formatTable } from "../output/print.ts";
 

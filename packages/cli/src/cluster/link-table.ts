@@ -1,5 +1,5 @@
-import { memberAt, ownMemberOf } from "@destiny/node/gateway/live/epoch-of-status";
-import { limitRemarksOf, linkTexts, uplinkOf } from "@destiny/node/gateway/live/link-view";
+import { memberAt, ownMemberOf } from "@destiny/node/live/epoch-of-status";
+import { limitRemarksOf, linkTexts, uplinkOf } from "@destiny/node/live/link-view";
 import type { LinkReport } from "@destiny/node/observability/link-report";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { formatTable } from "../output/print.ts";

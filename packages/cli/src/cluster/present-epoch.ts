@@ -9,11 +9,11 @@ import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { readHandovers } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { machineFolders } from "@destiny/node/configuration/machine-folders";
-import { epochNumberOf } from "@destiny/node/gateway/live/epoch-of-status";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { clusterOf, type Genesis, type GenesisReplica } from "@destiny/node/genesis/genesis";
 import { VerifiedEpochs } from "@destiny/node/genesis/verified-epochs";
 import { outsidersOf } from "@destiny/node/host/epochs/guests";
+import { epochNumberOf } from "@destiny/node/live/epoch-of-status";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import {
   agreeingReports,

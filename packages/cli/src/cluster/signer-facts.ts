@@ -1,9 +1,9 @@
-import { epochNumberOf, isGuest } from "@destiny/node/gateway/live/epoch-of-status";
-import { powerWarningOf } from "@destiny/node/gateway/live/volatile-signers";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { administratorsOf, memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
+import { epochNumberOf, isGuest } from "@destiny/node/live/epoch-of-status";
+import { powerWarningOf } from "@destiny/node/live/volatile-signers";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { formatTable } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";

@@ -1,6 +1,6 @@
-import { newestQuotaOf } from "@destiny/node/gateway/live/quota-warnings";
-import { formatBytes } from "@destiny/node/gateway/live/wording";
+import { newestQuotaOf } from "@destiny/node/live/quota-warnings";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { formatBytes } from "@destiny/system/files/format-bytes";
 import { formatTable } from "../output/print.ts";
 
 const CONTENTS = {

@@ -1,6 +1,6 @@
-import { type ClusterView, clusterView } from "@destiny/node/gateway/live/cluster-view";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { type ClusterView, clusterView } from "@destiny/node/live/cluster-view";
 import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 

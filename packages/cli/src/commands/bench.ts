@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
 import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
-import { divergences } from "@destiny/node/gateway/live/divergences";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
+import { divergences } from "@destiny/node/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { Command } from "commander";
 import { fetchStatuses } from "../cluster/statuses.ts";

@@ -1,8 +1,8 @@
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { BearerToken } from "@destiny/gateway/http/bearer-token";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { newestOf } from "@destiny/node/configuration/program";
-import { BearerToken } from "@destiny/node/gateway/http/bearer-token";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { openLog } from "@destiny/node/observability/logger";
 import type { KnownService } from "@destiny/node/process/ask-facts";
@@ -123,7 +123,7 @@ async function gateway(options: GatewayOptions): Promise<void> {
   const log = openLog({ level: "info" });
   surviveHangups((message) => log.logger.info(message));
   const tls =
-    tlsFiles && new (await import("@destiny/node/gateway/http/gateway-tls")).GatewayTls(tlsFiles, log.logger);
+    tlsFiles && new (await import("@destiny/gateway/http/gateway-tls")).GatewayTls(tlsFiles, log.logger);
   const settings = await settingsOf(options);
   const stopping = interruption();
   if (!rulesOf(findCluster(options)).idempotencyKeys)

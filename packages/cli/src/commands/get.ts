@@ -1,7 +1,7 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { fetchEntry } from "@destiny/client/verify-entry";
 import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
-import { valuePart } from "@destiny/node/gateway/store/store-json";
+import { valuePart } from "@destiny/gateway/store/store-json";
 import { Command, Option } from "commander";
 import type { Call, Proof } from "destiny";
 import { type GetRangeOptions, getEntry, getRange } from "../client/get-range.ts";

@@ -1,7 +1,7 @@
 import { dirname, resolve } from "node:path";
+import { DEFAULT_AGE_MILLIS } from "@destiny/gateway/idempotency/idempotency-keys";
+import { ownerOf } from "@destiny/gateway/idempotency/identities";
 import { readClientKey } from "@destiny/node/configuration/key-files";
-import { DEFAULT_AGE_MILLIS } from "@destiny/node/gateway/idempotency/idempotency-keys";
-import { ownerOf } from "@destiny/node/gateway/idempotency/identities";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import type { StandaloneOptions } from "@destiny/node/process/standalone-gateway";
 import { Option } from "commander";

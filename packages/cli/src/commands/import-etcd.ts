@@ -1,10 +1,10 @@
 import type { SecureContextOptions } from "node:tls";
+import type { EtcdStore } from "@destiny/gateway/etcd/etcd-store";
+import { abandonImport, EtcdImport, type ImportReport } from "@destiny/gateway/etcd/import/etcd-import";
+import { EtcdSource } from "@destiny/gateway/etcd/import/etcd-source";
+import { ImportTarget } from "@destiny/gateway/etcd/import/import-target";
+import { readCertificates, readPrivateKey, toPem } from "@destiny/gateway/http/pem-files";
 import { readClientKey, readExposedClientId } from "@destiny/node/configuration/key-files";
-import type { EtcdStore } from "@destiny/node/gateway/etcd/etcd-store";
-import { abandonImport, EtcdImport, type ImportReport } from "@destiny/node/gateway/etcd/import/etcd-import";
-import { EtcdSource } from "@destiny/node/gateway/etcd/import/etcd-source";
-import { ImportTarget } from "@destiny/node/gateway/etcd/import/import-target";
-import { readCertificates, readPrivateKey, toPem } from "@destiny/node/gateway/http/pem-files";
 import { withEtcdStore } from "@destiny/node/process/open-etcd-store";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {

@@ -1,9 +1,9 @@
 import { RETAINED_KINDS, type Retentions } from "@destiny/core/parameters";
 import { KEPT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
-import { newestQuotaOf, quotaWarningsOf } from "@destiny/node/gateway/live/quota-warnings";
-import { formatBytes } from "@destiny/node/gateway/live/wording";
 import { type Quota, quotaOf } from "@destiny/node/genesis/quota";
+import { newestQuotaOf, quotaWarningsOf } from "@destiny/node/live/quota-warnings";
+import { formatBytes } from "@destiny/system/files/format-bytes";
 import { Command, InvalidArgumentError } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
 import { readClientIds } from "../change/client-ids.ts";

@@ -1,7 +1,7 @@
-import { isLoopback } from "@destiny/node/configuration/addresses";
 import type { HostPort } from "@destiny/node/genesis/genesis";
-import { ANY_HOST } from "@destiny/node/network/listen";
 import { EVERY_HOST, formatAddress, parseListen } from "@destiny/signer/connection/address";
+import { ANY_HOST } from "@destiny/system/network/listen";
+import { isLoopback } from "@destiny/system/network/loopback";
 import { InvalidArgumentError } from "commander";
 import { UsageError } from "../output/failure.ts";
 import type { TlsFlags } from "./tls-flags.ts";

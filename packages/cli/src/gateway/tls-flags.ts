@@ -1,4 +1,4 @@
-import type { TlsFiles } from "@destiny/node/gateway/http/gateway-tls";
+import type { TlsFiles } from "@destiny/gateway/http/gateway-tls";
 import { InvalidArgumentError, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 

@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
-import { divergences } from "@destiny/node/gateway/live/divergences";
+import { divergences } from "@destiny/node/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import {
   type RequestedCheckpoint,

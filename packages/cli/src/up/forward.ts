@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { request as httpRequest, type IncomingMessage, type ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
-import { HEARTBEAT_MILLIS } from "@destiny/node/gateway/backend/event-streams";
-import { CrossOrigin } from "@destiny/node/gateway/http/cross-origin";
-import { HttpError } from "@destiny/node/gateway/http/http-error";
+import { HEARTBEAT_MILLIS } from "@destiny/gateway/backend/event-streams";
+import { CrossOrigin } from "@destiny/gateway/http/cross-origin";
+import { HttpError } from "@destiny/gateway/http/http-error";
 
 /** The paths through which the page uses a user's service. */
 const SERVICE_PATH = /^\/(call|call\/[^?]+|events(\?.*)?|openapi\.json)$/;

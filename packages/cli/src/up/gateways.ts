@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { LiveReport, ReplicaLive, SlotReport } from "@destiny/node/gateway/live/live-report";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import type { LiveReport, ReplicaLive, SlotReport } from "@destiny/node/live/live-report";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 
 const TIMEOUT_MILLIS = 2_000;

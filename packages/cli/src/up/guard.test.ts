@@ -1,4 +1,4 @@
-import { HttpError } from "@destiny/node/gateway/http/http-error";
+import { HttpError } from "@destiny/gateway/http/http-error";
 import { expect, test } from "vitest";
 import { guard } from "./guard.ts";
 

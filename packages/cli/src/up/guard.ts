@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import { HttpError } from "@destiny/node/gateway/http/http-error";
+import { HttpError } from "@destiny/gateway/http/http-error";
 
 /**
  * The header that carries the key from the page's address. A browser would send it from another origin only

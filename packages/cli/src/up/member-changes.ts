@@ -1,6 +1,6 @@
 import { errorText } from "@destiny/core/kernel/thrown";
-import type { ChangeReport } from "@destiny/node/gateway/live/live-report";
 import { memberOf } from "@destiny/node/genesis/epoch";
+import type { ChangeReport } from "@destiny/node/live/live-report";
 import type { ChangeOptions } from "@destiny/node/operator/changes/change-cluster";
 import { describeProgress } from "@destiny/node/operator/changes/progress";
 import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";

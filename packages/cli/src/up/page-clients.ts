@@ -8,8 +8,8 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
-import type { GatewayTimes } from "@destiny/node/gateway/live/live-report";
-import { wallClock } from "@destiny/node/gateway/live/wall-clock";
+import type { GatewayTimes } from "@destiny/node/live/live-report";
+import { wallClock } from "@destiny/node/live/wall-clock";
 import { clientSeeds } from "../load/client-seeds.ts";
 import { note } from "../output/print.ts";
 

@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { ProcessEvent, ProcessReport } from "@destiny/node/gateway/live/live-report";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import type { ProcessEvent, ProcessReport } from "@destiny/node/live/live-report";
 import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 
 /** What can be done to a replica from the live page. */

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import type { TrafficReport } from "@destiny/node/gateway/live/live-report";
+import type { TrafficReport } from "@destiny/node/live/live-report";
 import { pause } from "../output/interruption.ts";
 import type { PageClients } from "./page-clients.ts";
 

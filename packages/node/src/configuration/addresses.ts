@@ -1,8 +1,9 @@
 import { randomInt } from "node:crypto";
 import { createServer, isIP, type Server } from "node:net";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { ANY_HOST } from "@destiny/system/network/listen";
+import { isLoopback } from "@destiny/system/network/loopback";
 import type { HostPort } from "../genesis/genesis.ts";
-import { ANY_HOST } from "../network/listen.ts";
 import type { ListenAddresses } from "./replica-settings.ts";
 
 /**
@@ -97,11 +98,6 @@ function listenerOf(
     reached: exposure === "exposed" || loopback ? { host, port } : null,
     listen: { host: exposure === "exposed" ? own : local, port },
   };
-}
-
-/** Whether only programs of the same machine reach this host. */
-export function isLoopback(host: string): boolean {
-  return host === "localhost" || host === "::1" || (isIP(host) === 4 && host.startsWith("127."));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
+import { ANY_HOST } from "@destiny/system/network/listen";
+import { isLoopback } from "@destiny/system/network/loopback";
 import type { GenesisReplica, HostPort } from "../genesis/genesis.ts";
-import { ANY_HOST } from "../network/listen.ts";
-import { isLoopback } from "./addresses.ts";
 import type { ListenAddresses } from "./replica-settings.ts";
 
 /**

@@ -1,9 +1,9 @@
 import { RefusalCode } from "@destiny/core/wire/reply";
+import { type Buckets, registerHistogram } from "@destiny/gateway/metrics/plain-histogram";
+import { registerSampled } from "@destiny/gateway/metrics/sampled-metric";
 import { Counter, Registry } from "prom-client";
 import type { HostRecorder } from "./host-recorder.ts";
-import { type Buckets, registerHistogram } from "./plain-histogram.ts";
 import { addProcessMetrics } from "./process-metrics.ts";
-import { registerSampled } from "./sampled-metric.ts";
 import { TIMED_EVERY } from "./sampled-timer.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 

@@ -5,7 +5,7 @@ import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import type { ServiceFacts } from "../gateway/backend/service-facts.ts";
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { type DescribedService, descriptionQuestion } from "../host/setup/description-source.ts";
 import { factsOnDemand } from "./facts-on-demand.ts";
 import { guessFacts } from "./released/guess-facts.ts";

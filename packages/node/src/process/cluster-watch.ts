@@ -2,9 +2,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
 import { RefusedError } from "@destiny/client/client-errors";
 import { OperationKind } from "@destiny/core/service/operation";
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
+import { HttpError } from "@destiny/gateway/http/http-error";
 import type { Logger } from "pino";
-import type { ServiceFacts } from "../gateway/backend/service-facts.ts";
-import { HttpError } from "../gateway/http/http-error.ts";
 import { askFacts, type KnownService } from "./ask-facts.ts";
 
 const BARRIER = Uint8Array.of(OperationKind.Barrier);

@@ -3,7 +3,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { toHex } from "@destiny/core/wire/hex";
-import type { ServiceFacts } from "../gateway/backend/service-facts.ts";
+import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { ServiceVersions } from "../service/service-versions.ts";
 

@@ -1,9 +1,9 @@
+import type { StatusBackend } from "@destiny/gateway/backend/backend";
+import { refusalLog } from "@destiny/gateway/http/refusal-log";
+import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "@destiny/gateway/http-gateway";
+import { statusRoute } from "@destiny/gateway/status-routes";
 import { replicaRoom } from "../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import type { StatusBackend } from "../gateway/backend/backend.ts";
-import { refusalLog } from "../gateway/http/refusal-log.ts";
-import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
-import { statusRoute } from "../gateway/status-routes.ts";
 import type { GenesisReplica } from "../genesis/genesis.ts";
 import { type Log, partLog } from "../observability/logger.ts";
 

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
-import type { StatusBackend } from "../gateway/backend/backend.ts";
-import type { HealthService } from "../gateway/etcd/health-service.ts";
-import { type Answer, answerIfRead, json } from "../gateway/http/answer.ts";
-import { HttpError } from "../gateway/http/http-error.ts";
-import { withoutQuery } from "../gateway/http/target.ts";
-import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
-import { STATUS_HANDLERS } from "../gateway/status-routes.ts";
+import type { StatusBackend } from "@destiny/gateway/backend/backend";
+import type { HealthService } from "@destiny/gateway/etcd/health-service";
+import { type Answer, answerIfRead, json } from "@destiny/gateway/http/answer";
+import { HttpError } from "@destiny/gateway/http/http-error";
+import { withoutQuery } from "@destiny/gateway/http/target";
+import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "@destiny/gateway/http-gateway";
+import { STATUS_HANDLERS } from "@destiny/gateway/status-routes";
 
 /** The most connections of one port for probes and metrics. */
 const CONNECTIONS_MAX = 64;

@@ -2,9 +2,9 @@ import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
-import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
-import { EtcdStore } from "../gateway/etcd/etcd-store.ts";
+import { gatewayEvents } from "@destiny/gateway/backend/gateway-events";
+import { replyOf, VerifiedReads } from "@destiny/gateway/backend/verified-reads";
+import { EtcdStore } from "@destiny/gateway/etcd/etcd-store";
 import { askFacts } from "./ask-facts.ts";
 
 /** Connects a command that serves no port to etcd's API of a cluster, until `use` has ended. */

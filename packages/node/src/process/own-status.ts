@@ -1,10 +1,10 @@
 import type { Role } from "@destiny/core/replica/machine/machine-ports";
+import type { StatusBackend } from "@destiny/gateway/backend/backend";
 import { runningMillis } from "@destiny/system/time/running-time";
-import type { StatusBackend } from "../gateway/backend/backend.ts";
-import { unreadinessOf } from "../gateway/live/cluster-view.ts";
-import type { LiveView } from "../gateway/live/live-view.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { RunningReplica } from "../host/running-replica.ts";
+import { unreadinessOf } from "../live/cluster-view.ts";
+import type { LiveView } from "../live/live-view.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import type { Metrics } from "../observability/metrics.ts";
 import type { NodeStatus } from "../observability/node-status.ts";

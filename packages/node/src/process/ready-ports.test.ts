@@ -1,10 +1,10 @@
 import { join } from "node:path";
+import { GrpcServer } from "@destiny/gateway/etcd/grpc/grpc-server";
+import { HttpGateway } from "@destiny/gateway/http-gateway";
+import { ownerOf } from "@destiny/gateway/idempotency/identities";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterEach, expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import { GrpcServer } from "../gateway/etcd/grpc/grpc-server.ts";
-import { HttpGateway } from "../gateway/http-gateway.ts";
-import { ownerOf } from "../gateway/idempotency/identities.ts";
 import { describeEpochs } from "../genesis/describe-cluster.ts";
 import { openLog } from "../observability/logger.ts";
 import { serve } from "./serve.ts";

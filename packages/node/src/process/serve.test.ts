@@ -1,7 +1,7 @@
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import type { LiveReport, SlotReport } from "../gateway/live/live-report.ts";
+import type { LiveReport, SlotReport } from "../live/live-report.ts";
 import { openLog } from "../observability/logger.ts";
 import type { StatusReport } from "../observability/status-report.ts";
 import { fetchStatus } from "../operator/local/fetch-status.ts";

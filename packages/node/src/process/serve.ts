@@ -6,14 +6,14 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import { readServiceMemory } from "../configuration/service-memory.ts";
 import { openDataPort } from "../data/data-port.ts";
 import { readData } from "../data/read-data.ts";
-import { BatchTrace } from "../gateway/live/batch-trace.ts";
-import { LiveView } from "../gateway/live/live-view.ts";
 import { provesReplies } from "../genesis/check-genesis.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import type { RunningReplica } from "../host/running-replica.ts";
 import type { HostOptions } from "../host/setup/host-options.ts";
 import { StopList } from "../host/setup/stop-list.ts";
 import { startReplica } from "../host/start.ts";
+import { BatchTrace } from "../live/batch-trace.ts";
+import { LiveView } from "../live/live-view.ts";
 import { hostLog, type Log } from "../observability/logger.ts";
 import { createMetrics } from "../observability/metrics.ts";
 import type { NodeAddresses } from "../observability/status-report.ts";

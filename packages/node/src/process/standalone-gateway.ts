@@ -5,20 +5,20 @@ import { openClient } from "@destiny/client/calls/open-client";
 import { SessionGroup } from "@destiny/client/calls/session-group";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
+import type { GatewayBackend, RouteContext } from "@destiny/gateway/backend/backend";
+import { EventStreams } from "@destiny/gateway/backend/event-streams";
+import { gatewayEvents } from "@destiny/gateway/backend/gateway-events";
+import { receiptIssuer } from "@destiny/gateway/backend/receipts";
+import { replyOf, VerifiedReads } from "@destiny/gateway/backend/verified-reads";
+import { dataRoute } from "@destiny/gateway/data-routes";
+import type { EtcdServer, EtcdServerOptions } from "@destiny/gateway/etcd/etcd-server";
+import { SiblingGateways } from "@destiny/gateway/etcd/sibling-gateways";
+import { refusalLog } from "@destiny/gateway/http/refusal-log";
+import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "@destiny/gateway/http-gateway";
+import { IdempotencyKeys, type IdempotencyOptions } from "@destiny/gateway/idempotency/idempotency-keys";
+import { takesEntityTags } from "@destiny/gateway/store/store-routes";
 import type { Logger } from "pino";
 import { gatewayRoom } from "../configuration/open-files.ts";
-import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts";
-import { EventStreams } from "../gateway/backend/event-streams.ts";
-import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
-import { receiptIssuer } from "../gateway/backend/receipts.ts";
-import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
-import { dataRoute } from "../gateway/data-routes.ts";
-import type { EtcdServer, EtcdServerOptions } from "../gateway/etcd/etcd-server.ts";
-import { SiblingGateways } from "../gateway/etcd/sibling-gateways.ts";
-import { refusalLog } from "../gateway/http/refusal-log.ts";
-import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
-import { IdempotencyKeys, type IdempotencyOptions } from "../gateway/idempotency/idempotency-keys.ts";
-import { takesEntityTags } from "../gateway/store/store-routes.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import { createGatewayMetrics, type GatewayMetrics } from "../observability/metrics.ts";
 import type { KnownService } from "./ask-facts.ts";
@@ -173,7 +173,7 @@ export class StandaloneGateway {
     logger,
   }: StandaloneOptions): Promise<void> {
     if (listen === undefined) return;
-    const { openEtcdServer } = await import("../gateway/etcd/etcd-server.ts");
+    const { openEtcdServer } = await import("@destiny/gateway/etcd/etcd-server");
     const cluster = toHex(this.#client.cluster.cluster);
     // A gateway on any free port does not return to it, so others must not send their clients there.
     if (clientUrls === undefined && listen.port !== 0 && seed !== undefined)

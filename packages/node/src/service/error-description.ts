@@ -5,7 +5,7 @@ import { originalOf } from "@destiny/core/service/original-error";
 /** The folder of Destiny's packages, in the two forms that stacks have. */
 const PACKAGES_URL = new URL("../../../", import.meta.url).href;
 const PACKAGES = [PACKAGES_URL, fileURLToPath(PACKAGES_URL)];
-const OWN_FILE = /^(core|node|destiny)\/(?!.*\.test\.ts)/;
+const OWN_FILE = /^(core|gateway|node|destiny)\/(?!.*\.test\.ts)/;
 const FRAME = /^\s+at /;
 /** What `importCopy` appends to the URL of a module. */
 const COPY_MARK = /#copy-[\da-f-]{36}/g;

@@ -7,15 +7,15 @@ import { ALL_EVENTS, passes } from "@destiny/core/replica/state/events/event-que
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import type { Outcome } from "@destiny/core/wire/reply";
-import type { ReplicaBackend, ReplicaContext } from "@destiny/node/gateway/backend/backend";
-import { EventStreams, type StreamOptions } from "@destiny/node/gateway/backend/event-streams";
-import { GatewayReads } from "@destiny/node/gateway/backend/gateway-reads";
-import type { BearerToken } from "@destiny/node/gateway/http/bearer-token";
-import { HttpError } from "@destiny/node/gateway/http/http-error";
-import { HttpGateway } from "@destiny/node/gateway/http-gateway";
-import { IdempotencyKeys, type IdempotencyOptions } from "@destiny/node/gateway/idempotency/idempotency-keys";
-import { route } from "@destiny/node/gateway/routes";
-import { takesEntityTags } from "@destiny/node/gateway/store/store-routes";
+import type { ReplicaBackend, ReplicaContext } from "@destiny/gateway/backend/backend";
+import { EventStreams, type StreamOptions } from "@destiny/gateway/backend/event-streams";
+import { GatewayReads } from "@destiny/gateway/backend/gateway-reads";
+import type { BearerToken } from "@destiny/gateway/http/bearer-token";
+import { HttpError } from "@destiny/gateway/http/http-error";
+import { HttpGateway } from "@destiny/gateway/http-gateway";
+import { IdempotencyKeys, type IdempotencyOptions } from "@destiny/gateway/idempotency/idempotency-keys";
+import { route } from "@destiny/gateway/routes";
+import { takesEntityTags } from "@destiny/gateway/store/store-routes";
 import { factsOnDemand } from "@destiny/node/process/facts-on-demand";
 
 /** A service that executes in this process, and the events that it has emitted. */

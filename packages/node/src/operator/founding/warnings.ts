@@ -1,4 +1,4 @@
-import { isLoopback } from "../../configuration/addresses.ts";
+import { isLoopback } from "@destiny/system/network/loopback";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 import { nameReplicas } from "../changes/change-error.ts";

@@ -7,8 +7,8 @@ import {
 } from "node:tls";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { Counts } from "@destiny/core/kernel/counts";
+import { listen } from "@destiny/system/network/listen";
 import { sourceOf } from "@destiny/system/network/source";
-import { listen } from "../../network/listen.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 
 /**

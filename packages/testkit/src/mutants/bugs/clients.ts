@@ -54,7 +54,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/client/src/reads/read-newest.ts",
     find: "answered.size >= cluster.faults.oneCorrect",
     replace: "true",
-    test: ["packages/node/src/gateway/backend/gateway-events.test.ts", "a replica that answers in the place"],
+    test: ["packages/gateway/src/backend/gateway-events.test.ts", "a replica that answers in the place"],
   },
   "client-names-no-predecessor": {
     title: "names no predecessor, so a later request overtakes a lost one",

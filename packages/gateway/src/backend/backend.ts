@@ -1,0 +1,130 @@
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
+import type { Receipt } from "@destiny/client/proofs/receipt";
+import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
+import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
+import type { Outcome } from "@destiny/core/wire/reply";
+import type { BearerToken } from "../http/bearer-token.ts";
+import type { GatewayTls } from "../http/gateway-tls.ts";
+import type { IdempotencyKeys } from "../idempotency/idempotency-keys.ts";
+import type { KeyedCommands } from "../idempotency/keyed-commands.ts";
+import type { ClientRelays } from "./client-relays.ts";
+import type { EventStreams } from "./event-streams.ts";
+import type { GatewayEvents } from "./gateway-events.ts";
+import type { ServiceFacts } from "./service-facts.ts";
+import type { WriteTokens } from "./write-tokens.ts";
+
+/** The outcome of one operation, and its position in the global order. */
+export interface GatewayReply {
+  readonly outcome: Outcome;
+  readonly seq: number;
+  /** The index of the operation's batch within slot `seq`. */
+  readonly entry: number;
+}
+
+/** The reply to a call for a receipt. */
+export interface ReceiptReply extends GatewayReply {
+  /** Absent if the replicas have refused the idempotency key. */
+  readonly receipt?: Receipt;
+}
+
+/** The information about a process that is served without authentication. */
+export interface StatusBackend {
+  /** Why the process cannot serve at the moment; empty if it can. */
+  unreadiness(): readonly string[] | Promise<readonly string[]>;
+  /** The body of `GET /status`. Null while a replica starts. */
+  status(): object | null;
+  /** The metrics in the text format of Prometheus. */
+  metrics(): Promise<string>;
+}
+
+/** How a gateway answers queries. */
+export interface Reads {
+  readonly tokens: WriteTokens;
+  /**
+   * `localAfter` is null for a linearizable read. Rejects with an `HttpError`, or like
+   * `GatewayBackend.execute`.
+   */
+  read(
+    operation: Uint8Array,
+    deadlineMillis: number,
+    localAfter: OrderPosition | null,
+    address?: string,
+  ): Promise<GatewayReply>;
+  /** A linearizable read whose result needs a reply of its own. Absent if reads share no replies. */
+  readLarge?(operation: Uint8Array, deadlineMillis: number, isUrgent?: boolean): Promise<GatewayReply>;
+  /**
+   * Lets a write serve as the barrier of the waiting reads. Takes and returns the reply to a write that was
+   * just submitted.
+   */
+  alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply>;
+}
+
+/** What the routes for data need. A replica's gateway and `destiny gateway` both have it. */
+export interface GatewayBackend extends StatusBackend {
+  /**
+   * Submits one operation (`encodeOperation`) under the gateway's own key, and resolves with its outcome.
+   * Settles by the deadline; rejects with a `ClientError` of the client library. The smaller `resultBytesMax`
+   * is, the more operations share a request.
+   */
+  execute(
+    operation: Uint8Array,
+    deadlineMillis: number,
+    isUrgent?: boolean,
+    resultBytesMax?: number,
+  ): Promise<GatewayReply>;
+  /**
+   * As `execute`, with a receipt. Rejects with an `HttpError`, and executes nothing, if the cluster gives
+   * none.
+   */
+  executeForReceipt(operation: Uint8Array, deadlineMillis: number): Promise<ReceiptReply>;
+  readonly reads: Reads;
+  /** Throws an `HttpError` while `destiny gateway` has not reached the cluster. */
+  service(): ServiceFacts;
+  readonly events: GatewayEvents;
+  /** The responses that stream events. */
+  readonly streams: EventStreams;
+  readonly idempotency: IdempotencyKeys;
+  /** The token that callers must send, if the gateway demands one. */
+  readonly token?: BearerToken | undefined;
+  /** Present if the gateway serves TLS. */
+  readonly tls?: GatewayTls | undefined;
+  /** True for `destiny gateway`, which has no replica and verifies every answer. */
+  readonly isStandalone?: boolean;
+}
+
+/** What a replica's gateway offers beyond the routes for data. */
+export interface ReplicaBackend extends GatewayBackend {
+  /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */
+  prove(key: Uint8Array): ProvenEntry | null;
+  /** Relays for clients that verify replies themselves. */
+  readonly relays: ClientRelays;
+  /** What `GET /epochs` serves. */
+  readonly epochs?: EpochSource | undefined;
+  /** For the live page: a `LiveReport` as JSON. */
+  live(): string;
+  /** For the live page: the `SlotReport` on one slot of the global order. */
+  slot(seq: number): object;
+}
+
+/** The dependencies of the route handlers. */
+export interface RouteContext {
+  /** Whether the operation is sent before the operations that wait, as the renewal of a lease is. */
+  readonly isUrgent?: boolean;
+  /** Maximum size of the operation's result, if that is known to be small. */
+  readonly resultBytesMax?: number;
+  /** Present for a local read: the position that the replica must have executed. */
+  readonly localAfter?: OrderPosition;
+  /** Present for a local read: the caller's address. */
+  readonly address?: string | undefined;
+  /** Present for a request with an idempotency key. */
+  readonly keyed?: KeyedCommands;
+  /** Present for a request for a receipt. Takes the reply to each operation. */
+  readonly onReceipt?: (reply: ReceiptReply) => void;
+  readonly backend: GatewayBackend;
+  readonly deadlineMillis: number;
+}
+
+/** The dependencies of the route handlers of a replica's gateway. */
+export interface ReplicaContext extends RouteContext {
+  readonly backend: ReplicaBackend;
+}

@@ -1,0 +1,40 @@
+import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
+import { formatBytes } from "@destiny/system/files/format-bytes";
+import { isLow } from "../observability/disk-space.ts";
+import type { StatusReport } from "../observability/status-report.ts";
+import { ownMemberOf } from "./epoch-of-status.ts";
+import { formatReplicaNames } from "./wording.ts";
+
+/** The part of a quota or a share from which operators are warned. */
+const WARNED_RATIO = 0.8;
+/** With less room than this, a large write is refused. */
+const FULL_ROOM_BYTES = 1_048_576;
+
+/** The size of the state and its limits, according to the replica that has executed the most. */
+export function newestQuotaOf(statuses: readonly StatusReport[]): QuotaStatus | undefined {
+  return statuses.toSorted((one, other) => other.executed - one.executed).find(({ quota }) => quota)?.quota;
+}
+
+/** A sentence for the quota, the shares and the disks that are nearly full. */
+export function quotaWarningsOf(statuses: readonly StatusReport[]): string[] {
+  const { bytes = 0, quotaBytes = null, diskRoomBytes = null, shares = [] } = newestQuotaOf(statuses) ?? {};
+  const warnings: string[] = [];
+  if (quotaBytes !== null && bytes >= WARNED_RATIO * quotaBytes) {
+    warnings.push(
+      `The state takes ${Math.floor((100 * bytes) / quotaBytes)}% of its quota of ${formatBytes(quotaBytes)}, and writes that exceed the quota are refused. Delete data, or raise the quota with destiny quota.`,
+    );
+  }
+  const full = shares.filter((each) => each.bytes >= WARNED_RATIO * each.shareBytes).length;
+  if (full > 0)
+    warnings.push(`${full === 1 ? "1 share is" : `${full} shares are`} nearly used up: see destiny quota.`);
+  const low = statuses.filter(({ disk }) => disk && isLow(disk)).map(ownMemberOf);
+  if (low.length > 0)
+    warnings.push(
+      `Disk space is low at ${formatReplicaNames(low).toLowerCase()}. Delete data, or enlarge the disks.`,
+    );
+  if (diskRoomBytes !== null && diskRoomBytes < FULL_ROOM_BYTES)
+    warnings.push(
+      "The disks are nearly full, so writes that grow the state are refused. Reads and deletes work.",
+    );
+  return warnings;
+}

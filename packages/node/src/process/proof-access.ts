@@ -1,0 +1,19 @@
+import { quoted } from "@destiny/core/service/key-value/refusal";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { HttpError } from "@destiny/gateway/http/http-error";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { mayReadAll } from "../genesis/access-rules.ts";
+
+/**
+ * Returns the key if the gateway may ask for its proof, and otherwise throws an {@link HttpError}. The
+ * gateway must be allowed to read all keys, because a proof contains the key's whole page, with other keys on
+ * it.
+ */
+export function provableKey({ genesis, self }: ReplicaConfiguration, key: Uint8Array): Uint8Array {
+  if (mayReadAll(genesis, self.gatewayKey)) return key;
+  throw new HttpError(
+    403,
+    "access-denied",
+    `A proof of the key ${quoted(decodeUtf8(key))} would show other keys, and the access rules do not let this gateway read the prefix "".`,
+  );
+}
