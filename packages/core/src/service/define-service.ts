@@ -23,6 +23,7 @@ import { checkRefusals, type DeclaredRefusal } from "./refusal.ts";
 import { checkResources, type Resource } from "./resources.ts";
 import type { Service, ServiceId } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
+import { checkRulesName, type RulesName } from "./service-rules.ts";
 import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
 import { TypedService } from "./typed-service.ts";
 import { type Contract, contractOf } from "./versions/contract.ts";
@@ -44,11 +45,16 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
   extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
-   * The version of the service's rules, `1` if absent. Raise the version when the same commands would lead to
+   * The version of the service, `1` if absent. Raise the version when the same commands would lead to
    * another state or to other results. A cluster runs the version that it was made for, until `destiny
    * upgrade` activates a later one.
    */
   readonly version?: string | number;
+  /**
+   * The release of Destiny whose behaviour this version's functions get. Name the newest, `"0.6"`, which needs
+   * feature level 6. Without a name, a version keeps the behaviour under which it came into force.
+   */
+  readonly rules?: RulesName;
   /**
    * The version before this one, as `defineService` returned it. A replica runs that version until the
    * cluster is upgraded.
@@ -164,7 +170,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   ...{ name: true, version: true, previous: true, founding: true, initial: true, collections: true },
   ...{ commands: true, queries: true, events: true, convert: true, snapshot: true, restore: true },
   ...{ refusals: true, fromPrevious: true, unversioned: true },
-  ...{ convertEach: true, repairEach: true, allow: true },
+  ...{ convertEach: true, repairEach: true, allow: true, rules: true },
 };
 
 /**
@@ -249,7 +255,9 @@ export function buildService(
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   const contract = contractOf({ ...id, commands, queries, events }, definition, sameAs);
   const form = storedFormOf(definition, sameAs);
+  const rules = checkRulesName(definition.rules);
   const parts = {
+    rules,
     contract,
     refusals: checkRefusals(definition.refusals),
     beginning: beginningOf(definition, form),
@@ -263,7 +271,8 @@ export function buildService(
     ...id,
     contract,
     allow,
-    create: () => Object.assign(new TypedService(id, parts), { allow }),
+    rules,
+    create: () => Object.assign(new TypedService(id, parts), { allow, rules }),
     lendFunctions: (service) => (service as TypedService<object>).useFunctions(parts, form),
     previous: definition.previous,
     succession: { form, convert: definition.convert },

@@ -1,4 +1,4 @@
-import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../kernel/rules.ts";
+import { NEWEST_FEATURE_LEVEL } from "../kernel/rules.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
 import type { LayoutRules } from "./collections/layout-rules.ts";
@@ -7,6 +7,7 @@ import type { Invocation } from "./invocation.ts";
 import { copyData } from "./plain-data.ts";
 import { CopyingTree } from "./released/copying-tree.ts";
 import type { PagedState } from "./service.ts";
+import { type RuleSet, type ServiceRules, serviceRulesOf } from "./service-rules.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
 import type { StateView } from "./state-view.ts";
 import { Transaction } from "./transaction.ts";
@@ -37,13 +38,13 @@ export interface StateFunctions {
   readonly snapshots?: Snapshots<object>;
 }
 
-/** The rules of a state that depend on the feature level. */
-export type StateRules = Pick<Rules, "plainReferences" | "checkedOptions" | "undefinedMembers"> &
-  Partial<Pick<Rules, "clientNames" | "eventReaders">>;
+/** The rules of a state that depend on the version and the feature level. */
+export type StateRules = Pick<ServiceRules, "plainReferences" | "checkedOptions" | "undefinedMembers"> &
+  Partial<ServiceRules>;
 
 /** The rules for `initial` and for conversions, which have plain references at every feature level. */
-export function setupRulesAt(featureLevel: number | undefined): StateRules {
-  return { ...rulesOf({ featureLevel }), plainReferences: true };
+export function setupRulesAt(featureLevel: number | undefined, set?: RuleSet): StateRules {
+  return { ...serviceRulesOf(featureLevel, set), plainReferences: true };
 }
 
 /** Serialization and deserialization of a state that is not plain data. */
@@ -62,7 +63,7 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
   readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
     view: (): StateView => ({ form: "plain", value: this.#tree.root }),
   });
-  rules: StateRules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
+  rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
   #tree: CopyingTree;
 
   constructor(initial: State) {
@@ -118,7 +119,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
     view: (): StateView => ({ form: "custom", value: this.#snapshots.restore(copyOf(this.#bytes)) }),
   });
   #snapshots: Snapshots<State>;
-  rules: StateRules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
+  rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
   #bytes: Uint8Array = new Uint8Array(0);
   #state!: State;
 

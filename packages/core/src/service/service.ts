@@ -5,6 +5,7 @@ import type { Json } from "./canonical-json.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import type { Resource } from "./resources.ts";
 import type { ServiceDescription } from "./service-description.ts";
+import type { RulesName } from "./service-rules.ts";
 import type { StateView } from "./state-view.ts";
 
 /** Identifies a service. The same commands lead to the same state only under the same version. */
@@ -23,6 +24,8 @@ export interface Service {
   readonly id?: ServiceId;
   /** What the service may use of a replica's machine from feature level 5 on. Nothing if absent. */
   readonly allow?: readonly Resource[] | undefined;
+  /** The rules that the service's definition names. */
+  readonly rules?: RulesName | undefined;
   /**
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
    * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the

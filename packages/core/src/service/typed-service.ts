@@ -1,5 +1,5 @@
 import { ConfigurationError } from "../kernel/configuration-error.ts";
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "../kernel/rules.ts";
+import { NEWEST_FEATURE_LEVEL } from "../kernel/rules.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { CallContext, type Declarations } from "./call-context.ts";
@@ -21,6 +21,7 @@ import {
   type ServiceId,
 } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
+import { type RulesName, type ServiceRules, serviceRulesOf } from "./service-rules.ts";
 import { applySchema } from "./standard-schema.ts";
 import type { Contract } from "./versions/contract.ts";
 import type { StoredForm } from "./versions/conversion.ts";
@@ -36,6 +37,7 @@ export interface ServiceParts<State> extends Declarations {
   readonly initial: unknown;
   readonly refusals: readonly DeclaredRefusal[];
   readonly contract: Contract;
+  readonly rules?: RulesName | undefined;
 }
 
 /** A call as a client has sent it, with the function that it names. */
@@ -55,7 +57,7 @@ export class TypedService<State> implements Service {
   #parts: ServiceParts<State>;
   /** What commands may emit and schedule, at the cluster's feature level. */
   #declarations: Declarations;
-  #rules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
+  #rules: ServiceRules;
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
   /** Whether the constructor could not make a state, because `initial` needs the founding data. */
@@ -63,6 +65,7 @@ export class TypedService<State> implements Service {
 
   constructor(id: ServiceId, parts: ServiceParts<State>) {
     this.id = id;
+    this.#rules = serviceRulesOf(NEWEST_FEATURE_LEVEL, parts.rules);
     this.#parts = parts;
     this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
@@ -182,7 +185,7 @@ export class TypedService<State> implements Service {
   }
 
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
-    this.#rules = rulesOf({ featureLevel });
+    this.#rules = serviceRulesOf(featureLevel, this.#parts.rules);
     this.#heldState.rules = this.#rules;
     const taggedVersion = this.#rules.serviceVersions ? this.id.version : undefined;
     this.#declarations = { ...this.#parts, taggedVersion };
@@ -216,7 +219,7 @@ export class TypedService<State> implements Service {
       this.id.name,
       this.#parts.beginning,
       founding,
-      setupRulesAt(this.#rules.level),
+      setupRulesAt(this.#rules.level, this.#rules.set),
     );
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;

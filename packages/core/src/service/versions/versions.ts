@@ -16,6 +16,7 @@ export interface ServiceVersion extends ServiceId {
   /** Makes a service that another evaluation of this definition has created run this evaluation's functions. */
   lendFunctions?(service: Service): void;
   readonly allow?: Service["allow"];
+  readonly rules?: Service["rules"];
   /** The version from which a cluster can be upgraded to this one. */
   readonly previous?: ServiceVersion | undefined;
   /**

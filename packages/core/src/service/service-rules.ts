@@ -1,0 +1,48 @@
+// How a service's functions behave. These rules belong to a version of the service, so raising the cluster's
+// feature level changes none of its results.
+
+import { type Rules, rulesOf } from "../kernel/rules.ts";
+
+/**
+ * All sets of rules, the oldest first. `"unnamed"` is for a version that names none and comes into force at
+ * feature level 6 or higher: such a version may have been written for any release up to 0.5.0.
+ */
+const RULE_SETS = ["0.1", "0.2", "0.3", "0.4", "0.5", "unnamed", "0.6"] as const;
+const NAMES = ["0.4", "0.5", "0.6"] as const;
+
+/** A set of rules under which a version can run. */
+export type RuleSet = (typeof RULE_SETS)[number];
+/** What a definition can give as `rules`: the release whose behaviour its functions get. */
+export type RulesName = (typeof NAMES)[number];
+
+/** For each rule, the first set that has the rule. */
+const FIRST_SET = {
+  /** The service must run in the realm, and its modules may not use the machine while they load. */
+  strictLoading: "0.6",
+} as const;
+
+/** The rules of a version, with what the cluster's feature level offers. */
+export type ServiceRules = Rules & { readonly set: RuleSet } & {
+  readonly [Name in keyof typeof FIRST_SET]: boolean;
+};
+
+/** Returns a definition's `rules`. Throws a TypeError for an unknown name. */
+export function checkRulesName(name: RulesName | undefined): RulesName | undefined {
+  if (name === undefined || NAMES.includes(name)) return name;
+  throw new TypeError(
+    `defineService: rules must be one of "${NAMES.join('", "')}", not ${JSON.stringify(name)}; ` +
+      "later rules need a later version of Destiny",
+  );
+}
+
+/** The rules of a version that names none and comes into force at this feature level. */
+export function ruleSetAt(featureLevel = 1): RuleSet {
+  return RULE_SETS[Math.min(Math.max(featureLevel, 1) - 1, RULE_SETS.indexOf("unnamed"))] as RuleSet;
+}
+
+/** The rules of a version in a cluster of this feature level. */
+export function serviceRulesOf(featureLevel = 1, set: RuleSet = ruleSetAt(featureLevel)): ServiceRules {
+  const place = RULE_SETS.indexOf(set);
+  const own = Object.entries(FIRST_SET).map(([name, first]) => [name, place >= RULE_SETS.indexOf(first)]);
+  return Object.freeze({ ...rulesOf({ featureLevel }), set, ...Object.fromEntries(own) });
+}
