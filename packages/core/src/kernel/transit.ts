@@ -25,6 +25,8 @@ const QUEUE_DELAY_MAX: Micros = 500_000;
 const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 /** No announcement makes a replica wait longer for one message. */
 const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
+/** An agreement waits for busy processors this many more times than a round trip: to verify, to sign and to sync. */
+const LOAD_DELAYS = 4;
 /** Rates are averages over about this time. */
 const RATE_MICROS: Micros = 1_000_000;
 /**
@@ -216,6 +218,16 @@ export class Transit {
   /** Whether bulk waits on f + 1 links of this replica, in one of the two directions. */
   get areLinksFull(): boolean {
     return this.isCrowded || this.isQueueing;
+  }
+
+  /** The time that load adds to a step of an agreement. */
+  get stepDelay(): Micros {
+    return LOAD_DELAYS * this.loadDelay;
+  }
+
+  /** Whether links or processors are so busy that the latency of every coordinator varies. */
+  get isLoaded(): boolean {
+    return this.areLinksFull || this.isBacklogged || this.loadDelay > QUEUED_MICROS;
   }
 
   /** The time that these bytes need at the best rate that f + 1 links have reached. */

@@ -21,7 +21,7 @@ export interface QueueReport {
   readonly wait: Micros;
   /**
    * The size of a full batch while batches wait in the links' queues; otherwise 0. The client of another
-   * coordinator takes any size above 0 as a report of full links.
+   * coordinator takes any size above 0 as a report of full links or busy processors.
    */
   readonly batchBytes: number;
   /**

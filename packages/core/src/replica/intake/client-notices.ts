@@ -145,8 +145,7 @@ export class ClientNotices {
     // A batch that a quorum has taken may wait for the batches that other coordinators still send.
     const awaitsValues = holdsLong && (transit?.isBacklogged === true || transit?.isAnySending === true);
     // The clients of other coordinators take a size for a report of full links, which one slow batch is not.
-    const isLimited =
-      coordinator === self ? window.isCongested : transit?.areLinksFull || transit?.isBacklogged;
+    const isLimited = coordinator === self ? window.isCongested : transit?.isLoaded;
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: isLimited ? window.batchBytes : 0,

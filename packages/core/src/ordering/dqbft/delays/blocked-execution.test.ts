@@ -8,6 +8,7 @@ import { BlockedExecution } from "./blocked-execution.ts";
 function reactions({
   slots = 20,
   millis = 150,
+  stepDelay = 0,
   areLinksFull = false,
   keepsPace = true,
   othersWait = true,
@@ -25,6 +26,7 @@ function reactions({
     transit: {
       links: { ...UNMEASURED_LINKS, now: () => now },
       roundTrip: 1_000,
+      stepDelay,
       areLinksFull,
       isSending: () => true,
       keepsPace: () => keepsPace,
@@ -52,6 +54,7 @@ test.each([
   ["many short waits", {}, ["pull 2", "complain 2"]],
   ["waits for slots that a correct peer has", { holders: [0, 2] }, ["pull 2"]],
   ["waits of the usual length", { slots: 500, millis: 15 }, []],
+  ["waits on busy processors", { stepDelay: 200_000 }, []],
   ["waits on full links", { areLinksFull: true }, []],
   ["a trickle on full links", { areLinksFull: true, keepsPace: false }, ["pull 2"]],
   ["waits that delay nobody else", { othersWait: false }, []],

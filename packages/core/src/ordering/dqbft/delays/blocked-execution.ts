@@ -6,7 +6,7 @@ import type { Transit } from "../../../kernel/transit.ts";
 import type { Parameters } from "../../../parameters.ts";
 import type { Reference } from "../order-value.ts";
 
-/** A wait counts if it exceeds half a round trip by the pull delay divided by this number. */
+/** A wait counts if it exceeds half a round trip and the delays of load by the pull delay divided by this number. */
 const MARGINS_PER_PULL = 10;
 /** A wait is examined this many times in a pull delay. */
 const TICKS_PER_PULL = 2;
@@ -17,7 +17,10 @@ export interface BlockedExecutionOptions {
   readonly faults: FaultModel;
   readonly port: Pick<Port, "setTimer">;
   readonly timer: TimerId;
-  readonly transit: Pick<Transit, "links" | "roundTrip" | "areLinksFull" | "isSending" | "keepsPace">;
+  readonly transit: Pick<
+    Transit,
+    "links" | "roundTrip" | "stepDelay" | "areLinksFull" | "isSending" | "keepsPace"
+  >;
   readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay">;
   /** Whether an assignment, or a batch of another D-instance than this one, waits to execute. */
   readonly areOthersWaiting: (instance: ReplicaId) => boolean;
@@ -94,7 +97,8 @@ export class BlockedExecution {
     const { transit, parameters, areOthersWaiting, complain } = this.#options;
     const { instance } = awaited;
     const now = transit.links.now();
-    if (now - this.#since <= transit.roundTrip / 2 + parameters.pullDelay / MARGINS_PER_PULL) return;
+    const usual = transit.roundTrip / 2 + transit.stepDelay;
+    if (now - this.#since <= usual + parameters.pullDelay / MARGINS_PER_PULL) return;
     const from = this.#examinedUntil;
     this.#examinedUntil = now;
     // Full links explain the wait, unless the coordinator sends far less than the other peers.

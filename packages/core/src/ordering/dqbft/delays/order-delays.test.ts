@@ -8,7 +8,7 @@ import { OrderDelays } from "./order-delays.ts";
 function stage({
   roundTrip = 1,
   primaryTrip = 1,
-  loadDelay = 0,
+  stepDelay = 0,
   fullShare = 0,
   isExcused = false,
   hasBacklog = false,
@@ -19,7 +19,7 @@ function stage({
   const transit = {
     links,
     roundTrip: roundTrip * 1_000,
-    loadDelay: loadDelay * 1_000,
+    stepDelay: stepDelay * 1_000,
     fullMicros: 0,
     timeFor: () => 0,
     survey: () => {},
@@ -58,8 +58,8 @@ test.each([
   ["one round trip", { roundTrip: 200 }, [220], false],
   ["one round trip to a distant O-primary", { roundTrip: 100, primaryTrip: 200 }, [220], false],
   ["a feigned distance", { roundTrip: 100, primaryTrip: 900 }, [300], true],
-  ["busy processors", { roundTrip: 80, loadDelay: 78 }, [400], false],
-  ["long waits on busy processors", { roundTrip: 80, loadDelay: 78 }, [900], true],
+  ["busy processors", { roundTrip: 80, stepDelay: 312 }, [400], false],
+  ["long waits on busy processors", { roundTrip: 80, stepDelay: 312 }, [900], true],
   ["full links", { fullShare: 1 }, [900], false],
   ["links that are idle half of the time", { fullShare: 0.5 }, [900], true],
   ["a replica that is behind", { isExcused: true }, [900], false],

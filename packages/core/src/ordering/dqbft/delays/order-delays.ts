@@ -6,8 +6,6 @@ import type { TimedWait } from "../../orderer.ts";
 
 /** A step may take this many round trips. */
 const ROUND_TRIPS = 1.25;
-/** A step waits for busy processors this many more times than a round trip: to verify, to sign and to sync. */
-const LOAD_DELAYS = 4;
 /** A step may always take the pull delay divided by this number. */
 const STEPS_PER_PULL = 3;
 /** A step may also take this many times the O-primary's batching delay. */
@@ -21,7 +19,7 @@ const DOUBLINGS_MAX = 6;
 const WAITS_TO_FORGIVE = 1024;
 
 export interface OrderDelaysOptions {
-  readonly transit: Pick<Transit, "links" | "roundTrip" | "loadDelay" | "timeFor" | "fullMicros" | "survey">;
+  readonly transit: Pick<Transit, "links" | "roundTrip" | "stepDelay" | "timeFor" | "fullMicros" | "survey">;
   readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay" | "orderBatchDelay">;
   readonly order: { readonly primary: ReplicaId };
   /** Whether the order would now be late under any O-primary. */
@@ -132,7 +130,7 @@ class Step implements TimedWait {
     const usual = transit.roundTrip;
     // The O-primary may be farther away than most peers, but it can also feign that.
     const roundTrip = Math.max(usual, Math.min(2 * usual, transit.links.of(order.primary).roundTrip));
-    const added = LOAD_DELAYS * transit.loadDelay + transit.timeFor(this.#bytes);
+    const added = transit.stepDelay + transit.timeFor(this.#bytes);
     const allowed = Math.max(least, ROUND_TRIPS * roundTrip) + added;
     return waited > allowed * 2 ** this.#doublings;
   }
