@@ -1,0 +1,65 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { Random } from "@destiny/core/kernel/random";
+import { encodeJson } from "@destiny/core/service/canonical-json";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { expect, onTestFinished, test } from "vitest";
+import { FUNCTION_COUNT, rememberingService } from "./support/remembering-service.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+
+const PERIOD = 8;
+
+function writeProgram(files: Record<string, string>): string {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-variables-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(
+    fileURLToPath(new URL("../packages/destiny", import.meta.url)),
+    join(folder, "node_modules/destiny"),
+  );
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  return join(folder, "service.mjs");
+}
+
+test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
+  "replicas agree whatever modules keep, with unordered reads, a restart and a state transfer: seed %i",
+  async (seed) => {
+    const random = new Random(seed);
+    const module = writeProgram(rememberingService(random, seed % 2 === 1));
+    const service = { name: "remembering", version: "1" };
+    const cluster = await TestCluster.start({ replicas: 3, checkpointPeriod: PERIOD, module, service });
+    onTestFinished(() => cluster.close());
+    const client = await cluster.client({ coordinator: 0 });
+    const draw = (verb: string): [string, string] => [
+      verb + random.below(FUNCTION_COUNT),
+      `k${random.below(4)}`,
+    ];
+    const load = async (calls: number, readers: readonly number[]): Promise<void> => {
+      for (let call = 0; call < calls; call += 1) {
+        const [kind, verb] = random.chance(0.8)
+          ? [OperationKind.Command, "write"]
+          : [OperationKind.Query, "read"];
+        const { outcomes } = await client.submit(encodeOperation(kind, encodeJson(draw(verb))));
+        expect(outcomes).toMatchObject([{ ok: true }]);
+        const { http } = cluster.local.genesis.replicas[readers[random.below(readers.length)] ?? 0] ?? {};
+        const [name, key] = draw("read");
+        const url = `http://${http?.host}:${http?.port}/call/${name}?consistency=local`;
+        expect((await fetch(url, { method: "POST", body: JSON.stringify(key) })).status).toBe(200);
+      }
+    };
+
+    await load(PERIOD + random.below(PERIOD), [0, 1, 2]);
+    await cluster.local.kill(2);
+    await load(3 * PERIOD + random.below(PERIOD), [0, 1]);
+    await cluster.local.kill(1);
+    await Promise.all([1, 2].map((id) => cluster.local.startReplica(id)));
+    await load(2 * PERIOD, [0, 1, 2]);
+
+    await cluster.converged(6 * PERIOD);
+    expect((await cluster.local.status(2)).transfers).toBeGreaterThan(0);
+    expect(cluster.log(0)).not.toContain("outside its realm");
+  },
+);
