@@ -29,6 +29,7 @@ const NODE_RANDOM_FUNCTIONS = ["randomBytes", "randomFill", "randomInt", "random
 const NODE_KEY_GENERATORS = ["generateKeySync", "generateKeyPairSync", "generatePrimeSync"];
 
 let isInstalled = false;
+let isRealm = false;
 /** Functions that each restore one built-in that the guard has replaced. */
 const restorers: (() => void)[] = [];
 
@@ -41,11 +42,12 @@ export function installDeterminismGuard(): void {
   if (isInstalled) return;
   isInstalled = true;
   guardResources(assign);
-  guardBuiltIns();
+  guardBuiltIns("process");
 }
 
 /** The part of {@link installDeterminismGuard} that a service's realm applies to its own built-ins. */
-export function guardBuiltIns(): void {
+export function guardBuiltIns(owner: "process" | "realm"): void {
+  isRealm = owner === "realm";
   guardClock();
   guardRandomness();
   guardTimers();
@@ -148,7 +150,8 @@ function guardClock(): void {
 function readClock(name: string): number {
   const values = agreedValues();
   if (values === undefined) return placeholderTime(notAgreedText(name));
-  return provisionalTime() ?? values.now();
+  // A module could keep a provisional time, which is not agreed. In the realm, all replicas wait alike.
+  return (isRealm ? undefined : provisionalTime()) ?? values.now();
 }
 
 function notAgreedText(name: string): string {

@@ -31,7 +31,7 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
   Object.assign(Error, { prepareStackTrace: undefined });
   Object.assign(process, { nextTick: afterCall });
   Object.assign(globalThis, { global: globalThis, queueMicrotask: afterCall, ...WITHOUT_COLLECTOR });
-  guardBuiltIns();
+  guardBuiltIns("realm");
   replaced.push(...listBuiltIns());
   installPortableBuiltIns();
   for (const name of [...ERRORS, ...RETURNED]) acceptInstances(globalThis[name], outer[name]);
