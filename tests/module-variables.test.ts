@@ -30,13 +30,17 @@ test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
     const random = new Random(seed);
     const module = writeProgram(rememberingService(random, seed % 2 === 1));
     const service = { name: "remembering", version: "1" };
-    const cluster = await TestCluster.start({ replicas: 3, checkpointPeriod: PERIOD, module, service });
+    // A replica that has missed more than the window fetches the state.
+    const parameters = { checkpointPeriod: PERIOD, orderWindow: 2 * PERIOD };
+    const cluster = await TestCluster.start({ replicas: 3, parameters, module, service });
     onTestFinished(() => cluster.close());
     const client = await cluster.client({ coordinator: 0 });
     const draw = (verb: string): [string, string] => [
       verb + random.below(FUNCTION_COUNT),
       `k${random.below(4)}`,
     ];
+    const gatewayOf = (id: number): string =>
+      `http://127.0.0.1:${cluster.local.genesis.replicas[id]?.http?.port}`;
     const load = async (calls: number, readers: readonly number[]): Promise<void> => {
       for (let call = 0; call < calls; call += 1) {
         const [kind, verb] = random.chance(0.8)
@@ -44,22 +48,21 @@ test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
           : [OperationKind.Query, "read"];
         const { outcomes } = await client.submit(encodeOperation(kind, encodeJson(draw(verb))));
         expect(outcomes).toMatchObject([{ ok: true }]);
-        const { http } = cluster.local.genesis.replicas[readers[random.below(readers.length)] ?? 0] ?? {};
         const [name, key] = draw("read");
-        const url = `http://${http?.host}:${http?.port}/call/${name}?consistency=local`;
+        const url = `${gatewayOf(readers[random.below(readers.length)] ?? 0)}/call/${name}?consistency=local`;
         expect((await fetch(url, { method: "POST", body: JSON.stringify(key) })).status).toBe(200);
       }
     };
 
     await load(PERIOD + random.below(PERIOD), [0, 1, 2]);
     await cluster.local.kill(2);
-    await load(3 * PERIOD + random.below(PERIOD), [0, 1]);
+    await load(4 * PERIOD + random.below(PERIOD), [0, 1]);
     await cluster.local.kill(1);
     await Promise.all([1, 2].map((id) => cluster.local.startReplica(id)));
     await load(2 * PERIOD, [0, 1, 2]);
 
     await cluster.converged(6 * PERIOD);
-    expect((await cluster.local.status(2)).transfers).toBeGreaterThan(0);
+    expect(await (await fetch(`${gatewayOf(2)}/metrics`)).text()).toMatch(/state_transfers_total\S* [1-9]/);
     expect(cluster.log(0)).not.toContain("outside its realm");
   },
 );

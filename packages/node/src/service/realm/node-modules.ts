@@ -87,7 +87,7 @@ export class NodeModules {
 }
 
 /** Functions with these names that always throw. */
-export function refusing(names: readonly string[], prefix = ""): Members {
+function refusing(names: readonly string[], prefix = ""): Members {
   return Object.fromEntries(names.map((name) => [name, () => refuseAction(`${prefix}${name}()`)]));
 }
 
