@@ -16,6 +16,7 @@ import {
 
 export default defineService({
   name: "shipments",
+  rules: "0.6",
   collections: { shipments: collection<Tracked & { kilograms: number }>().withIndexes(indexes) },
   events: { registered: byId.extend({ kilograms: z.number() }), delivered: byId, overdue: byId },
   refusals,

@@ -21,6 +21,7 @@ function inGrams<Rest>({ kilograms, ...rest }: Rest & { kilograms: number }) {
 
 export default defineService({
   name: "shipments",
+  rules: "0.6",
   version: 2,
   previous: v1,
   collections: { shipments: collection<Tracked & { grams: number }>().withIndexes(indexes) },

@@ -138,6 +138,11 @@ export interface Parameters {
    */
   readonly featureLevel?: number | undefined;
   /**
+   * The feature level whose rules the service's version keeps, if that version names none and was in force
+   * before level 6.
+   */
+  readonly serviceLevel?: number | undefined;
+  /**
    * How clients are answered: by one reply with a proof, or by f + 1 equal replies. New clusters get
    * `proven`. If absent, clients are answered as in the protocol's paper.
    */

@@ -1,7 +1,7 @@
 import { defineService } from "destiny";
 import { newOrder, USES } from "./uses.mjs";
 
-export const service = defineService({
+export const members = {
   name: "plain",
   initial: () => ({ order: newOrder() }),
   commands: {
@@ -12,4 +12,6 @@ export const service = defineService({
       return [USES[use](order), order];
     },
   },
-});
+};
+
+export const service = defineService(members);

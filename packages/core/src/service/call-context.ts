@@ -127,8 +127,9 @@ export class CallContext implements NamedCommandContext {
         checkTime(at),
         withVersion(encodeScheduled(commands, command, args, this.#rules), taggedVersion),
       );
-      // Below feature level 4 there is no number, and a command that returns this value must still answer null.
-      return (typeof number === "number" ? `${ID_PREFIX}${number}` : undefined) as string;
+      // Before the rules of 0.4.0 there is no id, and a command that returns this value must still answer null.
+      const hasId = typeof number === "number" && this.#rules.cancellation !== false;
+      return (hasId ? `${ID_PREFIX}${number}` : undefined) as string;
     };
   }
 

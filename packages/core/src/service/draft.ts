@@ -92,7 +92,10 @@ export abstract class Draft<Target extends object = object> {
   has(target: Target, key: string | symbol): boolean {
     this.owner.checkReadable();
     if (Array.isArray(target)) return key in target;
-    return Object.hasOwn(target, key) || (typeof key === "string" && this.owner.inherited?.has(key) === true);
+    return (
+      Object.hasOwn(target, key) ||
+      (typeof key === "string" && this.owner.inherited?.has(key, this.has) === true)
+    );
   }
 
   defineProperty(): never {

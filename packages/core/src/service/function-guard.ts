@@ -1,9 +1,20 @@
+/** The source text on both sides of the place at which a function is executing. */
+export interface SourcePlace {
+  readonly before: string;
+  readonly after: string;
+}
+
+/** A function that is running. */
+export type Callee = (...args: never[]) => unknown;
+
 /** Runs a user's functions, and throws if one has used a forbidden built-in (docs/adr/libraries.md). */
 export interface FunctionGuard {
   /** Runs a command or query, whose changes the caller undoes if this method throws. */
   call<Result>(run: () => Result): Result;
   /** Runs a function that changes nothing, perhaps twice. */
   pure<Result>(run: () => Result): Result;
+  /** Where the caller of `callee` is executing. Undefined for a built-in function and for code that `eval` has made. */
+  readonly locateCaller?: (callee: Callee) => SourcePlace | undefined;
 }
 
 /**

@@ -1,49 +1,57 @@
-import { decodeJson } from "./canonical-json.ts";
+import type { Callee, SourcePlace } from "./function-guard.ts";
 
 /** The standard members of `Object.prototype`. A list, because a program may add others. */
-const NAMES: ReadonlySet<string> = new Set([
+export const INHERITED_NAMES: ReadonlySet<string> = new Set([
   ...["constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnumerable"],
   ...["toLocaleString", "toString", "valueOf"],
 ]);
 
 /**
  * Decides what the objects of a plain state inherit during one call. Libraries need `constructor`, but
- * `balances[name]` must stay undefined if a client passes that name. So a member is inherited unless its name
- * is in the call's argument, or in a text that the call has read from the state (docs/adr/libraries.md).
+ * `balances[name]` must stay undefined if a client passes that name (docs/adr/libraries.md).
  */
-export class InheritedMembers {
-  #call: Uint8Array | undefined;
-  /** Data is searched only when a member is looked up, which few calls do. */
-  readonly #unsearched = new Set<string>();
-  readonly #hidden = new Set<string>();
-
-  /** `call` is the JSON of the call. */
-  constructor(call?: Uint8Array) {
-    this.#call = call;
-  }
-
+export interface InheritedMembers {
   /** Notes a text that the call has read from the state. */
-  noteText(text: string): void {
-    if (text.length >= "valueOf".length) this.#unsearched.add(text);
+  noteText?(text: string): void;
+  /** `trap` is the running function of the proxy's handler. */
+  has(name: string, trap: Callee): boolean;
+}
+
+/** `object.name`, `object?.name`, `{ name } = object` and `object["name"]`. */
+const READ = /^(?:\??\.\s*)?(?:([\w$]+)|\[\s*["'`](\w+)["'`]\s*\])/;
+/** What precedes the place in `"name" in object`, and in `{ name: alias } = object`. */
+const BEFORE_IN = /["'`](\w+)["'`]\s*$/;
+const BEFORE_ALIAS = /[{,]\s*(\w+)\s*:\s*$/;
+/**
+ * The reads in `table[key] += 1` and `{ [key]: value } = table` have no place of their own. V8 reports the place
+ * before, which in `table[id.toString()] += 1` spells a name.
+ */
+const IN_COMPUTED_KEY = /^(?:\s*\[|(?:[^[\];]|\[[^[\];]*\])*\][\s)]*(?::|\+\+|--|(?:[-+*/%&|^?]+|<<|>>+)=))/;
+
+/** Gives an inherited member to code that spells its name, and never to a computed key. */
+export class SpelledMembers implements InheritedMembers {
+  readonly #locate: (callee: Callee) => SourcePlace | undefined;
+  readonly #isHidden: ((place: SourcePlace) => boolean) | undefined;
+
+  constructor(
+    locate: (callee: Callee) => SourcePlace | undefined,
+    isHidden?: (place: SourcePlace) => boolean,
+  ) {
+    this.#locate = locate;
+    this.#isHidden = isHidden;
   }
 
-  has(name: string): boolean {
-    if (!NAMES.has(name)) return false;
-    if (this.#call !== undefined) this.#search(decodeJson(this.#call));
-    this.#call = undefined;
-    for (const text of this.#unsearched) this.#search(text);
-    this.#unsearched.clear();
-    return !this.#hidden.has(name);
+  has(name: string, trap: Callee): boolean {
+    const place = INHERITED_NAMES.has(name) ? this.#locate(trap) : undefined;
+    return place !== undefined && spells(place, name) && this.#isHidden?.(place) !== true;
   }
+}
 
-  #search(value: unknown): void {
-    if (typeof value === "string") {
-      // Services cut, normalise and clean a text, or turn it into lower case, before they look it up.
-      const letters = value.normalize("NFKD").replace(/[^a-zA-Z]+/g, "");
-      for (const name of NAMES) if (letters.includes(name)) this.#hidden.add(name);
-      if (/constructor/i.test(letters)) this.#hidden.add("constructor");
-    } else if (typeof value === "object" && value !== null) {
-      for (const each of Object.entries(value).flat()) this.#search(each);
-    }
-  }
+function spells({ before, after }: SourcePlace, name: string): boolean {
+  const [read = "", word, quoted] = READ.exec(after) ?? [];
+  const rest = after.slice(read.length);
+  if (IN_COMPUTED_KEY.test(rest)) return false;
+  if ((word ?? quoted) === name) return true;
+  if (word === "in") return BEFORE_IN.exec(before)?.[1] === name;
+  return /^\s*[,}]/.test(rest) && BEFORE_ALIAS.exec(before)?.[1] === name;
 }

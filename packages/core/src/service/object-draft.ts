@@ -23,7 +23,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     this.owner.checkReadable();
     if (typeof key !== "string") return key === Symbol.toPrimitive ? toPrimitive : undefined;
     if (Object.hasOwn(target, key)) return this.owner.expose(target[key], this, key);
-    return this.owner.inherited?.has(key) === true ? target[key] : undefined;
+    return this.owner.inherited?.has(key, this.get) === true ? target[key] : undefined;
   }
 
   /**
@@ -37,7 +37,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const firstName = keys.findIndex((key) => !isIndex(key));
     if (firstName === -1) return keys;
     const names = keys.splice(firstName);
-    for (const name of names) this.owner.inherited?.noteText(name);
+    for (const name of names) this.owner.inherited?.noteText?.(name);
     const isNew = (key: string): boolean => this.#written?.get(key) === true;
     return keys.concat(names.filter((key) => !isNew(key)).sort(), names.filter(isNew));
   }

@@ -1,6 +1,7 @@
 // How a service's functions behave. These rules belong to a version of the service, so raising the cluster's
 // feature level changes none of its results.
 
+import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { type Rules, rulesOf } from "../kernel/rules.ts";
 
 /**
@@ -17,9 +18,27 @@ export type RulesName = (typeof NAMES)[number];
 
 /** For each rule, the first set that has the rule. */
 const FIRST_SET = {
+  /** An object of a plain state inherits a member only for code that spells the member's name. */
+  spelledMembers: "unnamed",
+  /** `NODE_ENV` throws in the program's own files, like every other variable. */
+  guardedNodeEnv: "unnamed",
+  /** Nothing is guessed about the service's code: a call has one run, and no test for a field hides a member. */
+  noGuesses: "0.6",
   /** The service must run in the realm, and its modules may not use the machine while they load. */
   strictLoading: "0.6",
 } as const;
+
+/** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */
+const KEPT_RULES: readonly (keyof Rules)[] = [
+  ...(["portableBuiltIns", "checkedOptions", "undefinedMembers", "cancellation", "boundCursors"] as const),
+  ...(["guardedResources", "caughtViolations", "ordinaryObjects"] as const),
+];
+
+/** The parameters of an epoch on which the rules of its service depend. */
+export interface ServiceLevels {
+  readonly featureLevel?: number | undefined;
+  readonly serviceLevel?: number | undefined;
+}
 
 /** The rules of a version, with what the cluster's feature level offers. */
 export type ServiceRules = Rules & { readonly set: RuleSet } & {
@@ -44,5 +63,21 @@ export function ruleSetAt(featureLevel = 1): RuleSet {
 export function serviceRulesOf(featureLevel = 1, set: RuleSet = ruleSetAt(featureLevel)): ServiceRules {
   const place = RULE_SETS.indexOf(set);
   const own = Object.entries(FIRST_SET).map(([name, first]) => [name, place >= RULE_SETS.indexOf(first)]);
-  return Object.freeze({ ...rulesOf({ featureLevel }), set, ...Object.fromEntries(own) });
+  const released = rulesOf({ featureLevel: place + 1 });
+  const kept = KEPT_RULES.map((name) => [name, released[name]]);
+  return Object.freeze({ ...rulesOf({ featureLevel }), set, ...Object.fromEntries([...own, ...kept]) });
+}
+
+/** The rules of an epoch's version, which may name its own. */
+export function rulesInForce({ featureLevel, serviceLevel }: ServiceLevels, named?: RulesName): ServiceRules {
+  return serviceRulesOf(featureLevel, named ?? ruleSetAt(serviceLevel ?? featureLevel));
+}
+
+/** Throws a `ConfigurationError` for rules that the replicas of a released level would not follow. */
+export function checkLevelFits({ set, level, versionRules }: ServiceRules): void {
+  if (versionRules || set === ruleSetAt(level)) return;
+  throw new ConfigurationError(
+    `the service names the rules "${set}", for which the cluster needs feature level 6 and has ${level}: ` +
+      "first raise the level alone, with destiny upgrade",
+  );
 }

@@ -75,9 +75,9 @@ export interface PagedState {
    * Throws a `ConfigurationError` if the service cannot run with these. The method is part of the state so
    * that it also reaches a service that a program has wrapped. With `continues`, the replica loads the state
    * of an earlier epoch next, so the service need not make a first state. A replica that cannot make its
-   * service anew calls the method again when the level is raised.
+   * service anew calls the method again when the level is raised. `serviceLevel` is the cluster's parameter.
    */
-  setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean): void;
+  setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean, serviceLevel?: number): void;
   /**
    * Called when the replica takes a checkpoint or continues from one. Whatever the service keeps outside its
    * state must then be as it is at a replica that starts from that checkpoint.

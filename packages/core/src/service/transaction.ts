@@ -79,7 +79,7 @@ export class Transaction implements DraftOwner {
   }
 
   expose(value: unknown, parent: Draft, key: string): unknown {
-    if (typeof value === "string") this.inherited?.noteText(value);
+    if (typeof value === "string") this.inherited?.noteText?.(value);
     if (typeof value !== "object" || value === null) return value;
     const draft = this.#drafts.get(value);
     if (draft !== undefined) return draft.proxy;

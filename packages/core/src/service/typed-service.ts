@@ -9,10 +9,11 @@ import { describeService } from "./describe-service.ts";
 import { type Beginning, foundState } from "./founding.ts";
 import { functionGuard } from "./function-guard.ts";
 import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
-import { InheritedMembers } from "./inherited-members.ts";
+import { type InheritedMembers, SpelledMembers } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { encodeData } from "./plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "./refusal.ts";
+import { GuessedMembers, isTestForField } from "./released/guessed-members.ts";
 import {
   InvalidArguments,
   MalformedOperation,
@@ -21,7 +22,13 @@ import {
   type ServiceId,
 } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
-import { type RulesName, type ServiceRules, serviceRulesOf } from "./service-rules.ts";
+import {
+  checkLevelFits,
+  type RulesName,
+  rulesInForce,
+  type ServiceRules,
+  serviceRulesOf,
+} from "./service-rules.ts";
 import { applySchema } from "./standard-schema.ts";
 import type { Contract } from "./versions/contract.ts";
 import type { StoredForm } from "./versions/conversion.ts";
@@ -104,7 +111,11 @@ export class TypedService<State> implements Service {
   }
 
   #inheritedIn(call: Uint8Array): InheritedMembers | undefined {
-    return this.#rules.ordinaryObjects ? new InheritedMembers(call) : undefined;
+    const { ordinaryObjects, spelledMembers, noGuesses } = this.#rules;
+    // Replicas and `testService` have a guard. A bare `create()` has none, and keeps its released behaviour.
+    const locate = spelledMembers ? functionGuard().locateCaller : undefined;
+    if (locate !== undefined) return new SpelledMembers(locate, noGuesses ? undefined : isTestForField);
+    return ordinaryObjects ? new GuessedMembers(call) : undefined;
   }
 
   describe(): ServiceDescription {
@@ -184,8 +195,9 @@ export class TypedService<State> implements Service {
     return empty();
   }
 
-  #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
-    this.#rules = serviceRulesOf(featureLevel, this.#parts.rules);
+  #setFeatureLevel(featureLevel: number, founding?: Json, continues = false, serviceLevel?: number): void {
+    this.#rules = rulesInForce({ featureLevel, serviceLevel }, this.#parts.rules);
+    checkLevelFits(this.#rules);
     this.#heldState.rules = this.#rules;
     const taggedVersion = this.#rules.serviceVersions ? this.id.version : undefined;
     this.#declarations = { ...this.#parts, taggedVersion };

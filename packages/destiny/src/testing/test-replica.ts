@@ -15,6 +15,7 @@ import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { withOriginal } from "@destiny/core/service/original-error";
 import type { Service } from "@destiny/core/service/service";
+import { serviceRulesOf } from "@destiny/core/service/service-rules";
 import type { StateView } from "@destiny/core/service/state-view";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -29,11 +30,10 @@ import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
 import { CallUpgrade } from "@destiny/node/service/call-upgrade";
 import { guardStoredFunctions, withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { setFunctionObserver } from "@destiny/node/service/function-observer";
+import { guardBy } from "@destiny/node/service/guard-rules";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
-import { refuseUse, setResourcePolicy } from "@destiny/node/service/resource-guard";
-import { setViolationPolicy } from "@destiny/node/service/violations";
 import { unguardConsole } from "./unguarded-console.ts";
 
 // Now, because a test imports its service and the service's libraries next.
@@ -191,8 +191,8 @@ export class TestReplica {
     return withDeterminismGuard(() => {
       const removePortableBuiltIns = installPortableBuiltIns();
       const wasPortable = setPortable(true);
-      const policy = setResourcePolicy({ allow: this.#service.allow ?? [], onUse: refuseUse });
-      const violations = setViolationPolicy({ isStrict: true });
+      const { rules, allow = [] } = this.#service;
+      const restoreGuard = guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, rules), { allow });
       const observer = setFunctionObserver((_, error) => {
         this.#thrown = error;
       });
@@ -208,8 +208,7 @@ export class TestReplica {
           restoreConsole();
           setFunctionObserver(observer);
           setPortable(wasPortable);
-          setResourcePolicy(policy);
-          setViolationPolicy(violations);
+          restoreGuard();
           removePortableBuiltIns();
         }
       }

@@ -17,6 +17,7 @@ import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 import { checkProtocolFile, ownProtocolOf } from "./own-protocol.ts";
 import { checkQuota } from "./quota.ts";
+import { checkServiceLevel } from "./service-level.ts";
 
 /**
  * Throws {@link ConfigurationError} if the fields of a genesis are inconsistent. Scheme keys and proofs of
@@ -45,6 +46,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkFounding(genesis);
   checkAccessRules(genesis);
   checkQuota(genesis);
+  checkServiceLevel(genesis);
 }
 
 /** Looks up a protocol. For an unknown name, throws a {@link ConfigurationError} listing the known names. */

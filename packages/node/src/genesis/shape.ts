@@ -107,6 +107,7 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
       `is above ${NEWEST_FEATURE_LEVEL}, the highest level of this version: install a newer Destiny`,
     )
     .optional(),
+  serviceLevel: whole(3, 5).optional(),
   replies: z.enum(["proven", "plain"], "must be proven or plain").optional(),
 } satisfies Record<keyof Parameters, z.ZodType>);
 

@@ -1,4 +1,4 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
+import { type RulesName, rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { setPortable } from "./built-ins/command-scope.ts";
 import { freezeBuiltIns } from "./built-ins/freeze-built-ins.ts";
@@ -10,9 +10,9 @@ import { fitsRealm, type ModuleSource } from "./realm/placement.ts";
 
 let hardening: "off" | "when shared" | "done" = "off";
 
-/** Selects the time zone and the arithmetic of a feature level. Returns whether that level guards commands. */
-export function useFeatureLevel(parameters: Parameters<typeof rulesOf>[0]): boolean {
-  const { portableBuiltIns, guardedCommands } = rulesOf(parameters);
+/** Selects the time zone and the arithmetic of an epoch's version. Returns whether commands are guarded. */
+export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): boolean {
+  const { portableBuiltIns, guardedCommands } = rulesInForce(parameters, named);
   setPortable(portableBuiltIns);
   if (portableBuiltIns) usePortablePowers();
   if (guardedCommands) useUtc();

@@ -1,8 +1,8 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { originalOf } from "@destiny/core/service/original-error";
 import type { PagedState, Service } from "@destiny/core/service/service";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
@@ -11,16 +11,12 @@ import { noteRefusedChange } from "./built-ins/refused-changes.ts";
 import { framesOf } from "./error-description.ts";
 import { BACKGROUND_STEP, observed } from "./function-observer.ts";
 import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
+import { type GuardOptions, guardBy } from "./guard-rules.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 import { surviveLateErrors } from "./late-errors.ts";
-import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";
-import { repeatThrough, setViolationPolicy, type ViolationPolicy } from "./violations.ts";
+import { repeatThrough, SECOND_RUN } from "./released/second-run.ts";
 
-type Policy = ResourcePolicy & Pick<ViolationPolicy, "onCaught"> & { readonly isInRealm?: boolean };
-
-interface WithFeatureLevel {
-  readonly featureLevel?: number | undefined;
-}
+type Policy = Omit<GuardOptions, "runner"> & Pick<Service, "rules"> & { readonly isInRealm?: boolean };
 
 /** The arguments of `setFeatureLevel` that say where the state comes from. */
 interface Origin {
@@ -31,29 +27,28 @@ interface Origin {
 /**
  * Tells a service the feature level and the founding data of its cluster, and returns the service that the
  * replica runs. From level 3 on, `Date` and `Math.random` give the agreed values inside commands and queries;
- * other clocks and random sources, timers and the locale throw; and the process uses UTC. From level 5 on,
- * resources that are not allowed throw too; below, `onUse` is told of them. Throws a
+ * other clocks and random sources, timers and the locale throw; and the process uses UTC. From the rules "0.5" on,
+ * resources that are not allowed throw too; before, `onUse` is told of them. Throws a
  * `ConfigurationError` if the service cannot run at this level or with this data.
  */
 export function guardService(
   service: Service,
-  { featureLevel = 1, founding, continues }: WithFeatureLevel & Origin,
+  { featureLevel = 1, serviceLevel, founding, continues }: ServiceLevels & Origin,
   log: HostLog,
-  {
-    allow = service.allow ?? [],
-    onUse = () => undefined,
-    onCaught = () => undefined,
-    isInRealm,
-  }: Partial<Policy> = {},
+  { allow = service.allow ?? [], rules: named = service.rules, isInRealm, ...listeners }: Policy = {},
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
-  const isGuarded = useFeatureLevel({ featureLevel });
+  const isGuarded = useFeatureLevel({ featureLevel, serviceLevel }, named);
   if (isInRealm !== true) shareBuiltIns();
-  setResourcePolicy({ allow, onUse: rulesOf({ featureLevel }).guardedResources ? refuseUse : onUse });
-  setViolationPolicy({ isStrict: rulesOf({ featureLevel }).caughtViolations, onCaught });
+  const rules = rulesInForce({ featureLevel, serviceLevel }, named);
+  const twice = { allow, ...listeners, runner: SECOND_RUN };
+  // Outside the realm, the caches of modules differ between replicas under all rules.
+  guardBy(rules, rules.noGuesses && isInRealm === true ? { ...twice, runner: undefined } : twice);
   const scope = isGuarded ? "guarded service" : "unguarded service";
-  runInitial(() => inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues)));
+  runInitial(() =>
+    inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues, serviceLevel)),
+  );
   const enter: typeof runGuarded = isGuarded
     ? runGuarded
     : (invocation, call) => inScope(scope, () => call(invocation));
@@ -77,7 +72,7 @@ export function guardService(
           inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
         ),
     }),
-    state: withUnguardedStore(service.state),
+    state: withUnguardedStore(service.state, () => guardBy(rules, twice)),
     apply: (operation, invocation) => run(invocation, (own) => service.apply(operation, own)),
     query: (question, invocation) => run(invocation, (own) => service.query(question, own)),
   };
@@ -112,9 +107,10 @@ export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog
 /**
  * Wraps a service's state so that its accesses to the replica's store run outside the guard. A command may
  * read its entries from the disk, and the store needs the real clock and timers for that. Background steps
- * run a user's functions, and so run under the guard.
+ * run a user's functions, and so run under the guard. The check of indexes finds other caches than the commands
+ * that wrote the entries, so it begins with `allowSecondRun`.
  */
-function withUnguardedStore(state: PagedState): PagedState {
+function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void): PagedState {
   const { moveInto, copyInto, background } = state;
   if (moveInto === undefined) return state;
   return {
@@ -125,17 +121,17 @@ function withUnguardedStore(state: PagedState): PagedState {
       ...background,
       step: () =>
         observed(BACKGROUND_STEP, (onError) => runGuarded(undefined, () => background.step(onError))),
-      checkIndexes: ({ countOf, rebuilds }) =>
-        observed("the check of indexes", () =>
-          runGuarded(
-            undefined,
-            () =>
-              background.checkIndexes?.({
-                rebuilds,
-                countOf: (size) => inScope("replica", () => countOf(size)),
-              }) ?? [],
-          ),
-        ),
+      checkIndexes({ countOf, rebuilds }) {
+        const check = { rebuilds, countOf: (size: number) => inScope("replica", () => countOf(size)) };
+        const restore = allowSecondRun();
+        try {
+          return observed("the check of indexes", () =>
+            runGuarded(undefined, () => background.checkIndexes?.(check) ?? []),
+          );
+        } finally {
+          restore();
+        }
+      },
     },
     onCheckpoint: state.onCheckpoint,
     takeDirty: () => state.takeDirty(),

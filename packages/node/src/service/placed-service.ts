@@ -1,3 +1,4 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
@@ -7,13 +8,15 @@ import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../configurat
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
-import { inRealm } from "./realm/placement.ts";
+import { inRealm, needsRealm } from "./realm/placement.ts";
 import { RealmService } from "./realm/realm-service.ts";
 
-/** The service of a version for an epoch: in the realm if it can run there, and otherwise in the process. */
+/** The service of a version for an epoch: in the realm if it can run there, and otherwise in the process. Throws its {@link flawOfPlace}. */
 export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Service {
   if (version === STORE_PROGRAM || version instanceof KeyValue) return newestOf(version);
-  useFeatureLevel(parametersOf(epoch));
+  useFeatureLevel(parametersOf(epoch), version.rules);
+  const flaw = isInstance(version) ? null : flawOfPlace(version, epoch);
+  if (flaw !== null) throw new ConfigurationError(flaw);
   const placed = isInstance(version) ? undefined : inRealm(version, epoch);
   if (typeof placed === "object") return new RealmService(placed);
   if (placed !== undefined)
@@ -22,6 +25,15 @@ export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Se
     });
   shareBuiltIns();
   return newestOf(version);
+}
+
+/** Why a version whose rules need the realm cannot run there; null if it can, or need not. */
+export function flawOfPlace(version: ServiceVersion | undefined, epoch: Genesis): string | null {
+  const why = version && needsRealm(version, epoch) ? inRealm(version, epoch) : undefined;
+  return typeof why === "string"
+    ? `the program cannot run under the rules "${version?.rules}", because ${why}: ` +
+        "remove that use from the service's modules, or name what they use of the machine in allow"
+    : null;
 }
 
 /** The versions that an upgrade passes, from a new evaluation if all later ones run in the realm. */

@@ -10,8 +10,10 @@ import os from "node:os";
 import tls from "node:tls";
 import v8 from "node:v8";
 import workerThreads from "node:worker_threads";
+import type { Callee } from "@destiny/core/service/function-guard";
 import type { Resource } from "@destiny/core/service/resources";
 import { currentScope } from "./built-ins/command-scope.ts";
+import { isCalledFrom, OWN_FILE } from "./call-sites.ts";
 import { violation, withoutNoting } from "./violations.ts";
 
 /** How the guard treats a service's use of its machine. */
@@ -19,10 +21,11 @@ export interface ResourcePolicy {
   readonly allow: readonly Resource[];
   /** Called before each use of another resource. Throws to refuse the use. */
   readonly onUse: (resource: Resource, name: string) => void;
+  /** Whether the service has the rule of this name. */
+  readonly guardedNodeEnv?: boolean;
 }
 
 type Assign = (owner: object, name: string, value: unknown) => void;
-type Callee = (...args: never[]) => unknown;
 type AnyFunction = (...args: unknown[]) => unknown;
 
 /** The modules of Node that read source files to describe an error. */
@@ -36,6 +39,8 @@ export const OTHER_TRAPS = [
   "defineProperty",
   "getOwnPropertyDescriptor",
 ] as const;
+/** The file through which a service in the realm reads variables. */
+const REALM_FILE = /[\\/]realm[\\/]machine-modules\.[jt]s$/;
 const STANDARD_OUTPUTS: readonly unknown[] = [1, 2];
 
 /**
@@ -83,7 +88,7 @@ const GUARDED: Record<Resource, readonly (readonly [object, string, string[]?])[
 let policy: ResourcePolicy = { allow: [], onUse: () => undefined };
 
 /**
- * The `onUse` of feature level 5. Its text becomes part of replies, so a change needs a new feature level.
+ * The `onUse` of the rule `guardedResources`. Its text becomes part of replies, so a change needs new rules.
  */
 export function refuseUse(resource: Resource, name: string): never {
   throw violation(
@@ -167,8 +172,11 @@ function isHarmless(name: string, first: unknown): boolean {
 function guardVariables(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   function get(target: object, key: PropertyKey): unknown {
     if (key !== "NODE_ENV") checkVariable(key, get);
-    // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
-    else if (isRestricted("environment") && policy.onUse === refuseUse) return "production";
+    else if (isRestricted("environment") && policy.onUse === refuseUse) {
+      if (policy.guardedNodeEnv === true && isCalledFrom(OWN_FILE, get, REALM_FILE)) checkVariable(key, get);
+      // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
+      return "production";
+    }
     return Reflect.get(target, key);
   }
   const traps = OTHER_TRAPS.map((name) => [
@@ -185,28 +193,4 @@ function checkVariable(key: PropertyKey | undefined, trap: Callee): void {
   // Node itself reads variables, for example to choose the colours of `console.log`.
   if (!isRestricted("environment") || typeof key === "symbol" || isCalledFrom(/^node:/, trap)) return;
   policy.onUse("environment", key === undefined ? "process.env" : `process.env.${key}`);
-}
-
-/**
- * Whether the caller of the running function `callee` is in one of these files, or is formatting a stack.
- * Callers in the `skipped` files do not count.
- */
-export function isCalledFrom(files: RegExp, callee: Callee, skipped?: RegExp): boolean {
-  const { prepareStackTrace, stackTraceLimit } = Error;
-  const hadFormatter = Object.hasOwn(Error, "prepareStackTrace");
-  const trace: { stack?: NodeJS.CallSite[] | string } = {};
-  try {
-    Error.prepareStackTrace = (_, frames) => frames;
-    // Built-in functions such as `Object.hasOwn` have frames without a file.
-    Error.stackTraceLimit = skipped ? 8 : 3;
-    Error.captureStackTrace(trace, callee);
-    // V8 does not call a formatter inside another one, such as a test runner's, which reads source maps.
-    if (typeof trace.stack === "string") return true;
-    return files.test(
-      trace.stack?.map((frame) => frame.getFileName()).find((file) => file && !skipped?.test(file)) ?? "",
-    );
-  } finally {
-    Object.assign(Error, { prepareStackTrace, stackTraceLimit });
-    if (!hadFormatter) Reflect.deleteProperty(Error, "prepareStackTrace");
-  }
 }

@@ -143,7 +143,12 @@ function createState(
   const { state } = version.create();
   allowing(version.allow ?? [], () =>
     runGuarded(undefined, () =>
-      state.setFeatureLevel?.(parametersOf(epoch).featureLevel, founding, continues),
+      state.setFeatureLevel?.(
+        parametersOf(epoch).featureLevel,
+        founding,
+        continues,
+        epoch.parameters.serviceLevel,
+      ),
     ),
   );
   return state;

@@ -4,6 +4,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
+import { rulesInForce } from "@destiny/core/service/service-rules";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -29,9 +30,9 @@ import type { EditedPrograms } from "./edited-programs.ts";
 import { guardForGenesis } from "./guard-service.ts";
 import { runConversion, tryConversion } from "./guarded-conversion.ts";
 import { lastingState } from "./lasting-state.ts";
-import { createPlaced, evaluatedAnew } from "./placed-service.ts";
+import { createPlaced, evaluatedAnew, flawOfPlace } from "./placed-service.ts";
 import { RealmService } from "./realm/realm-service.ts";
-import { ResourceUses } from "./resource-uses.ts";
+import { ResourceUses } from "./released/resource-uses.ts";
 import type { ServiceEdit } from "./service-edit.ts";
 
 /**
@@ -152,6 +153,7 @@ export class ServiceVersions {
     if (!(made instanceof KeyValue)) {
       const guarded = guardForGenesis(service, genesis, log, {
         allow: made.allow ?? [],
+        rules: made.rules,
         onUse: uses.note,
         onCaught: uses.noteCaught,
         isInRealm: made instanceof RealmService,
@@ -271,7 +273,7 @@ export class ServiceVersions {
    */
   #refusalOfLevel(place: number, next: Genesis): string | null {
     const before = this.#runningEpoch?.genesis;
-    const { featureLevel } = parametersOf(next);
+    const { featureLevel, serviceLevel } = parametersOf(next);
     const level = before && parametersOf(before).featureLevel;
     if (place === this.#runningEpoch?.place && level === featureLevel) return null;
     try {
@@ -279,14 +281,16 @@ export class ServiceVersions {
         featureLevel,
         next.founding,
         true,
+        serviceLevel,
       );
       return place === this.#runningEpoch?.place
-        ? this.#runningEpoch.uses.flawAt(rulesOf({ featureLevel }))
-        : null;
+        ? this.#runningEpoch.uses.flawAt(rulesInForce(parametersOf(next), this.#line[place]?.rules))
+        : flawOfPlace(this.#line[place], next);
     } catch (error) {
       return errorText(error);
     } finally {
-      if (level !== undefined) this.#sharedState?.setFeatureLevel?.(level, next.founding, true);
+      if (level !== undefined)
+        this.#sharedState?.setFeatureLevel?.(level, next.founding, true, before?.parameters.serviceLevel);
     }
   }
 

@@ -11,7 +11,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { afterAll, expect, test } from "vitest";
 import { removeDeterminismGuard } from "./determinism-guard.ts";
 import { guardService } from "./guard-service.ts";
-import { ResourceUses } from "./resource-uses.ts";
+import { ResourceUses } from "./released/resource-uses.ts";
 
 afterAll(removeDeterminismGuard);
 

@@ -1,49 +1,39 @@
-// A violation is a service's use of a forbidden built-in. Libraries catch the guard's error and cache what
-// they conclude from it, so only a second run shows what a function does at every replica
-// (docs/adr/libraries.md).
+// A violation is a service's use of a forbidden built-in. It fails the call even if a library catches
+// the guard's error (docs/adr/libraries.md).
 
 import type { FunctionGuard } from "@destiny/core/service/function-guard";
-import type { Invocation } from "@destiny/core/service/invocation";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { currentScope, inScope } from "./built-ins/command-scope.ts";
+import { locateCaller } from "./call-sites.ts";
 
 /** How the guard treats violations that a service catches. */
 export interface ViolationPolicy {
-  /** Whether the cluster has the rule `caughtViolations`. */
+  /** Whether the service has the rule `caughtViolations`. */
   readonly isStrict: boolean;
-  /** Is told of a violation that has not failed its function. Absent in tests, which repeat no run. */
-  readonly onCaught?: (violation: Error) => void;
+  /** Is told of a violation that has not failed its function. */
+  readonly onCaught?: ((violation: Error) => void) | undefined;
+  /** Runs the functions in place of the guard, which runs each once. */
+  readonly runner?: FunctionGuard | undefined;
 }
 
 /** One run of a user's function. */
-interface Run {
+export interface Run {
   /** The run's first violation. */
-  violation: Error | undefined;
-  hasProvisionalTime: boolean;
-  /** Whether this is the first run of a function that changes nothing, and a violation leads to a second. */
-  readonly hasSecondRun: boolean;
+  violation?: Error;
+  /** Gives a time in place of the agreed one, for which the call would wait. */
+  readonly provisionalTime?: () => number | undefined;
+  /** What the clock shows to a function that has no agreed time. If absent, the clock throws. */
+  readonly placeholderTime?: number;
 }
-
-/** Not 0, which a library may take for an empty cache. */
-const PLACEHOLDER_TIME = 1;
-const DISCARDED = new Error("the call has read a provisional time, and runs again");
 
 let policy: ViolationPolicy = { isStrict: false };
 let running: Run | undefined;
-let invocation: Invocation | undefined;
-/** The violation because of which the next call is a repetition. */
-let repeated: Error | undefined;
 
 /** Sets the policy for the service that runs in this process. Returns the policy before. */
 export function setViolationPolicy(next: ViolationPolicy): ViolationPolicy {
   const before = policy;
   policy = next;
   return before;
-}
-
-/** Names the replica's own invocation, through which the following call can be repeated. */
-export function repeatThrough(next: Invocation | undefined): void {
-  invocation = next;
 }
 
 /** Whether a function is running that fails even if it catches a violation. */
@@ -65,10 +55,7 @@ export function withoutNoting(code: () => void): void {
 
 /** What the clock shows in a run that would otherwise wait for the agreed time. That run is discarded. */
 export function provisionalTime(): number | undefined {
-  const time = policy.isStrict ? invocation?.provisionalTime?.() : undefined;
-  if (time === undefined || running === undefined) return undefined;
-  running.hasProvisionalTime = true;
-  return time > 0 ? time : inScope("replica", () => Date.now());
+  return running?.provisionalTime?.();
 }
 
 /**
@@ -77,52 +64,26 @@ export function provisionalTime(): number | undefined {
  */
 export function placeholderTime(message: string): number {
   const error = violation(message);
-  if (running?.hasSecondRun !== true) throw error;
-  return PLACEHOLDER_TIME;
+  if (running?.placeholderTime === undefined) throw error;
+  return running.placeholderTime;
 }
 
 /** The guard through which the core runs a user's functions. */
 export const VIOLATION_GUARD: FunctionGuard = {
-  call(code) {
-    const run = newRun();
-    const earlier = repeated;
-    repeated = undefined;
-    try {
-      return runChecked(run, code);
-    } finally {
-      if (isDiscarded(run) && invocation?.repeat?.() === true) repeated = run.violation;
-      else if (run.violation === undefined) reportCaught(earlier);
-    }
-  },
-  pure(code) {
-    const first = newRun(policy.isStrict && policy.onCaught !== undefined);
-    try {
-      return runChecked(first, code);
-    } catch (error) {
-      if (!isDiscarded(first) || !first.hasSecondRun || error instanceof DamagedStateError) throw error;
-    }
-    const result = runChecked(newRun(), code);
-    reportCaught(first.violation);
-    return result;
-  },
+  call: (code) => (policy.runner ? policy.runner.call(code) : runChecked({}, code)),
+  pure: (code) => (policy.runner ? policy.runner.pure(code) : runChecked({}, code)),
+  locateCaller,
 };
 
-function newRun(hasSecondRun = false): Run {
-  return { violation: undefined, hasProvisionalTime: false, hasSecondRun };
-}
-
-function isDiscarded(run: Run): boolean {
-  return policy.isStrict && (run.violation !== undefined || run.hasProvisionalTime);
-}
-
-function runChecked<Result>(run: Run, code: () => Result): Result {
+/** Runs a function once, and throws its first violation if the policy is strict. */
+export function runChecked<Result>(run: Run, code: () => Result): Result {
   let result: Result;
   try {
     result = within(run, code);
   } catch (error) {
     throw policy.isStrict && !(error instanceof DamagedStateError) ? (run.violation ?? error) : error;
   }
-  if (isDiscarded(run)) throw run.violation ?? DISCARDED;
+  if (policy.isStrict && run.violation !== undefined) throw run.violation;
   reportCaught(run.violation);
   return result;
 }
@@ -137,6 +98,7 @@ function within<Result>(run: Run | undefined, code: () => Result): Result {
   }
 }
 
-function reportCaught(caught: Error | undefined): void {
+/** Tells the policy of a violation that has not failed its function. */
+export function reportCaught(caught: Error | undefined): void {
   if (caught !== undefined) inScope("replica", () => policy.onCaught?.(caught));
 }

@@ -8,6 +8,7 @@ import type { Invocation } from "../invocation.ts";
 import { OpenValues } from "../open-values.ts";
 import { PagedMap } from "../paged-map.ts";
 import type { PagedState } from "../service.ts";
+import { serviceRulesOf } from "../service-rules.ts";
 import type { StateView } from "../state-view.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
@@ -63,7 +64,7 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   setFeatureLevel(featureLevel: number): void {
-    this.levelRules = rulesOf({ featureLevel });
+    this.levelRules = serviceRulesOf(featureLevel, this.rules.set);
     if (this.levelRules.largeCollections) return;
     for (const { name, rules } of this.#tables.values()) {
       if (rules.indexes.size + rules.conversions.size === 0) continue;

@@ -1,5 +1,8 @@
+import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { isDeepStrictEqual } from "node:util";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { rulesInForce } from "@destiny/core/service/service-rules";
+import { isSameService } from "../../configuration/program.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";
 import { type AddressConflict, conflictsIn, nameAddress } from "./agreed-addresses.ts";
@@ -37,6 +40,7 @@ export function describeDifference(
   const lines = [
     ...signerWarnings(current, next),
     ...programWarnings(current, next),
+    ...rulesWarnings(current, next),
     ...conflictsIn(current, next, conflicts).map((conflict) => addressWarning(next, conflict)),
     ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
     ...describeAdministratorChanges(current, next),
@@ -101,6 +105,15 @@ function signerWarnings(current: Genesis, next: Genesis): string[] {
       ({ member }) =>
         `WARNING: replica ${member} has NO EXTERNAL SIGNER, so an intruder on its machine can break agreement`,
     );
+}
+
+function rulesWarnings(current: Genesis, next: Genesis): string[] {
+  const [before, after] = [rulesInForce(parametersOf(current)).set, rulesInForce(parametersOf(next)).set];
+  if (before === after || isSameService(next.service ?? null, KEY_VALUE)) return [];
+  const rules = after === "unnamed" ? "the default rules" : `the rules "${after}"`;
+  return [
+    `A service that names no rules gets ${rules} in place of "${before}", which can change its results`,
+  ];
 }
 
 function programWarnings(current: Genesis, next: Genesis): string[] {
@@ -170,7 +183,7 @@ function describeSettingChanges(current: Genesis, next: Genesis): string[] {
  */
 function settingsOf(genesis: Genesis): Record<string, unknown> {
   const { name, protocol, service, founding, schemes } = genesis;
-  const { featureLevel, treeFrom: _, ...parameters } = parametersOf(genesis);
+  const { featureLevel, treeFrom: _, serviceLevel: _level, ...parameters } = parametersOf(genesis);
   const kinds = Object.entries(schemes).map(([purpose, scheme]) => [
     `certificates of ${purpose}`,
     scheme?.kind === "threshold" ? `threshold ${scheme.groupKey}` : scheme?.kind,

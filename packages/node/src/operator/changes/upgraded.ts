@@ -1,6 +1,8 @@
+import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
+import { isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 
 /** The lowest feature level that a later epoch can have. */
@@ -28,7 +30,7 @@ export function needsUpgrade(genesis: Genesis): boolean {
  */
 export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
   const { service } = wanted;
-  const before = parametersOf(current);
+  const { serviceLevel: _level, ...before } = parametersOf(current);
   const lowest = Math.max(before.featureLevel, EPOCHS_LEVEL);
   const { featureLevel = service === undefined ? NEWEST_FEATURE_LEVEL : lowest } = wanted;
   if (featureLevel > NEWEST_FEATURE_LEVEL) {
@@ -52,9 +54,28 @@ export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
   return {
     ...kept,
     ...(programDigest !== undefined && { programDigest }),
-    parameters: { ...before, featureLevel, treeFrom: 0, replies: before.replies ?? "proven" },
+    parameters: {
+      ...before,
+      ...keptRules(current, wanted, featureLevel),
+      featureLevel,
+      treeFrom: 0,
+      replies: before.replies ?? "proven",
+    },
     ...(service !== undefined && { service: { name: service.name, version: service.version } }),
   };
+}
+
+/** The parameter by which a version that stays in force keeps its rules. */
+function keptRules(current: Genesis, { service }: Upgrade, featureLevel: number): { serviceLevel?: number } {
+  const running = current.service;
+  const stays = running === undefined || isSameService(running, service ?? running);
+  if (!stays || isSameService(running ?? null, KEY_VALUE) || !rulesOf({ featureLevel }).versionRules)
+    return {};
+  const before = parametersOf(current);
+  const serviceLevel = rulesOf(before).versionRules
+    ? before.serviceLevel
+    : Math.max(before.featureLevel, EPOCHS_LEVEL);
+  return serviceLevel === undefined ? {} : { serviceLevel };
 }
 
 /**

@@ -166,13 +166,13 @@ function excludedAfter({ admission, replicas }: Genesis): string[] | undefined {
 }
 
 /**
- * The parameters that the state's content depends on. A higher level runs a user's service under stricter
- * rules, which its code may break, so only the built-in store gets the newest level.
+ * The parameters that the state's content depends on. A user's service keeps its level and its rules, and the
+ * built-in store gets the newest level.
  */
 export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
-  const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance } =
+  const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance, serviceLevel } =
     parametersOf(old);
-  const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance });
+  const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance, serviceLevel });
   return {
     ...{ pipeline, clientsMax, treeFrom: 0, featureLevel: isStore ? NEWEST_FEATURE_LEVEL : featureLevel },
     ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),

@@ -1,7 +1,7 @@
 // What a module finds outside a call. A program is evaluated at every checkpoint and by every replica, so each evaluation must
 // find the same.
 import { agreedRandom } from "@destiny/core/service/agreed-random";
-import { isCalledFrom } from "../resource-guard.ts";
+import { isCalledFrom, OWN_FILE } from "../call-sites.ts";
 
 /** How one evaluation of a program goes. */
 export interface Loading {
@@ -21,7 +21,6 @@ type Callee = (...args: never[]) => unknown;
 const SEED = "the numbers of a loading program";
 /** Not 0, which a library may take for an empty cache. */
 const STRICT_TIME = 1;
-const OWN_FILE = /^(?!node:|.*[\\/]node_modules[\\/])./;
 /** The functions through which a module calls a guarded built-in. */
 const GUARD_FILE = /[\\/]realm[\\/]inside\.cjs$/;
 

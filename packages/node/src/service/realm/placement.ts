@@ -1,11 +1,13 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins as in the released versions.
+
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { rulesInForce } from "@destiny/core/service/service-rules";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, isSameService, type Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { describeError } from "../error-description.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
-import { LENIENT, RealmProgram } from "./realm-program.ts";
+import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
 import type { RealmVersion } from "./realm-service.ts";
 
 /** Gives the same list at each call. Throws if the modules are not known. */
@@ -14,6 +16,8 @@ export type ModuleSource = () => readonly ProgramModule[];
 interface Compiled {
   readonly program: RealmProgram;
   readonly line: readonly ServiceVersion[];
+  /** Why a strict evaluation has failed, or null; by whether it was allowed the environment. */
+  readonly refusals: Map<boolean, string | null>;
 }
 
 const sources = new WeakMap<ServiceVersion, ModuleSource>();
@@ -30,25 +34,62 @@ export function noteModules(program: Program, source: ModuleSource): void {
  */
 export function inRealm(version: ServiceVersion, epoch: Genesis): RealmVersion | string | undefined {
   const source = sources.get(version);
-  return source && rulesOf(parametersOf(epoch)).serviceRealm ? place(source, version) : undefined;
+  return source && rulesOf(parametersOf(epoch)).serviceRealm ? place(source, version, epoch) : undefined;
 }
 
 /** Whether all versions of a program run in the realm, so that the process needs no guard. */
 export function fitsRealm(source: ModuleSource, epoch: Genesis): boolean {
   const found = rulesOf(parametersOf(epoch)).serviceRealm ? compile(source) : "";
-  return typeof found !== "string" && found.line.every((each) => typeof place(source, each) !== "string");
+  return (
+    typeof found !== "string" && found.line.every((each) => typeof place(source, each, epoch) !== "string")
+  );
 }
 
-function place(source: ModuleSource, version: ServiceVersion): RealmVersion | string {
-  const allowed = version.allow?.find((resource) => resource !== "environment");
-  // Each evaluation would leave its files, processes or sockets open.
+/** Whether a version's rules forbid it to run outside the realm. */
+export function needsRealm(version: ServiceVersion, epoch: Genesis): boolean {
+  return (
+    rulesInForce(parametersOf(epoch), version.rules).strictLoading && lastingResourceOf(version) === undefined
+  );
+}
+
+/** Each evaluation would leave its files, processes or sockets open. */
+function lastingResourceOf({ allow }: ServiceVersion): string | undefined {
+  return allow?.find((resource) => resource !== "environment");
+}
+
+function place(source: ModuleSource, version: ServiceVersion, epoch: Genesis): RealmVersion | string {
+  const allowed = lastingResourceOf(version);
   if (allowed !== undefined) return `its definition allows ${allowed}`;
   const found = compile(source);
   if (typeof found === "string") return found;
   const place = found.line.findIndex((each) => isSameService(each, version));
-  return place < 0
-    ? "it defines other versions each time that it loads"
-    : { program: found.program, place, rules: LENIENT };
+  if (place < 0) return "it defines other versions each time that it loads";
+  const { program } = found;
+  const { guardedResources, strictLoading } = rulesInForce(parametersOf(epoch), version.rules);
+  if (!guardedResources && program.hasMachineModule)
+    return "it imports a module of Node that reaches the machine, which its rules let commands use";
+  if (!strictLoading) return { program, place, rules: LENIENT };
+  const rules = { isStrict: true, allowsEnvironment: version.allow?.includes("environment") === true };
+  return strictRefusal(found, rules) ?? { program, place, rules };
+}
+
+function strictRefusal({ program, refusals }: Compiled, rules: LoadingRules): string | null {
+  if (!refusals.has(rules.allowsEnvironment)) {
+    try {
+      program.evaluate(rules);
+      refusals.set(rules.allowsEnvironment, null);
+    } catch (error) {
+      refusals.set(rules.allowsEnvironment, causeOf(error));
+    }
+  }
+  return refusals.get(rules.allowsEnvironment) ?? null;
+}
+
+function causeOf(error: unknown): string {
+  return describeError(error)
+    .replace(/^\w*Error: /, "")
+    .split(/\s*\n\s*/, 2)
+    .join(" ");
 }
 
 function compile(source: ModuleSource): Compiled | string {
@@ -56,12 +97,9 @@ function compile(source: ModuleSource): Compiled | string {
   if (found !== undefined) return found;
   try {
     const program = new RealmProgram(source());
-    found = { program, line: program.evaluate(LENIENT).line };
+    found = { program, line: program.evaluate(LENIENT).line, refusals: new Map() };
   } catch (error) {
-    found = describeError(error)
-      .replace(/^\w*Error: /, "")
-      .split(/\s*\n\s*/, 2)
-      .join(" ");
+    found = causeOf(error);
   }
   compiled.set(source, found);
   return found;

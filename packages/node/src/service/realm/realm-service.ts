@@ -26,6 +26,7 @@ export interface RealmVersion {
 export class RealmService implements Service {
   readonly id: ServiceId;
   readonly allow: Service["allow"];
+  readonly rules: Service["rules"];
   readonly state: PagedState;
   readonly #version: RealmVersion;
   /** Holds the state, and takes its functions from one evaluation at a time. */
@@ -40,6 +41,7 @@ export class RealmService implements Service {
     this.#inner = this.#versionIn(this.#used).create();
     this.id = { ...present(this.#inner.id, "the id of a defined service") };
     this.allow = this.#inner.allow;
+    this.rules = this.#inner.rules;
     this.state = this.#wrapState(this.#inner.state);
   }
 

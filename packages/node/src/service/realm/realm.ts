@@ -104,7 +104,9 @@ export class Realm implements ModuleRealm {
     if (DESTINY.test(name)) return this.inside.PACKAGES[name] ?? refuseAction(name);
     if (!isBuiltin(name))
       throw Object.assign(new Error(`Cannot find module '${name}'`), { code: "MODULE_NOT_FOUND" });
-    this.hasMachineModule ||= MACHINE_MODULES.has(name.replace(/^node:/, ""));
+    const plain = name.replace(/^node:/, "");
+    // With `createRequire`, a command can read files that are not among the program's modules.
+    this.hasMachineModule ||= MACHINE_MODULES.has(plain) || plain === "module";
     return this.#node.get(name);
   }
 

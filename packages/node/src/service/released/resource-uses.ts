@@ -1,12 +1,12 @@
 import type { Rules } from "@destiny/core/kernel/rules";
 import type { Resource } from "@destiny/core/service/resources";
-import type { HostLog } from "../observability/host-log.ts";
-import { inScope } from "./built-ins/command-scope.ts";
-import { describeError } from "./error-description.ts";
+import type { HostLog } from "../../observability/host-log.ts";
+import { inScope } from "../built-ins/command-scope.ts";
+import { describeError } from "../error-description.ts";
 
 /**
- * Records what a service below feature level 5 uses of its machine, and whether it catches errors of the
- * guard, so that raising the level does not break the service.
+ * Records what a service with the rules of 0.4.0 or earlier uses of its machine, and whether it catches errors of the
+ * guard, because a raise to level 5, unlike one to a higher level, gives the service that level's rules.
  */
 export class ResourceUses {
   readonly #log: HostLog;
@@ -22,7 +22,7 @@ export class ResourceUses {
     if (this.#uses.has(resource)) return;
     this.#uses.set(resource, name);
     inScope("replica", () =>
-      this.#log("warn", "the service uses its machine, which feature level 5 refuses", {
+      this.#log("warn", "the service uses its machine, which the rules from 0.5 on refuse", {
         resource,
         use: name,
       }),
@@ -44,13 +44,13 @@ export class ResourceUses {
     if (rules.caughtViolations && this.#caught !== undefined) {
       return (
         `the service has caught an error that fails the call at feature level 5 (${this.#caught.message}): ` +
-        "first upgrade to a version without that use"
+        "raise to level 6, which keeps its rules, or first upgrade to a version without that use"
       );
     }
     if (!rules.guardedResources || this.#uses.size === 0) return null;
     return (
       `the service has used ${[...this.#uses.values()].join(", ")}, which feature level 5 refuses: ` +
-      `first upgrade to a version without that use, or with allow: ${JSON.stringify([...this.#uses.keys()])}`
+      `raise to level 6, which keeps its rules, or first upgrade to a version without that use, or with allow: ${JSON.stringify([...this.#uses.keys()])}`
     );
   }
 }

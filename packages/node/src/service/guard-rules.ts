@@ -1,0 +1,24 @@
+import type { ServiceRules } from "@destiny/core/service/service-rules";
+import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";
+import { setViolationPolicy, type ViolationPolicy } from "./violations.ts";
+
+/** What the guard needs besides a version's rules. `onUse` is told of the uses that those rules do not refuse. */
+export type GuardOptions = Partial<Pick<ResourcePolicy, "allow" | "onUse">> &
+  Omit<ViolationPolicy, "isStrict">;
+
+/** Makes the guard follow the rules of a version. Returns the function that undoes this. */
+export function guardBy(
+  { guardedResources, guardedNodeEnv, caughtViolations }: ServiceRules,
+  { allow = [], onUse = () => undefined, onCaught, runner }: GuardOptions,
+): () => void {
+  const resources = setResourcePolicy({ allow, onUse: guardedResources ? refuseUse : onUse, guardedNodeEnv });
+  const violations = setViolationPolicy({
+    isStrict: caughtViolations,
+    onCaught,
+    runner: caughtViolations ? runner : undefined,
+  });
+  return () => {
+    setResourcePolicy(resources);
+    setViolationPolicy(violations);
+  };
+}
