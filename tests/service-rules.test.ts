@@ -37,12 +37,20 @@ async function raised() {
   const folder = mkdtempSync(join(tmpdir(), "destiny-rules-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   mkdirSync(join(folder, "node_modules"));
-  symlinkSync(fileURLToPath(new URL("../packages/destiny", import.meta.url)), join(folder, "node_modules/destiny"));
+  symlinkSync(
+    fileURLToPath(new URL("../packages/destiny", import.meta.url)),
+    join(folder, "node_modules/destiny"),
+  );
   const program = join(folder, "billing.mjs");
   writeFileSync(program, PROGRAM);
   const { v1, default: v2 } = await import(pathToFileURL(program).href);
   const service = { name: "billing", version: "1" };
-  const cluster = await TestCluster.start({ replicas: 3, service, module: program, parameters: { featureLevel: 4 } });
+  const cluster = await TestCluster.start({
+    replicas: 3,
+    service,
+    module: program,
+    parameters: { featureLevel: 4 },
+  });
   onTestFinished(() => cluster.close());
   const { local } = cluster;
   const db = await connect(local.directory);
@@ -62,25 +70,28 @@ test("a raise changes no result, and the next version gets the rules that it nam
   await expect(v2(db).mode()).rejects.toThrow("NODE_ENV cannot be used");
 });
 
-test.runIf(IS_FULL_RUN)("a version keeps its rules in a restart, a join, an audit and a restore", async () => {
-  const { folder, program, local, db, v1 } = await raised();
-  await local.kill(0);
-  await local.startReplica(0);
-  await local.kill(2);
-  await local.replace(2);
-  await local.kill(1);
-  expect(await v1(db).bill()).toEqual(BILL);
-  await local.startReplica(1);
-  expect((await followAndAudit(local.directory, "--program", program)).commands).toBeGreaterThanOrEqual(3);
+test.runIf(IS_FULL_RUN)(
+  "a version keeps its rules in a restart, a join, an audit and a restore",
+  async () => {
+    const { folder, program, local, db, v1 } = await raised();
+    await local.kill(0);
+    await local.startReplica(0);
+    await local.kill(2);
+    await local.replace(2);
+    await local.kill(1);
+    expect(await v1(db).bill()).toEqual(BILL);
+    await local.startReplica(1);
+    expect((await followAndAudit(local.directory, "--program", program)).commands).toBeGreaterThanOrEqual(3);
 
-  const [backup, restored] = [join(folder, "billing.export"), join(folder, "restored")];
-  await succeeds("export", "--dir", local.directory, "--out", backup);
-  const origin = ["--from", backup, "--cluster", join(local.directory, "client.json")];
-  await succeeds("init", ...origin, "-n", "3", "--program", program, "--dir", restored);
-  const successor = new LocalCluster(restored);
-  onTestFinished(() => successor.stop());
-  await successor.start();
-  const again = await connect(restored);
-  onTestFinished(() => again.close());
-  expect(await v1(again).bill()).toEqual(BILL);
-});
+    const [backup, restored] = [join(folder, "billing.export"), join(folder, "restored")];
+    await succeeds("export", "--dir", local.directory, "--out", backup);
+    const origin = ["--from", backup, "--cluster", join(local.directory, "client.json")];
+    await succeeds("init", ...origin, "-n", "3", "--program", program, "--dir", restored);
+    const successor = new LocalCluster(restored);
+    onTestFinished(() => successor.stop());
+    await successor.start();
+    const again = await connect(restored);
+    onTestFinished(() => again.close());
+    expect(await v1(again).bill()).toEqual(BILL);
+  },
+);

@@ -46,24 +46,34 @@ const SPELLED = compiled([
   ...["!table.hasOwnProperty(key)", "table['toString']() === '[object Object]'"],
   ...["Object === table.constructor || false", "(({ constructor: type }) => type === Object)(table)"],
 ]);
-const FIELD_TESTS = compiled(["table.constructor === undefined", "!table.constructor", "(table.constructor ?? 1) === 1"]);
+const FIELD_TESTS = compiled([
+  "table.constructor === undefined",
+  "!table.constructor",
+  "(table.constructor ?? 1) === 1",
+]);
 
-test.each<Setting>([{}, { rules: "0.6" }])("with %j, only code that spells a member's name inherits it", (setting) => {
-  const uses = [...COMPUTED, ...SPELLED];
-  for (const key of ["constructor", "%63onstructor", "%74oString", "hasOwnProperty", "valueOf"])
-    expect(outcomes(uses, setting, key), key).toEqual(uses.map(() => true));
-});
+test.each<Setting>([{}, { rules: "0.6" }])(
+  "with %j, only code that spells a member's name inherits it",
+  (setting) => {
+    const uses = [...COMPUTED, ...SPELLED];
+    for (const key of ["constructor", "%63onstructor", "%74oString", "hasOwnProperty", "valueOf"])
+      expect(outcomes(uses, setting, key), key).toEqual(uses.map(() => true));
+  },
+);
 
 test("a test for the field constructor finds none if the service names no rules", () => {
   expect(outcomes(FIELD_TESTS, {})).toEqual([true, true, true]);
   expect(outcomes(FIELD_TESTS, { rules: "0.6" })).toEqual([false, false, false]);
 });
 
-test.each<Setting>([{}, { rules: "0.6" }])("with %j, NODE_ENV throws, and a package finds production", (setting) => {
-  const read = (file: string) => outcomes(compiled(["process.env.NODE_ENV"], file), setting)[0];
-  expect(read("/app/service.js")).toContain("process.env.NODE_ENV cannot be used");
-  expect(read("/app/node_modules/any/index.js")).toBe("production");
-});
+test.each<Setting>([{}, { rules: "0.6" }])(
+  "with %j, NODE_ENV throws, and a package finds production",
+  (setting) => {
+    const read = (file: string) => outcomes(compiled(["process.env.NODE_ENV"], file), setting)[0];
+    expect(read("/app/service.js")).toContain("process.env.NODE_ENV cannot be used");
+    expect(read("/app/node_modules/any/index.js")).toBe("production");
+  },
+);
 
 const CHANGED_BY_RELEASES = compiled([
   ...["typeof table[key]", "typeof table.valueOf", "process.env.NODE_ENV", "process.env.PATH"],

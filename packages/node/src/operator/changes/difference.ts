@@ -1,6 +1,6 @@
-import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { isDeepStrictEqual } from "node:util";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { rulesInForce } from "@destiny/core/service/service-rules";
 import { isSameService } from "../../configuration/program.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";

@@ -1,6 +1,6 @@
-import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { ServiceId } from "@destiny/core/service/service";
 import { isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
