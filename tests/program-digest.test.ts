@@ -101,3 +101,33 @@ test("a program whose file has changed since the process started has no digest",
   const code = await inspectProgram({ ...given, served: () => new Promise(() => undefined) });
   expect(String(code.loadedDigest())).toContain("shop.mjs has changed since the process started");
 });
+
+test("a program that asks for taken ports of TCP and UDP is traced to its last import", LIMIT, () => {
+  const folder = write({
+    "shop.mjs": `import { createSocket } from "node:dgram";
+      import { createServer } from "node:net";
+      const tcp = (port, done) => createServer().listen(port, "127.0.0.1", done);
+      const udp = (port, done) => createSocket("udp4").bind(port, "127.0.0.1", done);
+      for (const open of [tcp, udp]) {
+        const take = (port) => new Promise((done) => open(port, function () { done(this.address().port); }));
+        await take(await take(0));
+      }
+      await import("./fee.mjs");
+      process.exit(0);`,
+    "fee.mjs": ES,
+  });
+  expect(traceProgram(join(folder, "shop.mjs"))).toHaveLength(2);
+});
+
+test("a program that holds a lock has the digest of its first run", LIMIT, () => {
+  const folder = write({
+    "shop.mjs":
+      'import { mkdirSync } from "node:fs"; import "./fee.mjs"; mkdirSync(new URL("lock", import.meta.url));',
+    "fee.mjs": ES,
+    "inspect.mjs": `import { inspectProgram } from "${compiledUrlOf("../program-files.js")}";
+      import { STORE_PROGRAM as program } from "${compiledUrlOf("../../configuration/program.js")}";
+      console.log(String((await inspectProgram({ file: "shop.mjs", program, directory: "." })).loadedDigest()));`,
+  });
+  const digest = digestOfProgram(join(folder, "shop.mjs"));
+  expect(String(execFileSync(process.execPath, ["inspect.mjs"], { cwd: folder }))).toBe(`${digest}\n`);
+});

@@ -8,6 +8,7 @@ import { importCopy } from "./loading/import-copy.ts";
 import { definitionsIn } from "./loading/load-service.ts";
 import { digestOfModules } from "./loading/program-digest.ts";
 import { LOAD_MILLIS_MAX, type ProgramModule } from "./loading/program-trace.ts";
+import { tolerateTakenPorts } from "./loading/taken-ports.ts";
 import { noteModules } from "./realm/placement.ts";
 
 const FILE_NAME = "approved-program.json";
@@ -45,7 +46,8 @@ export interface GivenProgram {
   readonly file: string;
   readonly program: Program;
   has(digest: string): boolean;
-  loadedDigest(): string | Error;
+  /** Throws if the program's top level fails when it runs a second time. */
+  checkRunsAgain(): void;
   /** Resolves when another program calls `serve`. */
   served(): Promise<Program>;
 }
@@ -61,8 +63,8 @@ export async function loadCopy(directory: string, given: GivenProgram): Promise<
   try {
     const { format, checksum, approved, service, modules } = JSON.parse(readFileSync(path, "utf8"));
     if (!earlier.some((each) => isSameService(each, service)) || given.has(approved)) return undefined;
-    // A program whose top level cannot run twice has no digest, and its copy could end this process.
-    if (approved === null && given.loadedDigest() instanceof Error) throw given.loadedDigest();
+    // The copy of a program whose top level cannot run twice could end this process.
+    if (approved === null) given.checkRunsAgain();
     if (format !== FORMAT || checksum !== digestOfModules(modules)) throw new Error("the file is damaged");
     return { approved, program: await serviceOf(modules, given) };
   } catch (error) {
@@ -76,6 +78,7 @@ async function serviceOf(modules: readonly ProgramModule[], given: GivenProgram)
     timer = setTimeout(resolve, LOAD_MILLIS_MAX, {});
     void given.served().then((program) => resolve({ default: program }));
   });
+  const restorePorts = tolerateTakenPorts();
   try {
     const found =
       definitionsIn(await importCopy(modules, given.file, served))[0] ?? definitionsIn(await served)[0];
@@ -83,6 +86,7 @@ async function serviceOf(modules: readonly ProgramModule[], given: GivenProgram)
     noteModules(found, () => modules);
     return found;
   } finally {
+    restorePorts();
     clearTimeout(timer);
   }
 }

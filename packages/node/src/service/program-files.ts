@@ -32,19 +32,17 @@ class ProgramTraces {
     this.#file = file;
   }
 
-  /** Runs the program in a child process, once. */
+  /** A program that cannot run a second time, for example because it holds a lock, is read instead. */
   readonly traced = (): Trace => {
-    this.#trace ??= traceOf(this.#file);
-    return this.#trace;
+    const trace = this.#run();
+    return trace instanceof Error ? (this.#readIfComplete() ?? trace) : trace;
   };
 
   /** Reading is quicker than a trace, and runs no code. */
-  readonly listed = (): Trace => {
-    this.#read ??= this.#trace ?? traceOf(this.#file, "read");
-    const read = this.#read;
-    return read instanceof Error || read.modules.some(({ content }) => DYNAMIC_LOADING.test(content))
-      ? this.traced()
-      : read;
+  readonly listed = (): Trace => this.#readIfComplete() ?? this.#run();
+
+  readonly checkRunsAgain = (): void => {
+    if (this.#run() instanceof Error) throw this.#run();
   };
 
   readonly modules: ModuleSource = () => {
@@ -52,6 +50,20 @@ class ProgramTraces {
     if (listed instanceof Error) throw listed;
     return listed.modules;
   };
+
+  /** Runs the program in a child process, once. */
+  #run(): Trace {
+    this.#trace ??= traceOf(this.#file);
+    return this.#trace;
+  }
+
+  #readIfComplete(): Trace | undefined {
+    this.#read ??= this.#trace && !(this.#trace instanceof Error) ? this.#trace : traceOf(this.#file, "read");
+    const read = this.#read;
+    return read instanceof Error || read.modules.some(({ content }) => DYNAMIC_LOADING.test(content))
+      ? undefined
+      : read;
+  }
 }
 
 const tracesByFile = new Map<string, ProgramTraces>();
@@ -71,7 +83,7 @@ export function modulesOf(file: string): ModuleSource {
 export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode> {
   const { file, program, directory, mayDiffer } = loaded;
   const sourceDigest = sourceDigestIfReadable(file);
-  const { traced, listed, modules } = tracesOf(file);
+  const { traced, listed, modules, checkRunsAgain } = tracesOf(file);
   if (program !== STORE_PROGRAM) noteModules(program, modules);
   // A trace costs a process, and a program with one version needs it only if an epoch names a digest.
   if (versionsOf(program).length > 1) traced();
@@ -82,7 +94,7 @@ export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode
   const has = (digest: string): boolean => digest === sourceDigest || digest === loadedDigest();
   return {
     ...{ sourceDigest, loadedDigest, mayDiffer },
-    copy: mayDiffer ? undefined : await loadCopy(directory, { ...loaded, has, loadedDigest }),
+    copy: mayDiffer ? undefined : await loadCopy(directory, { ...loaded, has, checkRunsAgain }),
     forget: () => dropUnboundCopy(directory),
     keep(approved, service) {
       if (approved === null && (program === STORE_PROGRAM || isInstance(program))) return;

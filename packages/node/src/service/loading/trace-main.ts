@@ -1,5 +1,6 @@
 // The child process of `traceProgram`: loads a program, and writes what Node has resolved to descriptor 3.
 // It imports no package beforehand, because Node resolves the imports of a module only once.
+
 import { once } from "node:events";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import Module, { createRequire, register } from "node:module";
@@ -11,6 +12,7 @@ import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { loadTypeScript } from "./load-typescript.ts";
 import type { FailedTrace, TracedModule } from "./program-trace.ts";
 import { readWithoutTypes, withoutTypes } from "./strip-types.ts";
+import { tolerateTakenPorts } from "./taken-ports.ts";
 
 const OWN_NAME = /^(destiny$|@?destiny\/)/;
 const LITERAL_REQUIRE = /\brequire\((["'])(.+?)\1\)/g;
@@ -130,6 +132,7 @@ async function load(): Promise<void> {
     },
   });
   if (mode === "prepare") await prepare(args.splice(0));
+  else tolerateTakenPorts();
   // With these flags, a program that calls `serve` exits and starts no replica.
   process.argv = [runtime, program, ...args, "--describe-service", "--continues-state"];
   const exports = await import(pathToFileURL(entry).href);
