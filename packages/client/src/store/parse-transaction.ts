@@ -1,7 +1,6 @@
 // Reads transactions and ranges as users of the library and of the gateway write them. Every function throws
 // `MalformedOperation`. Keys and numbers are checked later, by `encodeRequest`.
 
-import { compareBytes } from "@destiny/core/kernel/bytes";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import {
   type Comparison,
@@ -55,7 +54,7 @@ export function transactionOf(transaction: unknown, withRevisions = true): Trans
   };
 }
 
-/** The step that reads one page of a range. Throws if no page of the range can have ended with `after`. */
+/** The step that reads one page of a range. Throws if `after` lacks the prefix of the range. */
 export function rangeOf(range: GivenRange = {}): RangeStep {
   const { prefix = "", from = "", to = null, after = null } = range;
   const { limit = PAGE_KEYS, reverse = false, keysOnly = false } = range;
@@ -63,9 +62,9 @@ export function rangeOf(range: GivenRange = {}): RangeStep {
   const step: RangeStep = { type: "range", prefix, from, to, after, limit, ...flags };
   if (after === "" && flags.reverse)
     throw badArgument('with "reverse", no key follows an empty "after": leave it out for the first page');
-  if (!after || [prefix, from, to ?? "", after].some((key) => typeof key !== "string")) return step;
-  const isBefore = (bound: string): boolean => compareBytes(encodeUtf8(after), encodeUtf8(bound)) < 0;
-  if (after.startsWith(prefix) && !isBefore(from) && (to === null || isBefore(to))) return step;
+  // `from` and `to` may have passed the cursor, as the present time does between two pages.
+  if (!after || typeof after !== "string" || typeof prefix !== "string" || after.startsWith(prefix))
+    return step;
   throw badArgument('"after" lies outside the range: pass the "next" of a page of the same range');
 }
 

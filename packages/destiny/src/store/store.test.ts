@@ -189,10 +189,13 @@ test("a cluster below feature level 3 is named as the reason", async () => {
   }
 });
 
-test("a page after a key outside its range, in the order of bytes, is refused", async () => {
+test("a page continues when a bound has passed its cursor, and refuses a cursor without its prefix", async () => {
   const { db } = open();
-  await expect(db.range({ from: "💠", after: "\uffff" })).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
-  expect((await db.range({ from: "\uffff", after: "💠" })).entries).toEqual([]);
+  for (const key of ["a", "b", "c"]) await db.put(key, "v");
+  expect(await keysOf(db.entries({ from: "c", after: "a" }))).toEqual(["c"]);
+  expect(await keysOf(db.entries({ to: "b", after: "c", reverse: true }))).toEqual(["a"]);
+  expect(await keysOf(db.entries({ to: "b", after: "c" }))).toEqual([]);
+  await expect(db.range({ prefix: "b", after: "a" })).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
 });
 
 test("a descending page after the empty text is refused", async () => {
