@@ -29,6 +29,8 @@ export interface ClientParts {
   readonly release: () => Promise<void>;
   /** For a further session of another client: its first coordinator in the newest epoch. */
   readonly furtherAt?: ReplicaId;
+  /** Whether the client reserves timestamps at every feature level, and begins no client session. */
+  readonly isSessionless?: boolean;
 }
 
 /** Follows the events of a client that concern its further sessions. */

@@ -88,7 +88,7 @@ export class Client {
       this.#chosenCoordinator ??
       positionIn(this.#cluster, cluster, parts.first) ??
       this.id;
-    const signer = createSigner(parts, this.#cluster, first);
+    const signer = createSigner(parts, parts.isSessionless ? {} : this.#cluster, first);
     this.#clientId = signer.client;
     const session = sessionOptionsOf(this.#cluster, options, first);
     this.#session = new Session(session, signer, this.#createSessionPort());
@@ -135,6 +135,16 @@ export class Client {
    */
   openSession(first: ReplicaId): Client {
     const client = new Client(furtherParts(this.#parts, first));
+    client.start();
+    return client;
+  }
+
+  /** Starts a client of this key without a session, which closes with this one. Undefined if this has none. */
+  openWithoutSession(): Client | undefined {
+    if (this.#clientId === this.id || this.#lifetime.signal.aborted) return undefined;
+    const parts = { ...this.#parts, onEpoch: undefined, release: async () => undefined };
+    const client = new Client({ ...parts, isSessionless: true });
+    this.#lifetime.signal.addEventListener("abort", () => void client.close());
     client.start();
     return client;
   }
@@ -241,7 +251,8 @@ export class Client {
     this.#cluster = next;
     this.#lineage = undefined;
     this.#proofs.enter(next);
-    const isDraining = rulesOf(next).clientSessions && this.#clientId === this.id;
+    const isDraining =
+      rulesOf(next).clientSessions && this.#clientId === this.id && !this.#parts.isSessionless;
     this.#session = this.#session.follow({
       ...sessionOptionsOf(next, options, first ?? this.id),
       isDraining,

@@ -220,6 +220,11 @@ const FIRST_LEVEL = {
   /** From the first change of an import to its last, the store refuses all other operations. */
   closedImports: 6,
   /**
+   * For a library before 0.5.0, the store leaves the events of binary keys out, and refuses a transaction
+   * whose result has a value that the library cannot decode.
+   */
+  oldLibraryReads: 6,
+  /**
    * Replies, events, history and idempotency records have limits that follow the quota, the shares, the disks
    * and the parameter `retention`. An identity above its share of events, history or log is slowed.
    */

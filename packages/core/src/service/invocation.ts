@@ -68,6 +68,8 @@ export interface Invocation {
   readonly featureLevel?: number | undefined;
   /** Whether the operation shares its request, and so the room in the reply, with other operations. */
   readonly isBundled?: boolean | undefined;
+  /** From feature level 5, whether a library before 0.5.0 will decode the result. */
+  readonly isForOldLibrary?: boolean | undefined;
   /**
    * Counts work, by which replicas serve identities in turn. The store and collections add to the count, and
    * a service with a state of its own may do so.

@@ -17,7 +17,7 @@ import { ClientRelays } from "@destiny/gateway/backend/client-relays";
 import { EventStreams } from "@destiny/gateway/backend/event-streams";
 import { gatewayEvents } from "@destiny/gateway/backend/gateway-events";
 import { GatewayReads } from "@destiny/gateway/backend/gateway-reads";
-import { receiptIssuer } from "@destiny/gateway/backend/receipts";
+import { sessionlessIssuer } from "@destiny/gateway/backend/sessionless-receipts";
 import { replyOf } from "@destiny/gateway/backend/verified-reads";
 import { BearerToken } from "@destiny/gateway/http/bearer-token";
 import { refusalLog } from "@destiny/gateway/http/refusal-log";
@@ -175,7 +175,8 @@ function createBackend(
 ): ReplicaBackend {
   const { replica, services, live, own, log } = parts;
   const { limits, genesis } = replica.configuration;
-  const bundler = new Bundler(new SessionGroup(client), { waitMillisMax: limits.httpDeadlineMillis / 4 });
+  const waitMillisMax = limits.httpDeadlineMillis / 4;
+  const bundler = new Bundler(new SessionGroup(client), { waitMillisMax });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
   const reads = new GatewayReads({
     ...{ caller: client.id, cluster: client.cluster.cluster, deadlineMillis: limits.httpDeadlineMillis },
@@ -200,7 +201,7 @@ function createBackend(
       return answer;
     },
     prove: (key) => replica.prove(provableKey(replica.configuration, key)),
-    executeForReceipt: receiptIssuer(client, bundler),
+    executeForReceipt: sessionlessIssuer(client, bundler, waitMillisMax),
     epochs: replica.epochs,
     service: factsInForce(services, genesis, client.id),
     events: gatewayEvents(

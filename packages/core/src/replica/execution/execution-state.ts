@@ -195,6 +195,8 @@ function readSourcesOf(
   const ofDriver = readSources.map((source) => restrictHistory(source, events, epoch?.administrators?.keys));
   // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
   if (parameters.treeFrom !== 0) return ofDriver;
-  const clients = rulesOf(parameters).eventReaders ? { epoch: epoch?.number ?? 0, policy } : undefined;
+  const rules = rulesOf(parameters);
+  const { suitsOldLibrary } = traitsOf(service, rules);
+  const clients = rules.eventReaders ? { epoch: epoch?.number ?? 0, policy, suitsOldLibrary } : undefined;
   return [new EventSource(events, service, unfinished, clients), ...ofDriver];
 }

@@ -1,5 +1,7 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
+import { OperationKind } from "../../service/operation.ts";
+import { hasSession } from "../../wire/client-id.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Request } from "../../wire/request.ts";
@@ -248,9 +250,12 @@ export class RequestRunner {
     if (turns !== undefined && sequences?.pace.mustWait(caller) === true) turns.waiting.add(caller);
     sequences?.begin();
     const allowance = turns?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
+    const serviceTime = this.#options.time?.serviceTime;
+    // A replica's gateway asks for its receipts without a session too.
+    const isForOldLibrary = !hasSession(request.client) && operations[0]?.[0] !== OperationKind.Receipt;
     const awaited = this.#operations.run(
       operations,
-      { caller, origin, isScheduled: false, seq, entry, time, serviceTime: this.#options.time?.serviceTime },
+      { caller, origin, isScheduled: false, seq, entry, time, serviceTime, isForOldLibrary },
       results,
       allowance > 0 ? allowance + freeWork : 0,
     );

@@ -4,6 +4,7 @@ import type { Invocation } from "../invocation.ts";
 import { MalformedOperation } from "../service.ts";
 import { deleteKeysOf } from "./large-deletions.ts";
 import { type Lease, leaseNotFound } from "./leases.ts";
+import { checkOldLibraryReads } from "./old-libraries.ts";
 import { encodeRequest, isLeaseCheck, type LeaseCheck, onlyReads, type StoreRequest } from "./requests.ts";
 import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
 import { type RequestCaller, runTransaction } from "./run-transaction.ts";
@@ -26,6 +27,7 @@ export function runRequest(entries: Entries, request: StoreRequest, context: Req
   }
   return atomically(entries, invocation, expectedChanges(request), (draft) => {
     const result = runOnDraft(draft, request, context);
+    if (invocation.isForOldLibrary && draft.rules.oldLibraryReads) checkOldLibraryReads(result);
     // The keys of this API are text, and a lease may also have binary keys of etcd's API.
     return encodeResult(result.type === "lease" ? { ...result, keys: result.keys.filter(isUtf8) } : result);
   });

@@ -1,5 +1,6 @@
 import type { Rules } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
+import { isUtf8 } from "../../wire/utf8.ts";
 import { KeyValue } from "../key-value.ts";
 import type { Service } from "../service.ts";
 import type { CommandSteps, KeptHistory, ServiceTraits } from "../traits/service-traits.ts";
@@ -19,6 +20,7 @@ export function storeTraits(service: Service, rules: Rules): Partial<ServiceTrai
   return {
     clock: clockOf(rules),
     largeBytesMax: rules.largeValues ? LIMITS.largeBytesMax : undefined,
+    suitsOldLibrary: rules.oldLibraryReads ? isUtf8 : undefined,
     // Each lease has one check. The store's own limit must be reached first, also beside checks that a
     // lower level has left.
     scheduledMax: rules.largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined,

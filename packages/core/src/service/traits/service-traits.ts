@@ -42,6 +42,8 @@ export interface ServiceTraits {
   readonly clock: "agreed" | "elapsed" | "lease";
   /** Replaces the usual limits on the size of an operation, a result and an event. */
   readonly largeBytesMax?: number | undefined;
+  /** Whether a library before 0.5.0 gets the events with this key. It gets all if this is absent. */
+  readonly suitsOldLibrary?: ((eventKey: Uint8Array) => boolean) | undefined;
   /** Replaces the usual limit on one client's scheduled commands. */
   readonly scheduledMax?: number | undefined;
   /** Whether no query can change the state. Otherwise every replica must run each query. */

@@ -43,6 +43,8 @@ export interface Occasion {
    */
   readonly origin: Digest | null;
   readonly isScheduled: boolean;
+  /** As `Invocation.isForOldLibrary`. */
+  readonly isForOldLibrary?: boolean | undefined;
   readonly seq: SequenceNumber;
   readonly entry: number;
   readonly time: TimeAnswer;
@@ -103,6 +105,10 @@ export class RunningInvocation implements Invocation {
 
   get isScheduled(): boolean {
     return this.#occasion.isScheduled;
+  }
+
+  get isForOldLibrary(): boolean | undefined {
+    return this.#occasion.isForOldLibrary;
   }
 
   get isOrdered(): boolean {

@@ -1,6 +1,7 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { EventFilter } from "../../../service/invocation.ts";
 import type { Service } from "../../../service/service.ts";
+import type { ServiceTraits } from "../../../service/traits/service-traits.ts";
 import { DamagedStateError } from "../../../state-tree/hot-nodes.ts";
 import { toHex } from "../../../wire/hex.ts";
 import { NOTHING } from "../../../wire/messages.ts";
@@ -38,7 +39,7 @@ interface KeptPage {
 }
 
 /** The clients of an epoch in which events can name their readers. */
-export interface EpochClients {
+export interface EpochClients extends Pick<ServiceTraits, "suitsOldLibrary"> {
   readonly epoch: number;
   readonly policy: ClientPolicy;
 }
@@ -48,6 +49,8 @@ interface Selection {
   readonly filter: EventFilter;
   /** The key and the name by which an event can name the page's reader; null in a page for everyone. */
   readonly readers: readonly string[] | null;
+  /** Whether the reader can decode an event with this key. */
+  readonly suits?: ServiceTraits["suitsOldLibrary"];
 }
 
 /** Answers certified reads from the event log. */
@@ -146,7 +149,8 @@ export class EventSource implements ReadSource {
   }
 
   #selectionOf({ filter, audience }: Pick<PageQuestion, "filter" | "audience">): Selection {
-    if (typeof audience !== "object") return { filter, readers: audience === "everyone" ? null : [] };
+    if (audience === undefined) return { filter, readers: [], suits: this.#clients?.suitsOldLibrary };
+    if (audience === "everyone") return { filter, readers: null };
     const name = this.#clients?.policy.names?.get(audience.key);
     return { filter, readers: [toHex(audience.key), ...(name === undefined ? [] : [name])] };
   }
@@ -241,6 +245,9 @@ export class EventSource implements ReadSource {
       const encoded = this.#log.read(number);
       if (passes(selection.filter, keyOfEvent(encoded))) events.set(number, encoded);
     }
+    if (selection.suits !== undefined)
+      for (const [number, encoded] of events)
+        if (!selection.suits(keyOfEvent(encoded))) events.delete(number);
     return this.#log.hasRestricted ? restrictedPage(events, selection) : encodeEventPage(events);
   }
 }
