@@ -233,6 +233,11 @@ const FIRST_LEVEL = {
   versionRules: 6,
   /** A service runs in a realm of its own, and its modules begin anew at each checkpoint. */
   serviceRealm: 6,
+  /**
+   * A context can be spread, collections and their iterators refuse to be listed as objects, and a
+   * collection's values are frozen when their command ends.
+   */
+  listableValues: 6,
 } as const;
 
 /**

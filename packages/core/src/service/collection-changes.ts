@@ -59,6 +59,7 @@ export class CollectionChanges {
     } finally {
       this.#writable = false;
       this.open = null;
+      open?.end();
       this.#changes.clear();
       if (this.#records.size > 0) this.#records.clear();
     }

@@ -6,7 +6,10 @@ export function freezeClass(type: object): void {
   const found = new Set<unknown>([type]);
   for (const each of found) {
     if (Object(each) !== each) continue;
-    for (const { value } of Object.values(Object.getOwnPropertyDescriptors(each))) found.add(value);
+    for (const key of Reflect.ownKeys(each as object)) {
+      const { value, get } = Object.getOwnPropertyDescriptor(each, key) ?? {};
+      found.add(value).add(get);
+    }
     Object.freeze(each);
   }
 }

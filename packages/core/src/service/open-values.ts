@@ -20,7 +20,25 @@ interface OpenValue {
  */
 export class OpenValues {
   readonly #values = new Map<string, OpenValue>();
+  /** Every object and list in the values as they were read; null if they stay changeable. */
+  readonly #read: object[] | null;
   #bytesRead = 0;
+
+  constructor(freezes: boolean) {
+    this.#read = freezes ? [] : null;
+  }
+
+  /** Notes a decoded value before the command puts objects of its own into the value. */
+  noteRead(value: Json): void {
+    if (typeof value !== "object" || value === null || this.#read === null) return;
+    this.#read.push(value);
+    for (const member of Array.isArray(value) ? value : Object.values(value)) this.noteRead(member);
+  }
+
+  /** Freezes the values that the command has read, because a later change would not be saved. */
+  end(): void {
+    for (const each of this.#read ?? []) Object.freeze(each);
+  }
 
   get(name: string): Json | undefined {
     return this.#values.get(name)?.value;

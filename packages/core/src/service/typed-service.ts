@@ -11,6 +11,7 @@ import { functionGuard } from "./function-guard.ts";
 import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
 import { type InheritedMembers, SpelledMembers } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
+import { plainContext } from "./plain-context.ts";
 import { encodeData } from "./plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "./refusal.ts";
 import { GuessedMembers, isTestForField } from "./released/guessed-members.ts";
@@ -158,7 +159,8 @@ export class TypedService<State> implements Service {
       // Below feature level 3, a function without a schema gets no context. It may have an optional third
       // parameter of its own, and the cluster's log must replay with the same results as before.
       const takesContext = this.#rules.applications || (schema ?? resultSchema) !== undefined;
-      const returned = this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked));
+      const third = this.#rules.listableValues ? plainContext(context, declarations !== null) : context;
+      const returned = this.#checkResult(takesContext ? run(state, checked, third) : run(state, checked));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
       return encodeResult(convertBack(route, result), this.#rules, isTagged ? route.version : undefined);
     } finally {

@@ -3,8 +3,10 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import promisedTimers from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { FUNCTION_GUARD } from "@destiny/core/service/function-guard";
 import { currentScope } from "./built-ins/command-scope.ts";
+import { withoutProxies } from "./clone-input.ts";
 import { type AgreedValues, agreedValues } from "./guarded-invocation.ts";
 import { guardResources } from "./resource-guard.ts";
 import { markRandomPool, unusableResult } from "./unusable-values.ts";
@@ -53,10 +55,8 @@ export function guardBuiltIns(owner: "process" | "realm"): void {
   guardTimers();
   guardLocale();
   assign(Reflect, FUNCTION_GUARD, VIOLATION_GUARD);
-  // A service's state consists of proxies, which `structuredClone` refuses. So the proxies are replaced by
-  // plain copies first.
   replaceBuiltIn(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
-    original.call(self, withoutProxies(value, new Map()), ...rest),
+    original.call(self, withoutProxies(value, rulesOf(agreedValues()).listableValues), ...rest),
   );
   syncBuiltinESMExports();
 }
@@ -279,16 +279,4 @@ function wrapBuiltIn(original: AnyFunction, substitute: Substitute): AnyFunction
   // Copy the original's properties: its name, members such as `process.hrtime.bigint`, and the symbol that
   // `util.promisify` reads.
   return Object.defineProperties(replacement, Object.getOwnPropertyDescriptors(original));
-}
-
-/** A copy of all lists and plain objects in a value that preserves shared references. */
-function withoutProxies(value: unknown, copies: Map<object, object>): unknown {
-  if (typeof value !== "object" || value === null) return value;
-  if (!Array.isArray(value) && Object.getPrototypeOf(value) !== Object.prototype) return value;
-  const known = copies.get(value);
-  if (known !== undefined) return known;
-  const copy: object = Array.isArray(value) ? new Array(value.length) : Object.create(null);
-  copies.set(value, copy);
-  for (const [key, member] of Object.entries(value)) Reflect.set(copy, key, withoutProxies(member, copies));
-  return copy;
 }

@@ -10,6 +10,7 @@ import { inScope } from "./built-ins/command-scope.ts";
 
 /** What `Date.now()` and `Math.random()` give inside a command or query. */
 export interface AgreedValues {
+  readonly featureLevel: number | undefined;
   now(): number;
   random(): number;
 }

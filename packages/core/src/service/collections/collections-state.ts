@@ -12,6 +12,7 @@ import { serviceRulesOf } from "../service-rules.ts";
 import type { StateView } from "../state-view.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
+import { collectionHandle } from "./handles.ts";
 import type { LayoutRules } from "./layout-rules.ts";
 import { checkProgram, checkReversion, checkSample, progressOf } from "./progress.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
@@ -39,6 +40,8 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #storage: Storage;
   readonly #tables: ReadonlyMap<string, Table>;
   readonly #collections: State;
+  readonly #handles: State;
+  readonly #calls = { running: 0, count: 0 };
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
   rules: StateRules;
@@ -55,10 +58,11 @@ export class CollectionsState<State> implements HeldState<State> {
     const changes = new CollectionChanges(entries ?? this.#map);
     this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
     this.#tables = new Map([...layouts].map(([name, each]) => [name, new Table(name, each, this.#storage)]));
-    const collections = [...this.#tables].map(([name, table]) => [
-      name,
-      new StoredCollection(table, changes, this),
-    ]);
+    const collections = [...this.#tables].map(
+      ([name, table]) => [name, new StoredCollection(table, changes, this)] as const,
+    );
+    const handles = collections.map(([name, each]) => [name, collectionHandle(name, each, this.#calls)]);
+    this.#handles = Object.freeze(Object.fromEntries(handles)) as State;
     this.#collections = Object.freeze(Object.fromEntries(collections)) as State;
     if (initial !== undefined) this.change(initial);
   }
@@ -81,11 +85,9 @@ export class CollectionsState<State> implements HeldState<State> {
 
   change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
+    const open = this.rules.plainReferences ? new OpenValues(this.rules.listableValues === true) : null;
     try {
-      return this.#storage.changes.change(
-        () => run(this.#collections),
-        this.rules.plainReferences ? new OpenValues() : null,
-      );
+      return this.#call((collections) => this.#storage.changes.change(() => run(collections), open));
     } catch (error) {
       // The command may have changed the catalog in place.
       if (!this.#storage.catalog.isEmpty) this.#catalogGeneration = null;
@@ -95,7 +97,19 @@ export class CollectionsState<State> implements HeldState<State> {
 
   read<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
-    return run(this.#collections);
+    return this.#call(run);
+  }
+
+  #call<Result>(run: (collections: State) => Result): Result {
+    const calls = this.#calls;
+    const outer = calls.running;
+    calls.count += 1;
+    calls.running = calls.count;
+    try {
+      return run(this.rules.listableValues === true ? this.#handles : this.#collections);
+    } finally {
+      calls.running = outer;
+    }
   }
 
   /**

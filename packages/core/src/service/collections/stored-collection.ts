@@ -23,7 +23,7 @@ export interface LevelRules {
   readonly levelRules: Rules;
 }
 
-/** A collection as a service's functions get it. */
+/** The methods of a collection. From feature level 6, a service's functions get it through `handles.ts`. */
 export class StoredCollection implements IndexedCollection<Json, Record<string, IndexKey>> {
   readonly #table: Table;
   readonly #values: CollectionChanges;
@@ -50,6 +50,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     const value = decodeJson(bytes);
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
       return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
+    open.noteRead(value);
     open.set(entryName, value, this.#saverOf(key, value, new Uint8Array(bytes)));
     return value;
   }

@@ -20,6 +20,7 @@ export function noteRefusedChange(error: unknown, log: HostLog): void {
   count += 1;
   if (!Number.isInteger(Math.log2(count))) return;
   log("warn", "the service tried to change a frozen object, for example through a client's key __proto__", {
+    advice: "a value from an earlier command is frozen too: get it from the state in each command",
     error: error.message.slice(0, 200),
     count,
   });

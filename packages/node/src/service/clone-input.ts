@@ -1,0 +1,38 @@
+import { PlainDataError } from "@destiny/core/service/data-errors";
+import { WHY_NOT_CLONED } from "@destiny/core/service/object-symbols";
+
+/**
+ * Prepares a value for `structuredClone`, which refuses the proxies of a service's state. Copies all lists
+ * and plain objects, and preserves shared references. `copiesMaps` adds each `Map` and `Set`.
+ */
+export function withoutProxies(root: unknown, copiesMaps: boolean): unknown {
+  const copies = new Map<object, object>();
+  const copyOf = (value: unknown): unknown => {
+    if (typeof value !== "object" || value === null) return value;
+    const known = copies.get(value);
+    if (known !== undefined) return known;
+    const copy = emptyLike(value, copiesMaps);
+    if (copy === undefined) return value;
+    copies.set(value, copy);
+    fill(copy, value, copyOf);
+    return copy;
+  };
+  return copyOf(root);
+}
+
+function emptyLike(value: object, copiesMaps: boolean): object | undefined {
+  const refusal: unknown = Reflect.get(value, WHY_NOT_CLONED);
+  if (typeof refusal === "string") throw new PlainDataError(refusal);
+  if (Array.isArray(value)) return new Array(value.length);
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype) return Object.create(null);
+  if (copiesMaps && prototype === Map.prototype) return new Map();
+  return copiesMaps && prototype === Set.prototype ? new Set() : undefined;
+}
+
+function fill(copy: object, value: object, copyOf: (value: unknown) => unknown): void {
+  if (copy instanceof Map)
+    (value as typeof copy).forEach((each, key) => void copy.set(copyOf(key), copyOf(each)));
+  else if (copy instanceof Set) (value as typeof copy).forEach((each) => void copy.add(copyOf(each)));
+  else for (const [key, member] of Object.entries(value)) Reflect.set(copy, key, copyOf(member));
+}
