@@ -134,6 +134,13 @@ test("an edit during calls brings a field and a query to both gateways, and keep
   await until("the line of the bug is shown", () => up.stderr.includes("service.ts:10:"));
 });
 
+test("an edit that renames a scheduled command is refused", async () => {
+  const planned = await call("plan");
+  await edit("service.ts", serviceWith(SECOND).replace("add:", "plus:"), "the command add is scheduled");
+  save("service.ts", serviceWith(SECOND));
+  expect(await call("drop", planned)).toBe(true);
+});
+
 test("a syntax error in an import is shown with its line, and the old code goes on", async () => {
   await edit("label.mjs", "\nexport const = 1;", "label.mjs:2");
   await expectAllToRun("a");

@@ -80,9 +80,13 @@ const HANDLES: [string, Body, string][] = [
 
 const shown = (value: unknown) =>
   JSON.stringify(value, (_, each) => (typeof each === "function" ? "function" : each));
-const CALLS = { plain: serviceOf("plain"), collections: serviceOf("collections") };
 
-describe.each<Kind>(["command", "query"])("in a %s", (kind) => {
+describe.each<[Kind, string | undefined]>([
+  ["command", undefined],
+  ["command", "0.6"],
+  ["query", undefined],
+])("in a %s with the rules %s", (kind, rules) => {
+  const CALLS = { plain: serviceOf("plain", { rules }), collections: serviceOf("collections", { rules }) };
   /** The outcome of each way, from one call. */
   const outcomes = (thing: () => unknown, twin: unknown): Record<string, string> => {
     const outcome = (look: (typeof WAYS)[string]): string => {
@@ -159,7 +163,8 @@ test("collections can be spread, their methods destructured, and their entries i
 
 test("a kept collection works in later calls only, and nothing can be kept on it", async () => {
   let kept: any;
-  const changeable = await CALLS.collections((state) => {
+  const call = serviceOf("collections");
+  const changeable = await call((state) => {
     kept = state.bids;
     const index = kept.index("byPrice");
     const prototypes = [kept, kept.keys()].map((each) => Object.getPrototypeOf(each));
@@ -169,9 +174,36 @@ test("a kept collection works in later calls only, and nothing can be kept on it
     );
   });
   expect(changeable).not.toContain(true);
-  expect(await CALLS.collections(() => kept.size)).toBe(1);
+  expect(await call(() => kept.size)).toBe(1);
   expect(() => kept.get("a")).toThrow("had ended");
 });
+
+test("without named rules, a command may change a kept value if it sets that entry", async () => {
+  const call = serviceOf("collections");
+  let kept: any;
+  const raise: Body = ({ bids }) => {
+    kept ??= bids.get("a");
+    kept.price += 1;
+    bids.set("a", kept);
+  };
+  await call(raise);
+  await call(raise);
+  expect(await call(({ bids }) => bids.get("a").price)).toBe(7);
+  expect(() => Reflect.set(kept, "price", 0)).toThrow("had ended");
+});
+
+test.each(["plain", "collections"] as const)(
+  "the rules 0.6 freeze an object that a command has stored: %s",
+  async (form) => {
+    const [call, own] = [serviceOf(form, { rules: "0.6" }), bid()];
+    await call(
+      (state) =>
+        void (form === "plain" ? Object.assign(state, { b: [own, state.a] }) : state.bids.set("a", own)),
+    );
+    await expect(call(() => own.tags.push("lost"))).rejects.toThrow("TypeError");
+    expect(await call((state) => (state.a ?? state.bids.get("a")).tags.push("saved"))).toBe(2);
+  },
+);
 
 /** Runs a command at a feature level, with an invocation that has no time. */
 function withoutTime(featureLevel: number, body: Body): unknown {

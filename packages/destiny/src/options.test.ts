@@ -91,9 +91,9 @@ test.each<[wrong: string, meant: string, call: (options: never) => unknown]>([
   await expect(calling()).rejects.toThrow(`no option "${wrong}" (did you mean "${meant}"?)`);
 });
 
-test("collection and event refuse a schema, which they would not check", () => {
-  for (const declare of [collection, event])
-    expect(() => Reflect.apply(declare, null, [z.string()])).toThrow("takes no options and no schema");
+test("event refuses a schema, which it would not check, and collection refuses options", () => {
+  expect(() => Reflect.apply(collection, null, [{ indexes: {} }])).toThrow("takes no options");
+  expect(() => Reflect.apply(event, null, [z.string()])).toThrow("takes no options and no schema");
 });
 
 test("the lower client library refuses an unknown option", async () => {

@@ -235,7 +235,7 @@ const FIRST_LEVEL = {
   serviceRealm: 6,
   /**
    * A context can be spread, collections and their iterators refuse to be listed as objects, and a
-   * collection's values are frozen when their command ends.
+   * change to a collection's value after its command fails.
    */
   listableValues: 6,
 } as const;

@@ -1,5 +1,6 @@
 import { decodeUtf8 } from "../wire/utf8.ts";
 import { encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import { StateOutsideCommandError } from "./data-errors.ts";
 import type { OpenValues } from "./open-values.ts";
 import { WORK, type WorkMeter } from "./work.ts";
 
@@ -49,6 +50,8 @@ export class CollectionChanges {
     try {
       const result = run();
       open?.save();
+      if (open?.changedLate && [...open.changedLate].some((name) => !this.#changes.has(name)))
+        throw new StateOutsideCommandError();
       for (const [name, { value, isChanged }] of this.#records)
         if (isChanged) this.set(name, encodeJson(value));
       for (const [name, value] of this.#changes) {
@@ -123,6 +126,13 @@ export class CollectionChanges {
     this.work.units += WORK.write;
     this.#changes.set(name, null);
     this.#records.delete(name);
+  }
+
+  /** Notes a change to a value of an earlier command. The running command fails unless it writes that entry. */
+  noteLateChange(name: string): void {
+    if (this.open === null) throw new StateOutsideCommandError();
+    this.open.changedLate ??= new Set();
+    this.open.changedLate.add(name);
   }
 
   checkWritable(): void {

@@ -1,3 +1,5 @@
+import { checkSchema, type StandardSchema } from "./standard-schema.ts";
+
 /** Selects the entries to iterate over. An empty range selects all entries. */
 export interface Range {
   /** Only keys that begin with this text. */
@@ -132,13 +134,16 @@ export interface CollectionDeclaration<Value> extends CollectionOf<Value> {
 
 /** Names a collection in a service's definition: `collections: { accounts: collection<Account>() }`. */
 export function collection<Value>(): CollectionDeclaration<Value>;
-export function collection(options?: unknown): CollectionDeclaration<unknown> {
-  if (typeof options === "object" || typeof options === "function") {
-    throw new TypeError(
-      "collection() takes no options and no schema: write collection<Value>(), or collection<Value>().withIndexes({ … })",
-    );
-  }
-  return { withIndexes: (indexes) => ({ indexes }) as never };
+/**
+ * Names a collection whose values have the output type of a Standard Schema. A write fails unless the schema
+ * accepts the value as it is. An edit or upgrade is not put in force while stored entries do not fit.
+ */
+export function collection<Value>(schema: StandardSchema<unknown, Value>): CollectionDeclaration<Value>;
+export function collection(schema?: unknown): CollectionDeclaration<unknown> {
+  const hasSchema = typeof schema === "object" || typeof schema === "function";
+  if (hasSchema) checkSchema(schema, "collection() takes no options: its argument");
+  const declared = hasSchema ? { schema } : {};
+  return { ...declared, withIndexes: (indexes) => ({ ...declared, indexes }) as never };
 }
 
 export type CollectionKinds = Readonly<Record<string, CollectionOf<unknown>>>;

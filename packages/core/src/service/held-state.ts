@@ -80,6 +80,7 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
       ? new Transaction(this.rules.undefinedMembers, invocation?.reserve, inherited).change(
           tree.root,
           (state) => run(state as State),
+          this.rules.frozenValues,
         )
       : tree.change(() => run(tree.draft as State));
     this.pages.invalidate();

@@ -1,4 +1,5 @@
 import type { Json } from "./canonical-json.ts";
+import { freezeData } from "./freeze-data.ts";
 
 /**
  * How many bytes of JSON a command may read from collections and still change in place: 16 MiB. Later values
@@ -20,24 +21,19 @@ interface OpenValue {
  */
 export class OpenValues {
   readonly #values = new Map<string, OpenValue>();
-  /** Every object and list in the values as they were read; null if they stay changeable. */
-  readonly #read: object[] | null;
+  /** All values that the command has held; null unless they are frozen at its end. */
+  readonly #held: Json[] | null;
   #bytesRead = 0;
+  /** The entries whose values an earlier command has read, and this command has changed. */
+  changedLate: Set<string> | undefined;
 
   constructor(freezes: boolean) {
-    this.#read = freezes ? [] : null;
+    this.#held = freezes ? [] : null;
   }
 
-  /** Notes a decoded value before the command puts objects of its own into the value. */
-  noteRead(value: Json): void {
-    if (typeof value !== "object" || value === null || this.#read === null) return;
-    this.#read.push(value);
-    for (const member of Array.isArray(value) ? value : Object.values(value)) this.noteRead(member);
-  }
-
-  /** Freezes the values that the command has read, because a later change would not be saved. */
+  /** To be called when the command has returned or thrown. */
   end(): void {
-    for (const each of this.#read ?? []) Object.freeze(each);
+    if (this.#held?.length) freezeData(this.#held);
   }
 
   get(name: string): Json | undefined {
@@ -51,6 +47,7 @@ export class OpenValues {
   }
 
   set(name: string, value: Json, save: () => void): void {
+    this.#held?.push(value);
     if (typeof value === "object" && value !== null) this.#values.set(name, { value, save });
     else this.#values.delete(name);
   }

@@ -27,6 +27,8 @@ interface CopyInProgress {
  */
 export class PagedMap implements PagedState {
   readonly pageCount: number;
+  /** Is told the key of each `put`, while a replica checks the entries for an upgrade. */
+  onChange: ((key: Key) => void) | undefined = undefined;
   #pages: Map<string, Uint8Array>[];
   readonly #dirty: Uint8Array;
   #size = 0;
@@ -93,6 +95,7 @@ export class PagedMap implements PagedState {
    */
   put(key: Key, value: Uint8Array): boolean {
     if (!isText(key)) throw new MalformedOperation("a key with half of a surrogate pair");
+    this.onChange?.(key);
     if (this.#entries !== null) return this.#entries.put(bytesOf(key), value);
     const text = textOf(key);
     const index = pageIndex(text, this.pageCount);

@@ -26,6 +26,10 @@ const FIRST_SET = {
   noGuesses: "0.6",
   /** The service must run in the realm, and its modules may not use the machine while they load. */
   strictLoading: "0.6",
+  /** The values that a command has read from collections or has stored are frozen when the command ends. */
+  frozenValues: "0.6",
+  /** An upgrade to the version waits until all entries, indexes and scheduled commands fit. */
+  fitData: "0.6",
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */

@@ -1,6 +1,7 @@
 import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 import { StateOutsideCommandError } from "./data-errors.ts";
 import type { Draft, DraftOwner, Location } from "./draft.ts";
+import { freezeData } from "./freeze-data.ts";
 import { Growth } from "./growth.ts";
 import type { InheritedMembers } from "./inherited-members.ts";
 import { ListDraft } from "./list-draft.ts";
@@ -43,9 +44,9 @@ export class Transaction implements DraftOwner {
 
   /**
    * Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes
-   * are undone.
+   * are undone. `freezes` freezes the objects that the command has made and stored.
    */
-  change<Result>(root: object, run: (state: object) => Result): Result {
+  change<Result>(root: object, run: (state: object) => Result, freezes = false): Result {
     try {
       this.#mode = "write";
       const result = run(this.#createDraft(root, null));
@@ -57,6 +58,7 @@ export class Transaction implements DraftOwner {
       throw error;
     } finally {
       this.#mode = "ended";
+      if (freezes && this.#assignedObjects.size > 0) freezeData(this.#assignedObjects, this.#drafts);
     }
   }
 

@@ -28,6 +28,7 @@ import type { ClientNames } from "@destiny/node/genesis/genesis";
 import { inScope, setPortable } from "@destiny/node/service/built-ins/command-scope";
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
 import { CallUpgrade } from "@destiny/node/service/call-upgrade";
+import { DataCheck, needsFitData } from "@destiny/node/service/data-check";
 import { guardStoredFunctions, withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { setFunctionObserver } from "@destiny/node/service/function-observer";
 import { guardBy } from "@destiny/node/service/guard-rules";
@@ -127,7 +128,12 @@ export class TestReplica {
     const calls = new CallUpgrade(line.slice(place), { featureLevel: NEWEST_FEATURE_LEVEL }, this.#schedule);
     this.#thrown = undefined;
     const failure = calls.run(() =>
-      this.#guarded(() => tryConversion(running, next.version) ?? runConversion(running, next.version)),
+      this.#guarded(
+        () =>
+          tryConversion(running, next.version) ??
+          (needsFitData(next) ? new DataCheck().complete(calls.triedOn(running)) : null) ??
+          runConversion(running, next.version),
+      ),
     );
     if (failure !== null) throw withOriginal(new ConfigurationError(failure), this.#thrown);
     service.state.load(pagesOf(running.service.state));
@@ -247,6 +253,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     caller: inner.caller,
     clientName: inner.clientName,
     isScheduled: inner.isScheduled,
+    featureLevel: inner.featureLevel,
     id: () => inner.id(),
     seed: () => inner.seed(),
     now: () => inner.now(),

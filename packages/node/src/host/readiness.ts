@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { signRequest } from "@destiny/client/session/request-signer";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
@@ -16,6 +17,7 @@ import {
 } from "../configuration/replica-configuration.ts";
 import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
+import { SLICE_MILLIS } from "../service/data-check.ts";
 import type { EpochRun } from "./epoch-run.ts";
 import { type DescribedChange, nextOf } from "./epochs/change-finder.ts";
 import { membersToProbe } from "./epochs/members-to-probe.ts";
@@ -81,6 +83,7 @@ export class Readiness {
   /** Releases the next addresses. */
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#run.shared.services.dataCheck.end();
     this.#wake();
     const listeners = (await this.#nextListeners?.catch(() => undefined)) ?? [];
     await Promise.all(listeners.map(({ listener }) => listener.close()));
@@ -155,9 +158,29 @@ export class Readiness {
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
     const unreached = (await this.#whyNoLinks(own)) ?? (await whyNotListening(listeners, shared.openSocket));
     if (unreached !== null || this.#isStopped) return unreached ?? CHECKING_REASON;
-    const { replica } = this.#run.driver;
-    const scheduled = "time" in replica ? replica.time.pendingCommands : undefined;
-    return shared.services.readiness(next, epoch, scheduled) ?? own;
+    return (await this.#checkService(next)) ?? own;
+  }
+
+  /** Why the service is not ready; null if it is. The replica serves between the slices of a long check. */
+  async #checkService(next: Genesis): Promise<string | null> {
+    const { services } = this.#run.shared;
+    const ask = (): string | null => {
+      const { replica } = this.#run.driver;
+      return services.readiness(
+        next,
+        this.#run.epoch,
+        "time" in replica ? replica.time.pendingCommands : undefined,
+      );
+    };
+    const reason = ask();
+    if (reason === null || reason !== services.dataCheck.progress) return reason;
+    while (services.dataCheck.progress !== null) {
+      this.#unreadyReason = services.dataCheck.progress;
+      await sleep(SLICE_MILLIS);
+      if (this.#isStopped) return CHECKING_REASON;
+      services.dataCheck.advance();
+    }
+    return ask();
   }
 
   /** Why this machine would lack links that the next epoch needs; null if it would have them. */

@@ -1,10 +1,13 @@
+import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import type { Convertible } from "@destiny/core/service/versions/convertible";
 import {
   flawOfScheduled,
   type PendingCommands,
   tagScheduled,
 } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { TriedChange } from "./data-check.ts";
 import { allowing } from "./resource-guard.ts";
 
 /** The part of a service's upgrade that concerns calls and scheduled commands. */
@@ -42,6 +45,12 @@ export class CallUpgrade {
     const [running] = this.#line;
     if (failure === null && this.#scheduled && running?.contract) tagScheduled(this.#scheduled, running);
     return failure;
+  }
+
+  /** The upgrade after a trial on this data, for the check of the data. */
+  triedOn({ trial }: Convertible): TriedChange {
+    const [running, next] = [present(this.#line[0], "a version"), present(this.#line.at(-1), "a version")];
+    return { running, next, trial, scheduled: this.#scheduled };
   }
 
   /** Runs a conversion, which may use the resources that any version of the upgrade allows. */

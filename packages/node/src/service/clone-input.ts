@@ -32,7 +32,7 @@ function emptyLike(value: object, copiesMaps: boolean): object | undefined {
 
 function fill(copy: object, value: object, copyOf: (value: unknown) => unknown): void {
   if (copy instanceof Map)
-    (value as typeof copy).forEach((each, key) => void copy.set(copyOf(key), copyOf(each)));
-  else if (copy instanceof Set) (value as typeof copy).forEach((each) => void copy.add(copyOf(each)));
+    for (const [key, each] of value as typeof copy) copy.set(copyOf(key), copyOf(each));
+  else if (copy instanceof Set) for (const each of value as typeof copy) copy.add(copyOf(each));
   else for (const [key, member] of Object.entries(value)) Reflect.set(copy, key, copyOf(member));
 }

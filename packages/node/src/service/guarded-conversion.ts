@@ -41,12 +41,7 @@ export function tryConversion(
   version: string,
   millis: number = TRIAL_MILLIS_MAX,
 ): string | null {
-  const supervise: Supervisor = (attempt) => {
-    for (let allowed = millis; ; allowed *= 2) {
-      const ended = attemptFor(allowed, attempt);
-      if (ended !== null) return ended.result;
-    }
-  };
+  const supervise: Supervisor = (attempt) => supervised(millis, attempt);
   try {
     runUnderGuard(version, () => running.prepare(version, supervise));
   } catch (error) {
@@ -54,6 +49,26 @@ export function tryConversion(
     return describeFailure(error, version);
   }
   return null;
+}
+
+/** Runs a part of the check of the data like a trial. Returns why that part has not ended, or null. */
+export function tryCheck(attempt: (read: StoreRead) => void): string | null {
+  try {
+    observed("the check of the data", () =>
+      withDeterminismGuard(() => supervised(TRIAL_MILLIS_MAX, attempt)),
+    );
+    return null;
+  } catch (error) {
+    if (error instanceof InvariantViolation || error instanceof DamagedStateError) throw error;
+    return `the check of the data failed: ${errorText(error)}`;
+  }
+}
+
+function supervised<Result>(millis: number, attempt: (read: StoreRead) => Result): Result {
+  for (let allowed = millis; ; allowed *= 2) {
+    const ended = attemptFor(allowed, attempt);
+    if (ended !== null) return ended.result;
+  }
 }
 
 /**

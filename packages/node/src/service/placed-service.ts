@@ -47,6 +47,9 @@ export function evaluatedAnew(
     return { line: passed };
   }
   const { program, place, rules } = present(placed.at(-1), "a later version");
-  const line = program.evaluate(rules).line.slice(place - placed.length, place + 1);
-  return { line, converters: program.realm.inside };
+  const { line, enter } = program.evaluate(rules);
+  return {
+    line: line.slice(place - placed.length, place + 1),
+    converters: { ...program.realm.inside, enter },
+  };
 }

@@ -10,6 +10,7 @@ import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/vers
 import { isSameService } from "../configuration/program.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { CallUpgrade } from "./call-upgrade.ts";
+import { DataCheck } from "./data-check.ts";
 import { runConversion, tryConversion } from "./guarded-conversion.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 import { allowing } from "./resource-guard.ts";
@@ -45,14 +46,15 @@ export class ServiceEdit {
     this.#line = this.#isUpgrade ? line.slice(line.findIndex(isInForce)) : this.#lineWithinVersion(epoch);
   }
 
-  /** Tries the edit on the running service's data. Returns why it would fail, or null. */
-  tryOn(data: Convertible, scheduled?: PendingCommands): string | null {
+  /** Tries the edit on the running service's data. Returns why it would fail or must wait, or null. */
+  tryOn(data: Convertible, scheduled?: PendingCommands, check: DataCheck = new DataCheck()): string | null {
     const calls = this.#calls(scheduled);
     const failure =
       this.#flawOfBackground(data.service.state) ??
       calls.flaw() ??
-      calls.withResources(() => this.#convert(data, tryConversion));
-    return failure === null ? null : EDIT_REFUSED + failure;
+      calls.withResources(() => this.#convert(data, tryConversion)) ??
+      check.resume({ running: this.#running, next: this.#edited, trial: data.trial, scheduled });
+    return failure === null ? check.progress : EDIT_REFUSED + failure;
   }
 
   /** Converts the running service's data. Returns why nothing has changed, or null. */
@@ -65,8 +67,8 @@ export class ServiceEdit {
   }
 
   #convert(data: Convertible, run: typeof runConversion): string | null {
-    if (this.#line.length === 1) return null;
     data.follow(this.#line);
+    if (this.#line.length === 1) return null;
     return run(data, this.#edited.version);
   }
 

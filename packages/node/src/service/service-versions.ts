@@ -25,6 +25,7 @@ import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import { ApprovedCode, type ProgramCode } from "./approved-code.ts";
 import { CallUpgrade } from "./call-upgrade.ts";
+import { DataCheck, needsFitData, type TriedChange } from "./data-check.ts";
 import { EditedIndexes } from "./edited-indexes.ts";
 import type { EditedPrograms } from "./edited-programs.ts";
 import { guardForGenesis } from "./guard-service.ts";
@@ -36,7 +37,7 @@ import { ResourceUses } from "./released/resource-uses.ts";
 import type { ServiceEdit } from "./service-edit.ts";
 
 /**
- * A trial runs a conversion of the service's data and discards the result. Its outcome is cached for this
+ * A trial runs a conversion of the service's data and discards the result. A failure is cached for this
  * many times the trial's duration, so that trials take a small share of a replica's time.
  */
 const CACHE_TIME_FACTOR = 30;
@@ -74,6 +75,8 @@ interface OpenEpoch {
  * (docs/upgrades.md).
  */
 export class ServiceVersions {
+  /** Whoever asks for {@link readiness} runs the further slices of this check, and ends it with the change. */
+  readonly dataCheck: DataCheck = new DataCheck();
   #program: Program;
   #ids: readonly (ServiceId | null)[];
   readonly #approved: ApprovedCode | undefined;
@@ -86,8 +89,7 @@ export class ServiceVersions {
   readonly #sharedState: PagedState | undefined;
   #runningEpoch: OpenEpoch | null = null;
   #conversionFailure: string | null = null;
-  #lastTrial: { readonly place: number; readonly failure: string | null; readonly until: number } | null =
-    null;
+  #lastTrial: { readonly place: number; readonly failure: string; readonly until: number } | null = null;
 
   /** Without a program, the service is the key-value store. */
   constructor(program: Program | undefined, options: ServiceVersionsOptions) {
@@ -166,6 +168,7 @@ export class ServiceVersions {
     this.#runningEpoch = { genesis, place, convertible, service, state: made.state, uses };
     this.#conversionFailure = null;
     this.#lastTrial = null;
+    this.dataCheck.end();
     return service;
   }
 
@@ -183,7 +186,7 @@ export class ServiceVersions {
     if (edit === undefined) return this.#readinessOfProgram(next, before, scheduled);
     const running = this.#runningEpoch;
     if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
-    return edit.tryOn(running.convertible, scheduled);
+    return edit.tryOn(running.convertible, scheduled, this.dataCheck);
   }
 
   /** Whether the next epoch brings an edit of `destiny up --watch` into force. */
@@ -259,11 +262,23 @@ export class ServiceVersions {
     if (this.#lastTrial?.place !== place || start >= this.#lastTrial.until) {
       const calls = prepare();
       const failure =
-        calls.flaw() ?? calls.withResources(() => tryConversion(running.convertible, this.#versionAt(place)));
+        calls.flaw() ??
+        calls.withResources(() => tryConversion(running.convertible, this.#versionAt(place))) ??
+        this.#checkData(calls.triedOn(running.convertible), running.genesis);
+      if (failure === null) return this.dataCheck.progress;
       const end = performance.now();
       this.#lastTrial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
     }
-    return this.#lastTrial.failure === null ? null : `in a trial, ${this.#lastTrial.failure}`;
+    return `in a trial, ${this.#lastTrial.failure}`;
+  }
+
+  #checkData(change: TriedChange, epoch: Genesis): string | null {
+    if (needsFitData(change.next)) return this.dataCheck.resume(change);
+    // Such an upgrade must not wait, so it gets one slice.
+    const why = rulesOf(parametersOf(epoch)).serviceRealm ? this.dataCheck.resume(change) : null;
+    this.dataCheck.end();
+    if (why !== null) this.#options.log("warn", "stored data does not fit the next version", { why });
+    return null;
   }
 
   /**

@@ -85,7 +85,7 @@ export class CollectionsState<State> implements HeldState<State> {
 
   change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
-    const open = this.rules.plainReferences ? new OpenValues(this.rules.listableValues === true) : null;
+    const open = this.rules.plainReferences ? new OpenValues(this.rules.frozenValues === true) : null;
     try {
       return this.#call((collections) => this.#storage.changes.change(() => run(collections), open));
     } catch (error) {

@@ -5,7 +5,9 @@ import { quoted } from "../key-value/refusal.ts";
 import { VALUE_BYTES_MAX } from "../key-value.ts";
 import { withOriginal } from "../original-error.ts";
 import { encodeData } from "../plain-data.ts";
+import type { StandardSchema } from "../standard-schema.ts";
 import type { Layout } from "./catalog.ts";
+import { checkEntry } from "./entry-schema.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
 import { encodeIndexKey } from "./index-key.ts";
 import { type CollectionRules, type EntryFunction, synchronous } from "./layout-rules.ts";
@@ -23,6 +25,11 @@ export function encodeValue(
   throw new Error(
     `a value in ${collection} has ${bytes.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
   );
+}
+
+/** Throws if the collection has a schema, and the value does not fit. */
+export function checkValue(name: string, { schema }: CollectionRules, key: string, json: Uint8Array): void {
+  if (schema) checkEntry(schema, json, `the entry ${quoted(key)} of ${name} does not fit its schema`);
 }
 
 /** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
@@ -45,11 +52,13 @@ export function convertEntry(
   let { json } = entry;
   let failure: string | null = null;
   let thrown: unknown;
-  const run = (convert: EntryFunction, subject: string): string | null => {
+  const run = (convert: EntryFunction, subject: string, schema?: StandardSchema): string | null => {
     try {
       const value = functionGuard().pure(() => synchronous(convert(decodeJson(json), key), "the function"));
       if (value === undefined) throw new Error("the function must return the new value");
-      json = encodeValue(layout.name, key, value);
+      const converted = encodeValue(layout.name, key, value);
+      if (schema) checkEntry(schema, converted, "the result does not fit the schema");
+      json = converted;
       return null;
     } catch (error) {
       thrown = error;
@@ -58,12 +67,13 @@ export function convertEntry(
   };
   const inputs = new Map<string, Uint8Array>();
   const apply = (version: string): void => {
-    const { convert, repair } = rules.conversions.get(version) ?? { convert: missingConversion };
+    const { convert, repair, schema } = rules.conversions.get(version) ?? { convert: missingConversion };
     if (failure === null && convert !== undefined) {
       inputs.set(version, json);
-      failure = run(convert, `convertEach of version ${version}`);
+      failure = run(convert, `convertEach of version ${version}`, schema);
     }
-    if (failure !== null && repair !== undefined) failure = run(repair, `repairEach of version ${version}`);
+    if (failure !== null && repair !== undefined)
+      failure = run(repair, `repairEach of version ${version}`, schema);
   };
   for (const { generation, version, undoes } of layout.conversions) {
     if (generation <= entry.generation) continue;

@@ -1,5 +1,6 @@
 import { isWellFormed } from "../../wire/utf8.ts";
 import { type Json, PlainDataError } from "../canonical-json.ts";
+import { isSchema, type StandardSchema } from "../standard-schema.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 
 /** A function of a user that gets one entry. */
@@ -9,6 +10,8 @@ export type EntryFunction = (value: Json, key: string) => unknown;
 export interface EntryConversion {
   readonly convert: EntryFunction | undefined;
   readonly repair: EntryFunction | undefined;
+  /** That version's schema, which checks the results. */
+  readonly schema?: StandardSchema | undefined;
 }
 
 /** How a version that `revertTo` has made takes back conversions of a collection. */
@@ -27,6 +30,7 @@ export interface CollectionRules {
   readonly indexes: ReadonlyMap<string, EntryFunction>;
   /** The conversions of this version and of the versions before it, by version. */
   readonly conversions: ReadonlyMap<string, EntryConversion>;
+  readonly schema?: StandardSchema | undefined;
   readonly reversion?: Reversion | undefined;
 }
 
@@ -53,13 +57,16 @@ export function layoutRulesOf(definition: Declarations, before: LayoutRules | un
   const converts = entryFunctionsOf(definition, "convertEach", before);
   const repairs = entryFunctionsOf(definition, "repairEach", before);
   const rulesOf = (name: string, kind: unknown): CollectionRules => {
+    const declared: unknown = Object(kind).schema;
+    const schema = isSchema(declared) ? declared : undefined;
     const conversions = new Map(before?.get(name)?.conversions);
     if (converts.has(name) || repairs.has(name))
       conversions.set(String(definition.version ?? 1), {
         convert: converts.get(name),
         repair: repairs.get(name),
+        schema,
       });
-    return { indexes: indexesOf(name, kind), conversions };
+    return { indexes: indexesOf(name, kind), conversions, schema };
   };
   return new Map(Object.entries(definition.collections).map(([name, kind]) => [name, rulesOf(name, kind)]));
 }

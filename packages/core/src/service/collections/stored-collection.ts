@@ -9,6 +9,8 @@ import type { StateRules } from "../held-state.ts";
 import { KeyIndex } from "../key-index.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { KEY_BYTES_MAX } from "../key-value.ts";
+import type { OpenValues } from "../open-values.ts";
+import { watchedValue } from "../released/watched-value.ts";
 import { encodeValue, freeze } from "./entry-functions.ts";
 import { checkKeyCursor } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf } from "./ranges.ts";
@@ -50,8 +52,10 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     const value = decodeJson(bytes);
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
       return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
-    open.noteRead(value);
-    open.set(entryName, value, this.#saverOf(key, value, new Uint8Array(bytes)));
+    const save = this.#saverOf(key, value, new Uint8Array(bytes));
+    const { listableValues, frozenValues } = this.#state.rules;
+    if (listableValues && !frozenValues) return this.#openWatched(open, entryName, value, save);
+    open.set(entryName, value, save);
     return value;
   }
 
@@ -114,6 +118,16 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
         ? "declare it with withIndexes"
         : `it has ${[...rules.indexes.keys()].join(", ")}`;
     throw new Error(`${collection} has no index ${quoted(String(name))}: ${declared}`);
+  }
+
+  #openWatched(open: OpenValues, entryName: string, value: Json, save: () => void): Json {
+    let isChanged = false;
+    const watched = watchedValue(value, () => {
+      if (this.#values.open === open) isChanged = true;
+      else this.#values.noteLateChange(entryName);
+    });
+    open.set(entryName, watched, () => isChanged && save());
+    return watched;
   }
 
   #rangeError(message: string): Error {

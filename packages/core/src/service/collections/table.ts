@@ -5,7 +5,7 @@ import type { CollectionChanges } from "../collection-changes.ts";
 import type { Invocation } from "../invocation.ts";
 import type { KeyIndex } from "../key-index.ts";
 import { type Catalog, complete, failedKeysOf, keysOf, type Layout, rowsOf } from "./catalog.ts";
-import { convertEntry, indexKeysOf } from "./entry-functions.ts";
+import { checkValue, convertEntry, indexKeysOf } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import { rowOf } from "./index-key.ts";
 import type { CollectionRules } from "./layout-rules.ts";
@@ -71,8 +71,9 @@ export class Table {
     return entry.generation === layout.generation ? entry.json : this.#convert(layout, key, entry);
   }
 
-  /** Stores a value. Throws {@link indexKeyFailed} before it changes anything. */
+  /** Stores a value. Throws the schema's error or {@link indexKeyFailed} before it changes anything. */
   write(key: string, json: Uint8Array, isNew: boolean): void {
+    if (this.rules.schema) this.#isolated(() => checkValue(this.name, this.rules, key, json));
     const { layout } = this;
     if (layout === undefined) this.#changes.set(this.prefix + key, json);
     else {

@@ -153,6 +153,11 @@ export class PendingEntries implements EntryMap {
     if (this.#failure !== null) throw this.#failure.error;
   }
 
+  /** The entries that the conversion has written. Null marks a deletion. */
+  get writes(): ReadonlyMap<string, Uint8Array | null> {
+    return this.#writes;
+  }
+
   commit(): void {
     for (const [name, value] of this.#writes) {
       if (value === null) this.#saved.delete(name);

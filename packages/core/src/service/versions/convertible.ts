@@ -2,14 +2,17 @@ import { invariant, present } from "../../kernel/invariant.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import type { EntryMap } from "../collection-changes.ts";
 import { type StateRules, setupRulesAt } from "../held-state.ts";
+import type { PagedMap } from "../paged-map.ts";
 import type { PagedState, Service } from "../service.ts";
 import { joinPages, SnapshotPages } from "../snapshot-pages.ts";
 import { withState } from "../with-state.ts";
 import { convertCollections, convertSnapshot, PendingEntries, rulesIn } from "./conversion.ts";
+import { entryInspector } from "./entry-inspector.ts";
+import { flawOfCommand } from "./scheduled-commands.ts";
 import type { ServiceVersion, Succession } from "./versions.ts";
 
 /** Wraps each read of a stored entry during a conversion, and returns the result of `read`. */
-export type StoreRead = (read: () => Uint8Array | undefined, name: string) => Uint8Array | undefined;
+export type StoreRead = <Value>(read: () => Value, name: string) => Value;
 
 /**
  * Runs the part of a conversion that has a user's code, and may end an endless loop by throwing. An attempt
@@ -23,9 +26,20 @@ const UNSUPERVISED: Supervisor = (attempt) => attempt((read) => read());
 export interface Converters {
   readonly convertCollections: typeof convertCollections;
   readonly convertSnapshot: typeof convertSnapshot;
+  readonly entryInspector: typeof entryInspector;
+  readonly flawOfCommand: typeof flawOfCommand;
+  /** To be called if other code may have run in the realm since the conversions were evaluated. */
+  readonly enter?: () => void;
 }
 
-const OWN_CONVERTERS: Converters = { convertCollections, convertSnapshot };
+/** What the check of the data needs from the last trial. */
+export interface Trial {
+  readonly converters: Converters;
+  /** The present entries of collections, without and with the writes of the trial. */
+  readonly entries?: { readonly stored: PagedMap; readonly converted: EntryMap };
+}
+
+const OWN_CONVERTERS: Converters = { convertCollections, convertSnapshot, entryInspector, flawOfCommand };
 
 /** A version in the line of an upgrade. */
 type Step = Succession & {
@@ -44,6 +58,7 @@ export class Convertible {
   /** The running version, then the later ones. */
   #versions: readonly ServiceVersion[];
   #converters = OWN_CONVERTERS;
+  #writes: PendingEntries["writes"] = new Map();
   readonly #runningState: PagedState;
   readonly #featureLevel: number | undefined;
   /**
@@ -65,6 +80,17 @@ export class Convertible {
   follow(line: readonly ServiceVersion[], converters: Converters = OWN_CONVERTERS): void {
     this.#versions = line;
     this.#converters = converters;
+    this.#writes = new Map();
+  }
+
+  /** The outcome of {@link prepare} since the last {@link follow}. */
+  get trial(): Trial {
+    const [converters, writes] = [this.#converters, this.#writes];
+    if (!("onChange" in this.#runningState)) return { converters };
+    const stored = this.#runningState as PagedMap;
+    const refuse = (): void => invariant(false, "a check that only reads");
+    const get = (name: string) => (writes.has(name) ? (writes.get(name) ?? undefined) : stored.get(name));
+    return { converters, entries: { stored, converted: { get, put: refuse, delete: refuse } } };
   }
 
   /**
@@ -83,10 +109,13 @@ export class Convertible {
       endsTrial: supervise !== UNSUPERVISED && each.version === version,
     }));
     invariant(steps.length > 1, "a conversion needs at least two versions");
-    if (this.#runningState.moveInto !== undefined)
-      return supervise((read) =>
+    if (this.#runningState.moveInto !== undefined) {
+      const entries = supervise((read) =>
         prepareCollections(mapOf(this.#runningState), steps, read, this.#featureLevel),
       );
+      this.#writes = entries.writes;
+      return () => entries.commit();
+    }
     const pages = pagesOf(this.#runningState);
     const converted = heldSnapshot(
       convertSnapshots(joinPages(pages), steps, setupRulesAt(this.#featureLevel), supervise),
@@ -151,7 +180,7 @@ function prepareCollections(
   steps: readonly Step[],
   read: StoreRead,
   featureLevel: number | undefined,
-): () => void {
+): PendingEntries {
   const entries = new PendingEntries({
     get: (name) => read(() => saved.get(name), name),
     put: (name, value) => saved.put(name, value),
@@ -173,7 +202,7 @@ function prepareCollections(
   } finally {
     entries.check();
   }
-  return () => entries.commit();
+  return entries;
 }
 
 /**

@@ -1,6 +1,10 @@
 import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeJson } from "../canonical-json.ts";
-import { routeOf } from "./routes.ts";
+import { causeOf } from "../collections/errors.ts";
+import { InvalidArguments } from "../service.ts";
+import { applySchema } from "../standard-schema.ts";
+import type { Contract } from "./contract.ts";
+import { convertForward, routeOf } from "./routes.ts";
 import { versionOf, withVersion } from "./version-tag.ts";
 import type { ServiceVersion } from "./versions.ts";
 
@@ -48,4 +52,22 @@ export function tagScheduled(pending: PendingCommands, running: ServiceVersion):
   pending.rewrite((command) =>
     versionOf(command) === undefined ? withVersion(command, running.version) : command,
   );
+}
+
+/** Why a version could not run a scheduled command; null if it can. `assumed` is for one without a tag. */
+export function flawOfCommand(command: Uint8Array, assumed: string, contract: Contract): string | null {
+  const { 0: name, 1: argument } = Object(unlessMalformed(() => decodeJson(command)));
+  const route = routeOf(contract, "calls", versionOf(command) ?? assumed, String(name));
+  const target = route && contract.commands.get(route.name);
+  if (!(route && target))
+    return `the command ${name} is scheduled, and would no longer exist: keep it until it has run`;
+  try {
+    const given = convertForward(route, argument);
+    const subject = `the argument of the scheduled command ${name} does not fit its schema`;
+    if (target.schema !== undefined) applySchema(target.schema, given, subject, InvalidArguments);
+    return null;
+  } catch (error) {
+    // Any other error may come from the clock, which only a real call has.
+    return error instanceof InvalidArguments ? causeOf(error) : null;
+  }
 }

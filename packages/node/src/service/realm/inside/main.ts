@@ -8,12 +8,14 @@ import { freezeClass } from "@destiny/core/service/freeze-class";
 import { refusal } from "@destiny/core/service/refusal";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import { convertCollections, convertSnapshot } from "@destiny/core/service/versions/conversion";
+import { entryInspector } from "@destiny/core/service/versions/entry-inspector";
 import { revertedDefinition } from "@destiny/core/service/versions/reverted-definition";
+import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";
 import { prepareBuiltIns } from "./built-ins.ts";
 
-export { convertCollections, convertSnapshot, prepareBuiltIns };
+export { convertCollections, convertSnapshot, entryInspector, flawOfCommand, prepareBuiltIns };
 
 /** A module may import these functions for its clients. */
 const CLIENT_FUNCTIONS = ["connect", "verifyProof", "verifyReceipt"];

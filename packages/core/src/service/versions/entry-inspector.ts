@@ -1,0 +1,55 @@
+import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
+import { Catalog } from "../collections/catalog.ts";
+import { checkValue, convertEntry, indexKeysOf } from "../collections/entry-functions.ts";
+import { causeOf } from "../collections/errors.ts";
+import type { LayoutRules } from "../collections/layout-rules.ts";
+import { decodeEntry } from "../collections/stored-entry.ts";
+
+/** What the next version would make of one entry. */
+export interface Inspection {
+  /** Why the entry would not fit, in a sentence that names the entry. */
+  readonly flaw?: string;
+  /** The indexes that would list the entry. */
+  readonly listed?: readonly string[];
+  /** The indexes that list the entry, and would no longer do so. */
+  readonly lost?: readonly string[];
+}
+
+/** Runs the next version's conversions, schema and key functions on a stored entry. Reads no store. */
+export type EntryInspector = (collection: string, key: string, stored: Uint8Array) => Inspection;
+
+/** The collections of one version. */
+interface Side {
+  readonly entries: EntryMap;
+  readonly rules: LayoutRules;
+}
+
+/** `next` has the entries as the trial of a conversion has left them. */
+export function entryInspector(running: Side, next: Side): EntryInspector {
+  const [before, after] = [catalogOf(running), catalogOf(next)];
+  return (name, key, stored) => {
+    const [entry, layout, rules] = [decodeEntry(stored), after.layoutOf(name), next.rules.get(name)];
+    // The status names a failed entry already, and that entry must not block the version that repairs others.
+    if (rules === undefined || entry.failure !== undefined) return {};
+    try {
+      const json = layout === undefined ? entry.json : convertEntry(layout, rules, key, entry);
+      checkValue(name, rules, key, json);
+      if (layout === undefined) return {};
+      const keys = indexKeysOf(layout, rules, key, json);
+      const listed = layout.indexes.filter(({ id }) => id in keys).map((index) => index.name);
+      const lost = (before.layoutOf(name)?.indexes ?? [])
+        .filter(({ id }) => id in entry.indexKeys)
+        .map((index) => index.name)
+        .filter((index) => rules.indexes.has(index) && !listed.includes(index));
+      return { listed, lost };
+    } catch (error) {
+      return { flaw: causeOf(error) };
+    }
+  };
+}
+
+function catalogOf({ entries, rules }: Side): Catalog {
+  const catalog = new Catalog(new CollectionChanges(entries), rules);
+  catalog.load();
+  return catalog;
+}

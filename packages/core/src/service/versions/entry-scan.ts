@@ -1,0 +1,120 @@
+import { decodeUtf8, isUtf8 } from "../../wire/utf8.ts";
+import { CollectionChanges } from "../collection-changes.ts";
+import { keysOf } from "../collections/catalog.ts";
+import { COLLECTION_LIMITS } from "../collections/limits.ts";
+import { firstOf } from "../collections/ranges.ts";
+import type { PagedMap } from "../paged-map.ts";
+import type { Inspection } from "./entry-inspector.ts";
+
+const BATCH_KEYS = 200;
+/** With more written entries than this to look at again, a scan is given up. */
+const WAITING_MAX = 100_000;
+
+/**
+ * Visits all entries of some collections while commands go on, and again each entry that a command writes.
+ * A scan changes nothing, so each replica runs it at its own pace.
+ */
+export class EntryScan {
+  readonly #map: PagedMap;
+  readonly #collections: ReadonlySet<string>;
+  readonly #generation: number;
+  readonly #batches: Iterator<string[]>;
+  readonly #total: number;
+  /** The names of the entries to visit next. */
+  readonly #waiting = new Set<string>();
+  /** For each index: whether it would lose an entry, and would list none so far. */
+  readonly #losses = new Map<string, boolean>();
+  #found = 0;
+
+  constructor(map: PagedMap, collections: readonly string[]) {
+    this.#map = map;
+    this.#collections = new Set(collections);
+    this.#generation = map.generation;
+    this.#total = collections.reduce((sum, name) => sum + keysOf(new CollectionChanges(map), name).size, 0);
+    const isLarge = this.#total > COLLECTION_LIMITS.keyOrderEntriesMax && map.entries?.tree !== undefined;
+    this.#batches = isLarge ? this.#inPageOrder() : this.#inKeyOrder();
+    map.onChange = this.#onChange;
+  }
+
+  /** False if the scan has missed changes. A new scan must then begin. */
+  get isValid(): boolean {
+    return this.#map.onChange === this.#onChange && this.#map.generation === this.#generation;
+  }
+
+  /** The progress in steps of 10 %. */
+  get progress(): string {
+    const tenths = Math.min(9, Math.floor((10 * this.#found) / Math.max(1, this.#total)));
+    return `${10 * tenths} % of ${this.#total}`;
+  }
+
+  /** After the last entry: a sentence for each index that lists entries and would list none. */
+  get emptiedIndexes(): string[] {
+    return [...this.#losses]
+      .filter(([, lost]) => lost)
+      .map(
+        ([index]) => `${index} would lose all its entries: convert the entries, or give the index a new name`,
+      );
+  }
+
+  end(): void {
+    if (this.#map.onChange === this.#onChange) this.#map.onChange = undefined;
+  }
+
+  /**
+   * The name of the entry to visit, which stays the same until `pass`. Undefined if a page had none, and null
+   * at the end.
+   */
+  next(): string | null | undefined {
+    if (this.#waiting.size === 0) {
+      const { done, value } = this.#batches.next();
+      if (done === true) return null;
+      this.#found += value.length;
+      for (const name of value) this.#waiting.add(name);
+    }
+    return this.#waiting.values().next().value;
+  }
+
+  /** Notes that an entry fits. */
+  pass(name: string, { listed = [], lost = [] }: Inspection): void {
+    this.#waiting.delete(name);
+    const subjectOf = (index: string): string => `the index ${index} of ${collectionIn(name)}`;
+    for (const index of listed.map(subjectOf)) this.#losses.set(index, false);
+    for (const index of lost.map(subjectOf)) if (!this.#losses.has(index)) this.#losses.set(index, true);
+  }
+
+  readonly #onChange = (key: string | Uint8Array): void => {
+    if (typeof key !== "string" || !this.#collections.has(collectionIn(key))) return;
+    if (this.#waiting.add(key).size > WAITING_MAX) this.end();
+  };
+
+  *#inKeyOrder(): Generator<string[]> {
+    for (const name of this.#collections) {
+      for (let first = ""; ; ) {
+        const keys = [
+          ...firstOf(keysOf(new CollectionChanges(this.#map), name).ascending(first), BATCH_KEYS),
+        ];
+        if (keys.length === 0) break;
+        first = `${keys.at(-1)}\0`;
+        yield keys.map((key) => `${name}:${key}`);
+      }
+    }
+  }
+
+  /** Neighbouring keys lie in different pages, so only this order reads each page once. */
+  *#inPageOrder(): Generator<string[]> {
+    const tree = this.#map.entries?.tree;
+    let position: Uint8Array | null = new Uint8Array(0);
+    while (tree !== undefined && position !== null) {
+      const { entries, next } = tree.scan(position);
+      position = next;
+      const names = entries.filter(({ key }) => isUtf8(key)).map(({ key }) => decodeUtf8(key));
+      yield names.filter((name) => this.#collections.has(collectionIn(name)));
+    }
+  }
+}
+
+/** The collection in the name of an entry. The name of any other record gives no collection's name. */
+export function collectionIn(name: string): string {
+  const end = name.indexOf(":");
+  return end < 0 ? "#" : name.slice(0, end);
+}
