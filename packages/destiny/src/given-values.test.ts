@@ -45,6 +45,7 @@ const WAYS: Record<string, (thing: any, twin: any) => unknown> = {
   JSON: (thing) => JSON.stringify(thing),
   structuredClone: (thing) => structuredClone(thing),
   "structuredClone of a Map": (thing) => [...structuredClone(new Map([[1, thing]]))],
+  "structuredClone of an instance": (thing) => structuredClone(Object.assign(new (class {})(), { thing })),
   "deep equality": (thing, twin) => isDeepStrictEqual(thing, twin),
 };
 

@@ -38,6 +38,8 @@ export interface IndexCheck {
   readonly countOf: (size: number) => number;
   /** Whether changed indexes are built anew. Every replica must then check the same state. */
   readonly rebuilds: boolean;
+  /** Gets the error if one of a collection's first entries does not fit the schema. */
+  readonly onUnfit?: (error: unknown) => void;
 }
 
 /**

@@ -27,8 +27,13 @@ export class OpenValues {
   /** The entries whose values an earlier command has read, and this command has changed. */
   changedLate: Set<string> | undefined;
 
-  constructor(freezes: boolean) {
-    this.#held = freezes ? [] : null;
+  /** Whether the command gets values that notice a change after its end. */
+  readonly isWatched: boolean;
+
+  /** `later` says what the values are after the command. */
+  constructor(later: "frozen" | "watched" | "unguarded" = "unguarded") {
+    this.isWatched = later === "watched";
+    this.#held = later === "frozen" ? [] : null;
   }
 
   /** To be called when the command has returned or thrown. */

@@ -1,7 +1,7 @@
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";
 import type { StandardSchema } from "@destiny/core/service/standard-schema";
-import { Convertible } from "@destiny/core/service/versions/convertible";
+import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { expect, test } from "vitest";
 import { DataCheck, SLICE_MILLIS } from "./data-check.ts";
 
@@ -26,6 +26,18 @@ const running = defineService({
   commands: { setFirst: ({ items }, count: number) => items.set("a", count) },
 });
 const next = defineService({ name: "stock", collections: { items: collection(slow) }, commands: {} });
+
+test("a start with an edited schema reports an unfit entry", () => {
+  const [before, after, errors] = [running.create(), next.create(), [] as unknown[]];
+  before.apply(running.command("setFirst", 0));
+  after.state.load(pagesOf(before.state));
+  after.state.background?.checkIndexes?.({
+    countOf: Number,
+    rebuilds: false,
+    onUnfit: (error) => errors.push(error),
+  });
+  expect(String(errors)).toContain('"a" of items does not fit');
+});
 
 test("a check runs in slices, sees a write to an entry that it has passed, and goes on after the repair", () => {
   const [service, check] = [running.create(), new DataCheck()];

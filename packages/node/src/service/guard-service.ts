@@ -125,8 +125,8 @@ function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void)
         const check = { rebuilds, countOf: (size: number) => inScope("replica", () => countOf(size)) };
         const restore = allowSecondRun();
         try {
-          return observed("the check of indexes", () =>
-            runGuarded(undefined, () => background.checkIndexes?.(check) ?? []),
+          return observed("the check of indexes and schemas", (onUnfit) =>
+            runGuarded(undefined, () => background.checkIndexes?.({ ...check, onUnfit }) ?? []),
           );
         } finally {
           restore();

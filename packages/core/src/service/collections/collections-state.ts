@@ -14,7 +14,7 @@ import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import { collectionHandle } from "./handles.ts";
 import type { LayoutRules } from "./layout-rules.ts";
-import { checkProgram, checkReversion, checkSample, progressOf } from "./progress.ts";
+import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
 import { type Storage, Table } from "./table.ts";
@@ -85,7 +85,7 @@ export class CollectionsState<State> implements HeldState<State> {
 
   change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
-    const open = this.rules.plainReferences ? new OpenValues(this.rules.frozenValues === true) : null;
+    const open = this.rules.plainReferences ? this.#openValues(invocation) : null;
     try {
       return this.#call((collections) => this.#storage.changes.change(() => run(collections), open));
     } catch (error) {
@@ -98,6 +98,13 @@ export class CollectionsState<State> implements HeldState<State> {
   read<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
     return this.#call(run);
+  }
+
+  #openValues(invocation: Invocation | undefined): OpenValues {
+    if (this.rules.frozenValues === true) return new OpenValues("frozen");
+    // Only in a guarded call does `structuredClone` take a watched value wherever that value is.
+    const isGuarded = invocation?.withoutAgreedValues !== undefined;
+    return new OpenValues(this.rules.listableValues === true && isGuarded ? "watched" : "unguarded");
   }
 
   #call<Result>(run: (collections: State) => Result): Result {
@@ -171,8 +178,9 @@ export class CollectionsState<State> implements HeldState<State> {
     };
   }
 
-  #checkIndexes({ countOf, rebuilds }: IndexCheck): IndexChange[] {
+  #checkIndexes({ countOf, rebuilds, onUnfit }: IndexCheck): IndexChange[] {
     this.#loadCatalogWith([]);
+    if (onUnfit) for (const table of this.#tables.values()) reportUnfitEntry(table, onUnfit);
     const stale = [...this.#tables].flatMap(([collection, table]) =>
       findStaleIndexes(table, countOf).map((index) => ({ collection, ...index })),
     );

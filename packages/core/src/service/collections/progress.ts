@@ -3,12 +3,29 @@ import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { CollectionProgress } from "../background-work.ts";
 import { withOriginal } from "../original-error.ts";
 import type { Catalog, Layout } from "./catalog.ts";
+import { checkValue } from "./entry-functions.ts";
 import { conversionFailed } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
+import { firstOf } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
 /** The failed entries of one collection that a status shows. */
 const FAILURES_SHOWN = 3;
+/** The entries of each collection that a replica checks against the schema when it has loaded a state. */
+const SCHEMA_SAMPLE_ENTRIES = 1_000;
+
+/** Reports the first unfit entry of a sample. A schema may have been edited while the replica was stopped. */
+export function reportUnfitEntry(table: Table, report: (error: unknown) => void): void {
+  if (table.rules.schema === undefined) return;
+  for (const [key, { generation, json }] of firstOf(table.entriesFrom(""), SCHEMA_SAMPLE_ENTRIES)) {
+    try {
+      if (generation === (table.layout?.generation ?? 0)) checkValue(table.name, table.rules, key, json);
+    } catch (error) {
+      report(error);
+      return;
+    }
+  }
+}
 
 /** The progress of each collection that has outdated entries or dropped indexes. */
 export function progressOf(catalog: Catalog, tables: ReadonlyMap<string, Table>): CollectionProgress[] {

@@ -53,8 +53,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
       return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
     const save = this.#saverOf(key, value, new Uint8Array(bytes));
-    const { listableValues, frozenValues } = this.#state.rules;
-    if (listableValues && !frozenValues) return this.#openWatched(open, entryName, value, save);
+    if (open.isWatched) return this.#openWatched(open, entryName, value, save);
     open.set(entryName, value, save);
     return value;
   }
