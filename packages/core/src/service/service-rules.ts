@@ -18,6 +18,8 @@ export type RulesName = (typeof NAMES)[number];
 
 /** For each rule, the first set that has the rule. */
 const FIRST_SET = {
+  /** A page takes a cursor that `from` or `to` has passed, as it does without `boundCursors`. */
+  movingBounds: "unnamed",
   /** An object of a plain state inherits a member only for code that spells the member's name. */
   spelledMembers: "unnamed",
   /** `NODE_ENV` throws in the program's own files, like every other variable. */

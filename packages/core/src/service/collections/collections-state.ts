@@ -1,6 +1,5 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { present } from "../../kernel/invariant.ts";
-import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../background-work.ts";
 import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
 import type { HeldState, StateFunctions, StateRules } from "../held-state.ts";
@@ -8,7 +7,7 @@ import type { Invocation } from "../invocation.ts";
 import { OpenValues } from "../open-values.ts";
 import { PagedMap } from "../paged-map.ts";
 import type { PagedState } from "../service.ts";
-import { serviceRulesOf } from "../service-rules.ts";
+import { type ServiceRules, serviceRulesOf } from "../service-rules.ts";
 import type { StateView } from "../state-view.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
@@ -46,7 +45,7 @@ export class CollectionsState<State> implements HeldState<State> {
   #catalogGeneration: number | null = null;
   rules: StateRules;
   /** `initial` runs before the level is set, and must give the state that it gave in version 0.4.0. */
-  levelRules: Rules = rulesOf({ featureLevel: 4 });
+  levelRules: ServiceRules = serviceRulesOf(4);
 
   constructor(
     layouts: LayoutRules,

@@ -67,3 +67,20 @@ test("a descending page of a collection refuses an empty after from level 5", ()
   expect(page(4, null, { reverse: true, after: "" }).entries).toEqual([]);
   expect(() => page(5, null, { reverse: true, after: "" })).toThrow("no key follows an empty after");
 });
+
+test.each<[string | null, object, object, unknown]>([
+  ["up", FROM, { from: [0, 3] }, [["k3", 3]]],
+  ["up", { to: [0, 9], reverse: true }, { to: [0, 2] }, [["k1", 1]]],
+  ["up", { to: [0, 9] }, { to: [0, 1] }, []],
+  [null, { from: "k1" }, { from: "k3" }, [["k3", 3]]],
+  [null, { to: "k9", reverse: true }, { to: "k2" }, [["k1", 1]]],
+])("a page of %s, %j continues with the bound %j at levels 4 and 6", (index, range, moved, entries) => {
+  for (const level of [4, 6])
+    expect(page(level, index, { ...range, ...moved, after: page(level, index, range).next }).entries).toEqual(
+      entries,
+    );
+});
+
+test("a key without the range's prefix is refused at level 6 too", () => {
+  expect(() => page(6, null, { prefix: "j", after: "k1" })).toThrow("outside the range");
+});

@@ -1,6 +1,8 @@
 // The `next` of a page under the rule `boundCursors` (docs/adr/exact-input.md). That of an index is "c", a checksum, a dot and the last
 // row. That of a collection is the last key. A row never begins with "c".
+
 import type { Range } from "../collection.ts";
+import type { ServiceRules } from "../service-rules.ts";
 import { isRow } from "./index-key.ts";
 
 const TAG = /^c[0-9a-f]{8}\./;
@@ -31,17 +33,16 @@ export function rowInCursor(cursor: string): string {
   return cursor.replace(TAG, "");
 }
 
-/** Throws unless a page of this index and range of rows can have ended with the cursor. */
+/** Throws unless the cursor is of this index, direction, prefix and kinds of bounds. */
 export function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: ErrorOf): void {
   const row = rowInCursor(cursor);
   if (row !== cursor && cursor !== cursorOf(index, rows, row))
     throw errorOf(
       `after belongs to another index, range or direction, or the index was built anew: ${REMEDY}`,
     );
-  checkWithin(rows, row, errorOf);
 }
 
-/** Throws unless a page of this range of a collection can have ended with `after`. */
+/** Throws if no page of a collection in this direction can have ended with `after`. */
 export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
   const { after } = range;
   // The empty text begins an ascending page, but a descending page would look like that of an empty range.
@@ -50,10 +51,13 @@ export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, er
   if (!after) return;
   if (TAG.test(after) && isRow(rowInCursor(after)) && !isKey(after))
     throw errorOf(`after belongs to an index: ${REMEDY}`);
-  checkWithin(range, after, errorOf);
 }
 
-function checkWithin({ prefix = "", from = "", to }: Range, position: string, errorOf: ErrorOf): void {
-  if (!position.startsWith(prefix) || position < from || (to !== undefined && position >= to))
+/** Throws if the rules refuse a cursor's position for this range. */
+export function checkWithin(range: Range, position: string, rules: ServiceRules, errorOf: ErrorOf): void {
+  if (!rules.boundCursors) return;
+  const { prefix = "", from = "", to } = range;
+  const isPassed = position < from || (to !== undefined && position >= to);
+  if (!position.startsWith(prefix) || (isPassed && !rules.movingBounds))
     throw errorOf(`after lies outside the range: ${REMEDY}`);
 }

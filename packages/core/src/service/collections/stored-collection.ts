@@ -1,4 +1,3 @@
-import type { Rules } from "../../kernel/rules.ts";
 import { sameBytes } from "../../wire/reply.ts";
 import { encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
 import { decodeJson, type Json, PlainDataError } from "../canonical-json.ts";
@@ -11,8 +10,9 @@ import { quoted } from "../key-value/refusal.ts";
 import { KEY_BYTES_MAX } from "../key-value.ts";
 import type { OpenValues } from "../open-values.ts";
 import { watchedValue } from "../released/watched-value.ts";
+import type { ServiceRules } from "../service-rules.ts";
 import { encodeValue, freeze } from "./entry-functions.ts";
-import { checkKeyCursor } from "./page-cursor.ts";
+import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";
 import { StoredIndex } from "./stored-index.ts";
@@ -22,7 +22,7 @@ import type { Table } from "./table.ts";
 export interface LevelRules {
   /** Without `checkedOptions`, ranges ignore `after` and `limit`, as the logs of earlier versions need. */
   readonly rules: StateRules;
-  readonly levelRules: Rules;
+  readonly levelRules: ServiceRules;
 }
 
 /** The methods of a collection. From feature level 6, a service's functions get it through `handles.ts`. */
@@ -102,6 +102,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     const errorOf = (message: string): Error => this.#rangeError(message);
     checkRange(range, errorOf);
     if (this.#state.levelRules.boundCursors) checkKeyCursor(range, (key) => this.has(key), errorOf);
+    if (range.after) checkWithin(range, range.after, this.#state.levelRules, errorOf);
     return pageOf(keysIn(this.#table.keys, range), (key) => [key, this.get(key) as Json], range, errorOf);
   }
 

@@ -1,12 +1,12 @@
 import { present } from "../../kernel/invariant.ts";
-import type { Rules } from "../../kernel/rules.ts";
 import type { Json } from "../canonical-json.ts";
 import type { Collection, CollectionIndex, CollectionPage, IndexRange, Range } from "../collection.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
+import type { ServiceRules } from "../service-rules.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
-import { checkIndexCursor, cursorOf } from "./page-cursor.ts";
+import { checkIndexCursor, checkWithin, cursorOf } from "./page-cursor.ts";
 import { keysIn, pageOf, rangeOfRows } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
@@ -16,13 +16,16 @@ export class StoredIndex implements CollectionIndex<Json> {
   readonly #table: Table;
   readonly #values: CollectionChanges;
   readonly #collection: Pick<Collection<Json>, "get">;
-  readonly #rules: Rules;
+  readonly #rules: ServiceRules;
 
   constructor(
     name: string,
     table: Table,
     values: CollectionChanges,
-    { collection, rules }: { readonly collection: Pick<Collection<Json>, "get">; readonly rules: Rules },
+    {
+      collection,
+      rules,
+    }: { readonly collection: Pick<Collection<Json>, "get">; readonly rules: ServiceRules },
   ) {
     this.#name = name;
     this.#table = table;
@@ -62,6 +65,7 @@ export class StoredIndex implements CollectionIndex<Json> {
     const rows = rangeOfRows(range, this.#rules, errorOf);
     if (this.#rules.boundCursors && typeof range.after === "string")
       checkIndexCursor(this.#identity(), rows, range.after, errorOf);
+    if (typeof rows.after === "string") checkWithin(rows, rows.after, this.#rules, errorOf);
     return rows;
   }
 
