@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -23,9 +31,9 @@ function save(name: string, text: string): void {
   renameSync(join(folder, "saving"), join(folder, name));
 }
 
-function serviceWith({ field = "", query = "", exported = "v1" }): string {
+function serviceWith({ field = "", query = "", exported = "v1", setting = "" }): string {
   return `import { defineService } from "destiny";
-    import { label } from "./label.mjs";
+    import { label } from "./label.mjs"; import settings from "settings"; ${setting}
     const rules = {
       name: "counter",
       initial: () => ({ count: 0, ${field} }),
@@ -34,8 +42,11 @@ function serviceWith({ field = "", query = "", exported = "v1" }): string {
         plan: (_state, _, { schedule, now }) => schedule(now + 3_600_000, "add"),
         drop: (_state, id, { cancel }) => cancel(id),
         bug: (state) => state.missing.member,
+        settings: () => [settings.mode, globalThis.mode, process.env.EDITED_MODE].join(),
+        remember: (_state, value) => void (settings.last = value),
       },
-      queries: { ${query} },
+      allow: ["environment"],
+      queries: { last: () => settings.last, ${query} },
     };
     const v1 = defineService(rules);
     export default ${exported};`;
@@ -99,7 +110,12 @@ beforeAll(async () => {
     join(folder, "node_modules/destiny"),
   );
   save("label.mjs", labelled("a"));
-  save("service.ts", serviceWith({}));
+  mkdirSync(join(folder, "node_modules/settings"));
+  save("node_modules/settings/index.js", "module.exports = {};");
+  save(
+    "service.ts",
+    serviceWith({ setting: 'settings.mode = globalThis.mode = process.env.EDITED_MODE = "old";' }),
+  );
   await start("--watch");
 }, 160_000);
 
@@ -113,6 +129,7 @@ test("an edit during calls brings a field and a query to both gateways, and keep
   onTestFinished(async () => void (await gateway.command.interrupt()));
   await untilReady(gateway);
   const planned = await call("plan");
+  expect(await call("settings")).toBe("old,old,old");
   let count = 0;
   save("service.ts", serviceWith(SECOND));
   await until(IN_FORCE, async () => {
@@ -141,9 +158,31 @@ test("an edit that renames a scheduled command is refused", async () => {
   expect(await call("drop", planned)).toBe(true);
 });
 
+test("the edit has left nothing of the old code in a package, a global or the environment", async () => {
+  expect(await call("settings")).toBe(",,");
+  expect(up.stderr).not.toContain("outside its realm");
+});
+
+test("a query that reads a module's variable is named, and no other function is", async () => {
+  await until("the query is named", async () => {
+    await call("remember", 1);
+    await call("last");
+    return up.stderr.includes("query last depends on a module's variable");
+  });
+  expect(up.stderr.match(/depends on/g)).toHaveLength(1);
+  await expectAllToRun("a");
+});
+
 test("a syntax error in an import is shown with its line, and the old code goes on", async () => {
   await edit("label.mjs", "\nexport const = 1;", "label.mjs:2");
   await expectAllToRun("a");
+});
+
+test("an edit that its rules refuse is shown with the cause", async () => {
+  const exported = 'defineService({ ...rules, rules: "0.6" })';
+  save("label.mjs", labelled("a"));
+  await edit("service.ts", serviceWith({ ...SECOND, exported, setting: "Date.now();" }), "uses the clock");
+  await edit("service.ts", serviceWith(SECOND), "the files have the code that is in force");
 });
 
 test("a replica that is killed during an edit runs the new code after its start", async () => {
@@ -196,6 +235,19 @@ test.runIf(IS_FULL_RUN)(
     await expectAllToRun("e");
   },
 );
+
+test("a gateway serves a query that a restart with edited code has added", async () => {
+  const gateway = await startGateway("--dir", directory, "--key", join(directory, "client.key"));
+  onTestFinished(async () => void (await gateway.command.interrupt()));
+  await untilReady(gateway);
+  await up.interrupt();
+  save(
+    "service.ts",
+    readFileSync(join(folder, "service.ts"), "utf8").replace("queries: {", "$& two: () => 2,"),
+  );
+  await start();
+  await until("the gateway has the query", async () => (await call("two", null, gateway.url)) === 2);
+});
 
 test.runIf(IS_FULL_RUN)("an edit of a constant that a key function reads rebuilds the index", async () => {
   await up.interrupt();
@@ -284,5 +336,18 @@ test.runIf(IS_FULL_RUN)(
     await up.interrupt();
     await start("--watch", "--accept-changed-results");
     expect(await call("add")).toEqual([count + 1, "new"]);
+  },
+);
+
+test.runIf(IS_FULL_RUN)(
+  "outside the realm, an edit gets new packages, and the terminal says what stays",
+  async () => {
+    const withTimer = (setting: string): string =>
+      `import settings from "settings"; ${setting}; setInterval(() => {}, 1e6).unref();
+    ${running("return settings.mode", 'label: "new"')}`;
+    await edit("service.ts", withTimer("settings.mode = 1"));
+    expect(await call("run")).toBe(1);
+    await edit("service.ts", withTimer(""), "globals and timers stay until a restart");
+    expect(await call("run")).toBeNull();
   },
 );

@@ -32,6 +32,7 @@ import { revertedDefinition } from "@destiny/core/service/versions/reverted-defi
 import { withVersion } from "@destiny/core/service/versions/version-tag";
 import type { Call } from "./call.ts";
 import type { Connection } from "./connection.ts";
+import { DEFINITION_SITES } from "./definition-sites.ts";
 import { DestinyError } from "./errors.ts";
 import type { CallOptions, Operation } from "./transport.ts";
 
@@ -127,6 +128,7 @@ function callableService(
   // Defined and not assigned: a function's own name is read-only.
   const service = Object.defineProperties(bind, Object.getOwnPropertyDescriptors(defined));
   definitions.set(service, definition);
+  DEFINITION_SITES.set(service, new Error("defined"));
   return service as never;
 }
 

@@ -6,6 +6,7 @@ import type { CollectionProgress } from "@destiny/core/service/background-work";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { AnyEvents } from "@destiny/core/service/event-kinds";
 import { originalOf } from "@destiny/core/service/original-error";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
 import { Connection } from "./connection.ts";
@@ -40,6 +41,12 @@ export interface TestOptions {
    * clients have no name.
    */
   readonly names?: Readonly<Record<string, readonly string[]>> | undefined;
+  /**
+   * Whether the service's file is loaded into a realm, as at a replica. A call that depends on a module's variable
+   * then rejects, and mocks and spies do not reach the service. If absent, true for a service with `rules: "0.6"`
+   * that the test imports.
+   */
+  readonly realm?: boolean | undefined;
 }
 
 export type { CollectionProgress };
@@ -118,7 +125,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   readonly events: TestEvent<Events>[];
 }
 
-const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true, names: true };
+const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true, names: true, realm: true };
 const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { steps: true };
 
 /**
@@ -179,16 +186,19 @@ function testedOn<Commands, Queries, Events, State>(
   };
 }
 
-function start(service: Pick<Service<unknown, unknown>, "create">, options: TestOptions): TestReplica {
+function start(service: ServiceVersion, options: TestOptions): TestReplica {
   if (typeof service?.create !== "function") {
     throw new DestinyError("BAD_ARGUMENT", "testService takes what defineService returns");
   }
   checkOptionNames(options, TEST_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
-  const { with: founding, now = Date.now() } = options;
+  const { with: founding, now = Date.now(), realm } = options;
+  if (realm !== undefined && typeof realm !== "boolean")
+    throw new DestinyError("BAD_ARGUMENT", "the option realm must be true or false");
   const time = checkMillis("the option now", now instanceof Date ? now.getTime() : now);
   try {
     if (founding !== undefined) checkFoundingValue(founding, "the option with");
-    return new TestReplica(service.create(), founding as Json | undefined, time, testNames(options.names));
+    const names = testNames(options.names);
+    return new TestReplica(service, { founding: founding as Json | undefined, now: time, names, realm });
   } catch (error) {
     throw withCause(error, error);
   }

@@ -26,7 +26,7 @@ export async function callRoute(
   context: RouteContext,
 ): Promise<Answer> {
   if (request.method !== "POST") throw methodNotAllowedError("POST");
-  const service = context.backend.service();
+  const service = await factsFor(name, context);
   const stated = statedVersionOf(request);
   const called = functionOf(service, name, stated);
   const query = queryOf(request, READ_PARAMETERS);
@@ -52,6 +52,8 @@ export async function callRoute(
       body: Buffer.concat([withoutVersion(outcome.result), NEWLINE]),
     };
   }
+  // An edit may have removed the function, or changed its kind.
+  if (outcome.code === OutcomeCode.Malformed) await context.backend.refreshService?.();
   switch (outcome.code) {
     case OutcomeCode.ServiceFailed:
       throw failureError(
@@ -69,6 +71,12 @@ export async function callRoute(
     default:
       throw httpErrorOfOutcome(outcome);
   }
+}
+
+/** An edit may have added a function that the known facts lack. */
+async function factsFor(name: string, { backend }: RouteContext): Promise<ServiceFacts> {
+  if (!backend.service().functions.some((each) => each.name === name)) await backend.refreshService?.();
+  return backend.service();
 }
 
 /**

@@ -51,6 +51,7 @@ async function otherRoute(request: IncomingMessage, path: string, context: Route
   if (path.startsWith(CALL_PREFIX)) return callRoute(request, keyOf(path, CALL_PREFIX), context);
   if (path.startsWith(`${RECEIPTS_PATH}/`))
     return receiptRoute(request, path.slice(RECEIPTS_PATH.length), context);
+  if (["/", "/call", OPENAPI_PATH].includes(path)) await backend.refreshService?.();
   if (path === OPENAPI_PATH) return answerIfRead(request, json(documentFor(request, backend)));
   refuseQuery(request);
   const answer = STATUS_HANDLERS.get(path);

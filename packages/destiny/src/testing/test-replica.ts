@@ -35,6 +35,7 @@ import { guardBy } from "@destiny/node/service/guard-rules";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
+import { TestedVersion } from "./tested-version.ts";
 import { unguardConsole } from "./unguarded-console.ts";
 
 // Now, because a test imports its service and the service's libraries next.
@@ -44,6 +45,14 @@ guardStoredFunctions();
 const RUNS_MAX = 100_000;
 /** After so many scheduled commands, `advance` compares the built-ins only once more, at its end. */
 const CHECKED_RUNS_MAX = 1_000;
+
+/** The checked options of `testService`. */
+export interface TestSetup {
+  readonly founding: Json | undefined;
+  readonly now: number;
+  readonly names: ClientNames;
+  readonly realm: boolean | undefined;
+}
 
 /** How a call has ended. */
 export interface Ended {
@@ -65,7 +74,8 @@ export class TestReplica {
   readonly events: ServiceEvent[] = [];
   readonly #runner: OperationRunner;
   readonly #founding: Json | undefined;
-  #service: Service;
+  readonly #realm: boolean | undefined;
+  #version: TestedVersion;
   readonly #schedule = new Schedule(entriesInMemory(), true);
   readonly #names = new Map<Digest, string>();
   /** The built-ins as they were before the running call. */
@@ -76,19 +86,26 @@ export class TestReplica {
   #thrown: unknown;
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
-  constructor(service: Service, founding: Json | undefined, now: number, names: ClientNames) {
+  constructor(version: ServiceVersion, { founding, now, names, realm }: TestSetup) {
     this.#now = now;
     this.#founding = founding;
-    this.#service = service;
+    this.#realm = realm;
+    this.#version = new TestedVersion(version, realm);
+    const service = this.#service;
     this.#guarded(() =>
       inScope("guarded service", () => service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding)),
     );
-    const guarded = (method: "apply" | "query") => (body: Uint8Array, invocation?: Invocation) =>
-      runGuarded(
-        invocation && withCheck(invocation, () => this.#builtIns?.refuseChanges()),
-        (own) => this.#service[method](body, own),
-        this.#names.get(invocation?.caller ?? ""),
-      );
+    const guarded = (method: "apply" | "query") => (body: Uint8Array, given?: Invocation) => {
+      const invocation = present(given, "the invocation of a new cluster");
+      const callerName = this.#names.get(invocation.caller);
+      const run = (inner: Invocation): Uint8Array =>
+        runGuarded(
+          withCheck(inner, () => this.#builtIns?.refuseChanges()),
+          (own) => this.#service[method](body, own),
+          callerName,
+        );
+      return this.#version.run({ method, body, invocation, callerName, time: this.#now, run });
+    };
     this.#runner = new OperationRunner({
       service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
       parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
@@ -105,6 +122,10 @@ export class TestReplica {
     });
   }
 
+  get #service(): Service {
+    return this.#version.service;
+  }
+
   get now(): number {
     return this.#now;
   }
@@ -115,16 +136,18 @@ export class TestReplica {
    */
   upgrade(next: ServiceVersion): void {
     const { id = null } = this.#service;
-    const line = lineOf(next);
-    const place = line.findIndex((each) => isSameService(each, id));
-    if (place < 0 || place === line.length - 1) {
+    const place = lineOf(next).findIndex((each) => isSameService(each, id));
+    if (place < 0 || place === lineOf(next).length - 1) {
       throw new ConfigurationError(
         `${describeService(next)} does not follow ${describeService(id)}: name that version as previous`,
       );
     }
-    const service = next.create();
+    const version = new TestedVersion(next, this.#realm);
+    const { service } = version;
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
+    const { line, converters } = version.evaluate();
     const running = new Convertible(this.#service, line.slice(place), NEWEST_FEATURE_LEVEL);
+    running.follow(line.slice(place), converters);
     const calls = new CallUpgrade(line.slice(place), { featureLevel: NEWEST_FEATURE_LEVEL }, this.#schedule);
     this.#thrown = undefined;
     const failure = calls.run(() =>
@@ -137,12 +160,12 @@ export class TestReplica {
     );
     if (failure !== null) throw withOriginal(new ConfigurationError(failure), this.#thrown);
     service.state.load(pagesOf(running.service.state));
-    this.#service = service;
+    this.#version = version;
   }
 
   /** Runs a function on the present state. Conversions of entries and `restore` need the guard. */
   read<Result>(run: (view: StateView) => Result): Result {
-    const { view } = this.#service.state;
+    const { view } = this.#version.readableState();
     if (view === undefined) throw new Error("only a state that defineService has made can be read");
     return this.#guarded(() => runGuarded(undefined, () => run(view())));
   }
@@ -228,6 +251,7 @@ export class TestReplica {
     const origin = digestOf(encodeUtf8(`operation ${seq}`));
     const occasion = { caller, origin, isScheduled, seq, entry: 0, time: this.#now };
     const outcome = this.#runner.runOne(operation, occasion, 0) ?? undefined;
+    this.#version.refuseDependence();
     return { outcome: present(outcome, "a test always has a time"), error: this.#thrown };
   }
 }
@@ -254,6 +278,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     clientName: inner.clientName,
     isScheduled: inner.isScheduled,
     featureLevel: inner.featureLevel,
+    isOrdered: inner.isOrdered,
     id: () => inner.id(),
     seed: () => inner.seed(),
     now: () => inner.now(),

@@ -80,6 +80,8 @@ export interface GatewayBackend extends StatusBackend {
   readonly reads: Reads;
   /** Throws an `HttpError` while `destiny gateway` has not reached the cluster. */
   service(): ServiceFacts;
+  /** Present if the result of `service` may be out of date. Never rejects. */
+  refreshService?(): Promise<void>;
   readonly events: GatewayEvents;
   /** The responses that stream events. */
   readonly streams: EventStreams;

@@ -30,6 +30,7 @@ export class ClusterWatch {
   #facts: ServiceFacts | undefined;
   #epoch = new AbortController();
   #probe: Promise<Error | undefined> | undefined;
+  #refresh: Promise<void> | undefined;
   /** The last error of a probe, or of a question for the facts. */
   #trouble: Error | undefined;
 
@@ -50,6 +51,22 @@ export class ClusterWatch {
     if (this.#trouble instanceof RefusedError) throw this.#trouble;
     const message = `The gateway waits for the cluster, and has executed nothing: ${this.#trouble?.message ?? "no answer yet"}.`;
     throw new HttpError(503, "starting", message, { "Retry-After": "1" });
+  };
+
+  /**
+   * Asks for a service's facts again, at most once a second, because replicas may have restarted with edited
+   * code in the same epoch. The known facts stay if the cluster does not answer soon.
+   */
+  readonly refresh = async (): Promise<void> => {
+    if (this.#facts?.kind !== "functions") return;
+    const { signal } = this.#epoch;
+    this.#refresh ??= this.#askFacts(signal, PROBE_MILLIS).then((found) => {
+      if (!(signal.aborted || found instanceof Error)) this.#facts = found;
+      setTimeout(() => {
+        this.#refresh = undefined;
+      }, REUSE_MILLIS).unref();
+    });
+    await this.#refresh;
   };
 
   /** Asks for the facts of the client's epoch until the cluster answers. */
@@ -88,10 +105,10 @@ export class ClusterWatch {
     }
   }
 
-  async #askFacts(signal: AbortSignal): Promise<ServiceFacts | Error> {
+  async #askFacts(signal: AbortSignal, millis = FACTS_MILLIS): Promise<ServiceFacts | Error> {
     const late = new AbortController();
     const reason = "too few replicas describe the service alike: check that they run the same program";
-    const timer = setTimeout(() => late.abort(new Error(reason)), FACTS_MILLIS);
+    const timer = setTimeout(() => late.abort(new Error(reason)), millis);
     try {
       return await askFacts(this.#client, this.#program, AbortSignal.any([signal, late.signal]));
     } catch (error) {

@@ -4,7 +4,6 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
-import { installDeterminismGuard } from "../service/determinism-guard.ts";
 import { prepareForProgram } from "../service/guard-process.ts";
 import { loadService } from "../service/loading/load-service.ts";
 import { modulesOf } from "../service/program-files.ts";
@@ -38,10 +37,11 @@ async function runProgram(program: string): Promise<never> {
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);
   process.argv = [runtime, program, ...args];
   const { config, edits } = parseArgs({ args, options: OPTIONS, strict: false }).values;
-  if (typeof config === "string")
-    prepareForProgram(modulesOf(program), present(readEpochs(resolve(config)).at(-1), "the genesis"));
-  if (typeof edits === "string") installDeterminismGuard();
-  if (typeof edits === "string") return editedReplicaProgram(edits);
+  if (typeof config === "string") {
+    const epoch = present(readEpochs(resolve(config)).at(-1), "the genesis");
+    if (typeof edits === "string") return editedReplicaProgram(edits, epoch);
+    prepareForProgram(modulesOf(program), epoch);
+  }
   return replicaProgram({ service: await loadService(program) });
 }
 

@@ -8,7 +8,7 @@ import { surviveHangups } from "@destiny/system/process/hangup";
 import { Countdown } from "@destiny/system/time/running-time";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
-import { parametersOf } from "../genesis/genesis.ts";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
 import { EditedPrograms, type EditQuestion } from "../service/edited-programs.ts";
@@ -80,10 +80,10 @@ export function interceptReplicaProgram(known?: Program): Promise<Program> {
  * As {@link replicaProgram}, for a replica of `destiny up --watch`. The service comes from the file of edits,
  * which is read again whenever the parent process asks. Throws {@link ConfigurationError}.
  */
-export async function editedReplicaProgram(editsFile: string): Promise<never> {
+export async function editedReplicaProgram(editsFile: string, epoch: Genesis): Promise<never> {
   if (process.send === undefined) throw new ConfigurationError("only destiny up --watch can give --edits");
   const edits = new EditedPrograms(editsFile, () => interceptReplicaProgram());
-  const service = edits.programOf({ programDigest: await edits.load() });
+  const service = edits.programOf({ programDigest: await edits.load(epoch) });
   process.on("message", (message: { edit?: EditQuestion }) => {
     if (message.edit !== undefined) void edits.answer(message.edit).then((edit) => tellParent({ edit }));
   });

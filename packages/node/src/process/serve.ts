@@ -18,9 +18,11 @@ import { hostLog, type Log } from "../observability/logger.ts";
 import { createMetrics } from "../observability/metrics.ts";
 import type { NodeAddresses } from "../observability/status-report.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
+import { reportDependences } from "../service/dependence/report-dependences.ts";
 import type { EditedPrograms } from "../service/edited-programs.ts";
+import { RealmService } from "../service/realm/realm-service.ts";
 import { ServiceLog } from "../service/service-log.ts";
-import { ServiceVersions } from "../service/service-versions.ts";
+import { ServiceVersions, type ServiceVersionsOptions } from "../service/service-versions.ts";
 import { MovingListener, openStatusListener } from "./listeners.ts";
 import { OwnGateway } from "./own-gateway.ts";
 import { OwnStatus } from "./own-status.ts";
@@ -84,12 +86,18 @@ export async function serve(
     options.log,
     parent === null ? undefined : (report) => tellParent({ report }),
   );
+  const watch: ServiceVersionsOptions["watch"] = (service, inner) =>
+    watched.watch(
+      isDevelopment === true && inner instanceof RealmService
+        ? reportDependences(service, inner, (report) => tellParent({ report }))
+        : service,
+    );
   const parts = new StopList();
   parts.onStop(() => watched.close());
   parts.onStop(async () => serviceLog.close());
   try {
     const serving = await serveWith(configuration, log, {
-      services: new ServiceVersions(program, { ...options, watch: (service) => watched.watch(service) }),
+      services: new ServiceVersions(program, { ...options, watch }),
       ...ties,
       serviceLog,
       onExecuting: (delivery) => {

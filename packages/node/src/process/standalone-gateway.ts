@@ -229,6 +229,7 @@ export class StandaloneGateway {
         isStore: () => this.#watch.facts?.kind === "store",
       }),
       service: this.#watch.service,
+      refreshService: this.#watch.refresh,
       events: gatewayEvents(client, cluster),
       streams: new EventStreams({
         streamsMax: requestsMax,

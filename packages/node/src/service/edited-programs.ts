@@ -1,19 +1,18 @@
-import { setTimeout } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { ServiceId } from "@destiny/core/service/service";
+import type { Converters } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Program } from "../configuration/program.ts";
-import type { Genesis } from "../genesis/genesis.ts";
-import { readEdits, type SavedCode } from "./edits-file.ts";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+import { type EditedCode, loadCode, useEnvironment } from "./edited-code.ts";
+import { readEdits } from "./edits-file.ts";
 import { describeError } from "./error-description.ts";
-import { importCopy } from "./loading/import-copy.ts";
-import { definitionsIn } from "./loading/load-service.ts";
-import { loadTypeScript } from "./loading/load-typescript.ts";
+import { useFeatureLevel } from "./guard-process.ts";
+import { flawOfPlace } from "./placed-service.ts";
+import { inRealm } from "./realm/placement.ts";
 import { ServiceEdit } from "./service-edit.ts";
 
-/** How long a module that exports no service has, after it is loaded, to call `serve`. */
-const SERVE_MILLIS = 2_000;
 /** A running replica has frozen built-ins, unlike the process that has loaded the edit on trial. */
 const RESTART = "\nA module that changes built-ins can be loaded only by a restart of destiny up.";
 
@@ -33,8 +32,9 @@ export type EditAnswer = { readonly digest: string } & (
 export class EditedPrograms {
   readonly #path: string;
   readonly #served: () => Promise<Program>;
-  readonly #programs = new Map<string | undefined, { digest: string; program: ServiceVersion }>();
+  readonly #programs = new Map<string | undefined, EditedCode>();
   readonly #failures = new Map<string | undefined, string>();
+  readonly #environment = { ...process.env };
 
   /** `path` is the file of edits. `served` resolves when a program next calls `serve`. */
   constructor(path: string, served: () => Promise<Program>) {
@@ -43,15 +43,16 @@ export class EditedPrograms {
   }
 
   /** Loads the codes in the file that are not loaded yet. Returns the digest that names the first code. */
-  async load(): Promise<string | undefined> {
+  async load(epoch: Genesis): Promise<string | undefined> {
     const { program: file, codes } = readEdits(this.#path);
     const isLate = this.#programs.size > 0;
-    if (/\.[cm]?ts$/i.test(file)) loadTypeScript();
+    if (!isLate) useFeatureLevel(parametersOf(epoch));
     for (const code of codes) {
       const { named, digest } = code;
       const known = [...this.#programs.values()].find((each) => each.digest === digest);
+      const options = { file, epoch, served: this.#served, isFirst: this.#programs.size === 0 };
       try {
-        this.#programs.set(named, known ?? { digest, program: await this.#import(code, file) });
+        this.#programs.set(named, known ?? (await loadCode(code, options)));
       } catch (error) {
         this.#failures.set(
           named,
@@ -72,33 +73,48 @@ export class EditedPrograms {
     );
   }
 
+  /** As {@link programOf}, for an epoch that begins to run. */
+  open(epoch: Genesis): ServiceVersion {
+    if (this.#programs.get(epoch.programDigest)?.leftovers === undefined) useEnvironment(this.#environment);
+    return this.programOf(epoch);
+  }
+
   /** The edit that leads from one epoch to the next. Throws if there can be none. */
   between(epoch: Genesis, next: Pick<Genesis, "programDigest">): ServiceEdit {
-    return new ServiceEdit(this.programOf(epoch), this.programOf(next), epoch);
+    const flaw = flawOfPlace(this.programOf(next), epoch);
+    if (flaw !== null) throw new ConfigurationError(flaw);
+    const environment = { ...process.env };
+    const [running, edited] = [unused(this.programOf(epoch), epoch), unused(this.programOf(next), epoch)];
+    useEnvironment(environment);
+    return new ServiceEdit(running.version, edited.version, epoch, edited.converters);
   }
 
   /** Loads and checks an edit. Never rejects. */
   async answer({ digest, epoch }: EditQuestion): Promise<EditAnswer> {
     try {
-      await this.load();
+      await this.load(epoch);
       const next = { programDigest: digest };
       const { name, version } = this.programOf(next);
-      return { digest, service: { name, version }, notes: this.between(epoch, next).notes };
+      const { notes } = this.between(epoch, next);
+      const leftovers = this.#programs.get(digest)?.leftovers;
+      if (leftovers !== undefined)
+        notes.push(`the service runs outside its realm, so the old code's ${leftovers} stay until a restart`);
+      return { digest, service: { name, version }, notes };
     } catch (error) {
       return { digest, failure: failureOf(error) };
     }
   }
+}
 
-  async #import({ modules }: SavedCode, file: string): Promise<ServiceVersion> {
-    const served = this.#served().then((program) => ({ default: program }));
-    const exported = definitionsIn(await importCopy(modules, file, served));
-    const [found, another] =
-      exported.length > 0
-        ? exported
-        : definitionsIn(await Promise.race([served, setTimeout(SERVE_MILLIS, {})]));
-    if (found !== undefined && another === undefined) return found;
-    throw new ConfigurationError(`${file} must export what defineService returns as default`);
-  }
+/** The program from a new evaluation, if it runs in the realm. Replicas try an edit different numbers of times. */
+function unused(
+  program: ServiceVersion,
+  epoch: Genesis,
+): { version: ServiceVersion; converters?: Converters } {
+  const placed = inRealm(program, epoch);
+  if (typeof placed !== "object") return { version: program };
+  const version = present(placed.program.evaluate(placed.rules).line[placed.place], "the newest version");
+  return { version, converters: placed.program.realm.inside };
 }
 
 function failureOf(error: unknown): string {

@@ -15,6 +15,8 @@ export interface SavedCode {
   readonly named: string | undefined;
   /** The modules outside installed packages, the entry first. */
   readonly modules: readonly ProgramModule[];
+  /** The same with the modules of packages. Absent in a file of version 0.5.0. */
+  readonly allModules?: readonly ProgramModule[];
 }
 
 /** The file from which the replicas of `destiny up --watch` load their service. */

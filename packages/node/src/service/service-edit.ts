@@ -4,7 +4,7 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import type { PagedState } from "@destiny/core/service/service";
 import { joinPages } from "@destiny/core/service/snapshot-pages";
 import { rulesIn, type StoredForm } from "@destiny/core/service/versions/conversion";
-import { type Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
+import { type Converters, type Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isSameService } from "../configuration/program.ts";
@@ -31,9 +31,10 @@ export class ServiceEdit {
   readonly #epoch: Genesis;
   readonly #running: ServiceVersion;
   readonly #edited: ServiceVersion;
+  readonly #converters: Converters | undefined;
 
   /** Throws if the edited program cannot follow the one that runs `epoch`. */
-  constructor(program: ServiceVersion, edited: ServiceVersion, epoch: Genesis) {
+  constructor(program: ServiceVersion, edited: ServiceVersion, epoch: Genesis, converters?: Converters) {
     const isInForce = (each: ServiceVersion): boolean => isSameService(each, epoch.service ?? null);
     const running = present(lineOf(program).find(isInForce), "the version in force");
     checkFollows(running, edited);
@@ -41,6 +42,7 @@ export class ServiceEdit {
     this.#epoch = epoch;
     this.#running = running;
     this.#edited = edited;
+    this.#converters = converters;
     this.#isUpgrade = !isInForce(edited);
     const line = lineOf(edited);
     this.#line = this.#isUpgrade ? line.slice(line.findIndex(isInForce)) : this.#lineWithinVersion(epoch);
@@ -67,7 +69,7 @@ export class ServiceEdit {
   }
 
   #convert(data: Convertible, run: typeof runConversion): string | null {
-    data.follow(this.#line);
+    data.follow(this.#line, this.#converters);
     if (this.#line.length === 1) return null;
     return run(data, this.#edited.version);
   }

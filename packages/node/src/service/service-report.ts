@@ -11,6 +11,8 @@ export interface ServiceReport {
   readonly output?: string | undefined;
   /** The error's text and stack. */
   readonly error?: string | undefined;
+  /** How the function depends on a module's variable. */
+  readonly dependence?: string | undefined;
   /** Whether a caller has got the error's text. */
   readonly isTold?: boolean | undefined;
 }

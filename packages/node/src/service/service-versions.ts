@@ -54,8 +54,8 @@ export interface ServiceVersionsOptions {
   readonly directory?: string | undefined;
   /** Under `destiny up --watch`: each epoch has a program of its own, and `code` has no effect. */
   readonly edits?: EditedPrograms | undefined;
-  /** Wraps each service that has code of a user, as `WatchedService` does. */
-  readonly watch?: ((service: Service) => Service) | undefined;
+  /** Wraps each service that has code of a user, as `WatchedService` does. `inner` is that service without wrappers. */
+  readonly watch?: ((service: Service, inner: Service) => Service) | undefined;
 }
 
 /** The service of the epoch that was opened last. */
@@ -137,7 +137,7 @@ export class ServiceVersions {
    */
   open(genesis: Genesis): Service {
     const { log, watch } = this.#options;
-    this.#program = this.#options.edits?.programOf(genesis) ?? this.#program;
+    this.#program = this.#options.edits?.open(genesis) ?? this.#program;
     this.#ids = versionsOf(this.#program);
     const place = this.#versionIndexOf(genesis);
     if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
@@ -160,7 +160,7 @@ export class ServiceVersions {
         onCaught: uses.noteCaught,
         isInRealm: made instanceof RealmService,
       });
-      service = watch?.(guarded) ?? guarded;
+      service = watch?.(guarded, made) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
       const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
       service = this.#indexes?.wrap(service, mayRefuse) ?? service;

@@ -24,7 +24,7 @@ export class SourceFiles {
   readonly #entry: string;
   /** The watched paths, each with its stamp from before the last reading. */
   #stamps = new Map<string, string>();
-  /** The modules of installed packages, as they were first read. A replica loads each only once. */
+  /** The modules of installed packages, as they were first read. A prepared child has loaded them. */
   readonly #packages = new Map<string, string>();
   #realEntry: string;
   /** The names of the packages that the program imported when it last loaded. */
@@ -119,7 +119,7 @@ export class SourceFiles {
       .flatMap(([key, path]) => (this.#isOwn(path) ? [] : key));
     this.#imported = ["destiny", ...new Set(imports.flatMap((key) => PACKAGE_IMPORT.exec(key)?.[1] ?? []))];
     const digest = digestOfModules(all);
-    return { digest, named: digest, modules };
+    return { digest, named: digest, modules, allModules: all };
   }
 
   /** Watches these paths from now on. A new one counts as changed if it was written since `began`. */

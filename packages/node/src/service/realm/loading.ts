@@ -1,6 +1,7 @@
 // What a module finds outside a call. A program is evaluated at every checkpoint and by every replica, so each evaluation must
 // find the same.
 import { agreedRandom } from "@destiny/core/service/agreed-random";
+import type { ServiceId } from "@destiny/core/service/service";
 import { isCalledFrom, OWN_FILE } from "../call-sites.ts";
 
 /** How one evaluation of a program goes. */
@@ -10,6 +11,8 @@ export interface Loading {
   readonly allowsEnvironment: boolean;
   /** What the program's first evaluation has read of the machine. */
   readonly readings: Map<string, unknown>;
+  /** The services that the modules have defined. */
+  readonly defined: ServiceId[];
   /** The first action that cannot be repeated. It counts even if a module catches the error. */
   refusal?: Error;
   /** What the program has passed to `serve`. */

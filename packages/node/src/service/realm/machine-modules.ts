@@ -56,14 +56,27 @@ export function processObject(): Members {
   });
 }
 
+let isMuted = false;
+
+/** Runs code of a realm, and drops what that code prints. */
+export function withoutOutput(run: () => void): void {
+  isMuted = true;
+  try {
+    run();
+  } finally {
+    isMuted = false;
+  }
+}
+
 /** The console or a stream, without the output that the program's first run has printed already. */
 export function quietWhileLoading(output: object): object {
   const get = (_: object, key: PropertyKey): unknown => {
     const member: unknown = Reflect.get(output, key);
     if (typeof member !== "function" || !(key === "write" || (output === console && key !== "Console")))
       return member;
+    const quietResult = key === "write" ? true : undefined;
     return (...args: unknown[]) =>
-      currentLoading() !== undefined || Reflect.get(output, key).apply(output, args);
+      isMuted || currentLoading() !== undefined ? quietResult : Reflect.get(output, key).apply(output, args);
   };
   return new Proxy(output, { get });
 }

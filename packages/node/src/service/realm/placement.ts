@@ -1,7 +1,7 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins as in the released versions.
 
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { rulesInForce } from "@destiny/core/service/service-rules";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { rulesInForce, type ServiceRules } from "@destiny/core/service/service-rules";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, isSameService, type Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
@@ -45,11 +45,26 @@ export function fitsRealm(source: ModuleSource, epoch: Genesis): boolean {
   );
 }
 
+/** The newest version of a program that {@link fitsRealm}, for a process that does not import the program. */
+export function loadInRealm(source: ModuleSource, epoch: Genesis): ServiceVersion | undefined {
+  const found = fitsRealm(source, epoch) ? compile(source) : "";
+  return typeof found === "string" ? undefined : found.line.at(-1);
+}
+
+/** As {@link inRealm} in a new cluster, for a version that the modules define and need not export. */
+export function placeTested(source: ModuleSource, version: ServiceVersion): RealmVersion | string {
+  compile(source, version);
+  return place(source, version);
+}
+
+/** The rules of a version in an epoch, or in a new cluster. */
+function rulesFor({ rules }: ServiceVersion, epoch: Genesis | undefined): ServiceRules {
+  return rulesInForce(epoch ? parametersOf(epoch) : { featureLevel: NEWEST_FEATURE_LEVEL }, rules);
+}
+
 /** Whether a version's rules forbid it to run outside the realm. */
-export function needsRealm(version: ServiceVersion, epoch: Genesis): boolean {
-  return (
-    rulesInForce(parametersOf(epoch), version.rules).strictLoading && lastingResourceOf(version) === undefined
-  );
+export function needsRealm(version: ServiceVersion, epoch?: Genesis): boolean {
+  return rulesFor(version, epoch).strictLoading && lastingResourceOf(version) === undefined;
 }
 
 /** Each evaluation would leave its files, processes or sockets open. */
@@ -57,7 +72,7 @@ function lastingResourceOf({ allow }: ServiceVersion): string | undefined {
   return allow?.find((resource) => resource !== "environment");
 }
 
-function place(source: ModuleSource, version: ServiceVersion, epoch: Genesis): RealmVersion | string {
+function place(source: ModuleSource, version: ServiceVersion, epoch?: Genesis): RealmVersion | string {
   const allowed = lastingResourceOf(version);
   if (allowed !== undefined) return `its definition allows ${allowed}`;
   const found = compile(source);
@@ -65,7 +80,7 @@ function place(source: ModuleSource, version: ServiceVersion, epoch: Genesis): R
   const place = found.line.findIndex((each) => isSameService(each, version));
   if (place < 0) return "it defines other versions each time that it loads";
   const { program } = found;
-  const { guardedResources, strictLoading } = rulesInForce(parametersOf(epoch), version.rules);
+  const { guardedResources, strictLoading } = rulesFor(version, epoch);
   if (!guardedResources && program.hasMachineModule)
     return "it imports a module of Node that reaches the machine, which its rules let commands use";
   if (!strictLoading) return { program, place, rules: LENIENT };
@@ -92,11 +107,11 @@ function causeOf(error: unknown): string {
     .join(" ");
 }
 
-function compile(source: ModuleSource): Compiled | string {
+function compile(source: ModuleSource, wanted?: ServiceVersion): Compiled | string {
   let found = compiled.get(source);
   if (found !== undefined) return found;
   try {
-    const program = new RealmProgram(source());
+    const program = new RealmProgram(source(), wanted);
     found = { program, line: program.evaluate(LENIENT).line, refusals: new Map() };
   } catch (error) {
     found = causeOf(error);

@@ -1,6 +1,7 @@
 import { promiseHooks } from "node:v8";
+import type { ServiceId } from "@destiny/core/service/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
-import { isDefinition } from "../../configuration/program.ts";
+import { isDefinition, isSameService } from "../../configuration/program.ts";
 import { inScope } from "../built-ins/command-scope.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
@@ -30,10 +31,12 @@ export class RealmProgram {
   /** Whether the program imports a module of Node that reaches the machine. */
   readonly hasMachineModule: boolean;
   readonly #graph: ModuleGraph;
+  readonly #wanted: ServiceId | undefined;
   readonly #readings = new Map<string, unknown>();
 
-  /** Throws, with the cause, for a program that cannot run in a realm. */
-  constructor(modules: readonly ProgramModule[]) {
+  /** Throws, with the cause, for a program that cannot run in a realm. A test names the `wanted` service. */
+  constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
+    this.#wanted = wanted;
     this.#graph = new ModuleGraph(modules);
     // Outside strict mode, a change to a frozen built-in would be lost without an error.
     const trial = new Realm(true);
@@ -51,12 +54,20 @@ export class RealmProgram {
     return withOwnPromises(this.realm, () => this.#evaluateIn(this.realm, rules));
   }
 
+  #serviceOf(exports: Record<string, unknown>, { defined, served }: Loading): unknown {
+    const wanted = this.#wanted;
+    const found = wanted ? defined.filter((each) => isSameService(each, wanted)) : definitionsIn(exports);
+    if (found.length > 1 && served === undefined)
+      throw new Error(`the program has several services${wanted ? " of this name and version" : ""}`);
+    return found[0];
+  }
+
   #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
     const instances = new ModuleInstances(this.#graph, realm);
-    const loading: Loading = { ...rules, readings: this.#readings };
+    const loading: Loading = { ...rules, readings: this.#readings, defined: [] };
     const load = (): unknown => {
       try {
-        return definitionsIn(instances.import(this.#graph.entry))[0];
+        return this.#serviceOf(instances.import(this.#graph.entry), loading);
       } catch (error) {
         if (error instanceof StillWaiting && loading.served !== undefined) return undefined;
         throw error;

@@ -3,6 +3,7 @@ import type { BackgroundWork } from "@destiny/core/service/background-work";
 import type { Invocation } from "@destiny/core/service/invocation";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
 import type { ServiceDescription } from "@destiny/core/service/service-description";
+import type { ServiceLevels } from "@destiny/core/service/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { describeError } from "../error-description.ts";
@@ -28,6 +29,10 @@ export class RealmService implements Service {
   readonly allow: Service["allow"];
   readonly rules: Service["rules"];
   readonly state: PagedState;
+  /** How many checkpoints the replica has taken or continued from. */
+  checkpoints = 0;
+  /** What `setFeatureLevel` has been told. */
+  levels: ServiceLevels = {};
   readonly #version: RealmVersion;
   /** Holds the state, and takes its functions from one evaluation at a time. */
   readonly #inner: Service;
@@ -43,6 +48,10 @@ export class RealmService implements Service {
     this.allow = this.#inner.allow;
     this.rules = this.#inner.rules;
     this.state = this.#wrapState(this.#inner.state);
+  }
+
+  get version(): RealmVersion {
+    return this.#version;
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
@@ -85,13 +94,17 @@ export class RealmService implements Service {
   }
 
   #wrapState(state: PagedState): PagedState {
-    const { background } = state;
+    const { background, setFeatureLevel } = state;
     const own: Partial<PagedState> = {
       onCheckpoint: () => {
+        this.checkpoints += 1;
         this.#evaluations = {};
       },
       load: this.#local(state.load.bind(state)),
-      setFeatureLevel: this.#local(present(state.setFeatureLevel, "the state of a defined service")),
+      setFeatureLevel: (featureLevel, founding, continues, serviceLevel) => {
+        this.levels = { featureLevel, serviceLevel };
+        this.#run("local", () => setFeatureLevel?.(featureLevel, founding, continues, serviceLevel));
+      },
       view: this.#local(present(state.view, "the state of a defined service")),
       background: background && this.#wrapBackground(background),
     };

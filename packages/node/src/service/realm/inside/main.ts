@@ -25,6 +25,7 @@ const definitions = new WeakMap<object, AnyDefinition>();
 function define(definition: AnyDefinition, sameAs?: Contract): ServiceVersion {
   const service = buildService(definition, sameAs);
   definitions.set(service, definition);
+  currentLoading()?.defined.push(service);
   return service;
 }
 

@@ -1,0 +1,36 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { describeService } from "@destiny/node/configuration/program";
+import { type ProgramModule, traceProgram } from "@destiny/node/service/loading/program-trace";
+import { needsRealm, placeTested } from "@destiny/node/service/realm/placement";
+import type { RealmVersion } from "@destiny/node/service/realm/realm-service";
+import { fileOf } from "./service-file.ts";
+
+/** A trace costs a process, so all tests share its result. */
+const traces = new Map<string, ProgramModule[]>();
+const places = new WeakMap<ServiceVersion, RealmVersion | string>();
+
+/**
+ * The counterpart in the realm of a service that a test has imported; undefined if the test's own object is to run.
+ * `realm` is the test's option. Throws a `ConfigurationError` if the service should run in the realm and cannot.
+ */
+export function placeForTest(version: ServiceVersion, realm: boolean | undefined): RealmVersion | undefined {
+  // Tests of earlier rules may rely on spies and mocks, which do not reach the realm.
+  if (!(realm ?? (needsRealm(version) && fileOf(version) !== undefined))) return undefined;
+  const place = places.get(version) ?? placeTested(() => modulesOf(version), version);
+  places.set(version, place);
+  if (typeof place !== "string") return place;
+  throw new ConfigurationError(
+    `${describeService(version)} cannot run in a realm, because ${place}. ` +
+      "The option realm: false tests it with the test's own modules",
+  );
+}
+
+function modulesOf(version: ServiceVersion): ProgramModule[] {
+  const file = fileOf(version);
+  if (file === undefined)
+    throw new Error("it is not defined at the top level of a module that the test imports");
+  const modules = traces.get(file) ?? traceProgram(file);
+  traces.set(file, modules);
+  return modules;
+}

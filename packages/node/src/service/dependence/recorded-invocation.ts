@@ -1,0 +1,76 @@
+import type { Invocation } from "@destiny/core/service/invocation";
+import { toHex } from "@destiny/core/wire/hex";
+
+/** The id and the seed of a query outside the order, which has none. */
+const NO_DIGEST = "\0".repeat(32);
+
+/** What a run has asked its replica to do, as texts. */
+export class Requests {
+  readonly events: string[] = [];
+  readonly schedule: string[] = [];
+}
+
+/** Records what a replica answers to a call, so that the call can run again without the replica. */
+export class RecordedInvocation {
+  /** For the real run. */
+  readonly invocation: Invocation;
+  readonly requests: Requests = new Requests();
+  /** Whether the replica has refused, postponed or discarded the run, which no further run would reproduce. */
+  isInterrupted = false;
+  readonly #inner: Invocation;
+  readonly #scheduleAnswers: unknown[] = [];
+  #time: number;
+
+  /** A further run gets `time` if the real run has not read the clock. Asking the replica might postpone the call. */
+  constructor(inner: Invocation, time: number) {
+    this.#inner = inner;
+    this.#time = time;
+    this.invocation = new Proxy(inner, {
+      get: (_, name) => {
+        const member: unknown = Reflect.get(inner, name);
+        if (typeof member !== "function") return member;
+        return (...args: unknown[]) => this.#record(name, args, () => member.apply(inner, args));
+      },
+    });
+  }
+
+  /** An invocation with the recorded answers, which only adds to `requests`. */
+  replay(requests: Requests): Invocation {
+    const inner = this.#inner;
+    const { caller, clientName, isScheduled, isOrdered, restoreMark, featureLevel } = inner;
+    const answer = (...args: unknown[]): unknown =>
+      this.#scheduleAnswers[requests.schedule.push(textOf(args)) - 1];
+    return {
+      ...{ caller, clientName, isScheduled, isOrdered, restoreMark, featureLevel },
+      id: () => (isOrdered === true ? inner.id() : NO_DIGEST),
+      seed: () => (isOrdered === true ? inner.seed() : NO_DIGEST),
+      now: () => this.#time,
+      emit: (event) => void requests.events.push(textOf([event])),
+      schedule: (at, command) => Number(answer(at, command) ?? 1),
+      cancel: (number) => answer(number) === true,
+      check: () => undefined,
+    };
+  }
+
+  #record(name: PropertyKey, args: unknown[], call: () => unknown): unknown {
+    let answer: unknown;
+    try {
+      answer = call();
+    } catch (error) {
+      this.isInterrupted = true;
+      throw error;
+    }
+    if (name === "now") this.#time = answer as number;
+    else if (name === "repeat") this.isInterrupted = true;
+    else if (name === "emit") this.requests.events.push(textOf(args));
+    else if (name === "schedule" || name === "cancel") {
+      this.requests.schedule.push(textOf(args));
+      this.#scheduleAnswers.push(answer);
+    }
+    return answer;
+  }
+}
+
+function textOf(args: readonly unknown[]): string {
+  return JSON.stringify(args, (_, value) => (ArrayBuffer.isView(value) ? toHex(value as Uint8Array) : value));
+}
