@@ -11,6 +11,7 @@ import { destiny } from "./support/command.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const PROGRAM = `import { defineService } from "destiny";
+import packageMode from "./node_modules/mode.mjs";
 let isChecked = false;
 const format = (cents) => { try { return cents.toLocaleString("en"); } catch { return String(cents); } };
 const members = {
@@ -20,6 +21,7 @@ const members = {
     bill: ({ fees }) => [format(1200), process.env.BILLING_FEE ?? 5, typeof fees.valueOf],
     find: ({ fees }, key) => [typeof fees[decodeURI(key)], fees.constructor === Object],
     checkOnce() { if (!isChecked) { isChecked = true; format(0); } },
+    packageMode,
     mode: () => process.env.NODE_ENV,
   },
 };
@@ -43,6 +45,7 @@ async function raised() {
   );
   const program = join(folder, "billing.mjs");
   writeFileSync(program, PROGRAM);
+  writeFileSync(join(folder, "node_modules/mode.mjs"), "export default () => process.env.NODE_ENV;");
   const { v1, default: v2 } = await import(pathToFileURL(program).href);
   const service = { name: "billing", version: "1" };
   const cluster = await TestCluster.start({
@@ -68,6 +71,7 @@ test("a raise changes no result, and the next version gets the rules that it nam
   expect(await v2(db).find("%63onstructor")).toEqual(["undefined", true]);
   await expect(v2(db).checkOnce()).rejects.toThrow("toLocaleString() cannot be used");
   await expect(v2(db).mode()).rejects.toThrow("NODE_ENV cannot be used");
+  expect(await v2(db).packageMode()).toBe("production");
 });
 
 test.runIf(IS_FULL_RUN)(

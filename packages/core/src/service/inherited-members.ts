@@ -22,11 +22,13 @@ const READ = /^(?:\??\.\s*)?(?:([\w$]+)|\[\s*["'`](\w+)["'`]\s*\])/;
 /** What precedes the place in `"name" in object`, and in `{ name: alias } = object`. */
 const BEFORE_IN = /["'`](\w+)["'`]\s*$/;
 const BEFORE_ALIAS = /[{,]\s*(\w+)\s*:\s*$/;
+const END_OF_KEY = /(?:[^[\];]|\[[^[\];]*\])*\][\s)]*/.source;
+const UPDATE = /(?:\+\+|--|(?:[-+*/%&|^?]+|<<|>>+)=)/.source;
 /**
  * The reads in `table[key] += 1` and `{ [key]: value } = table` have no place of their own. V8 reports the place
- * before, which in `table[id.toString()] += 1` spells a name.
+ * before, which spells a name in `table[id.toString()] += 1` and in `cars.constructor[key] += 1`.
  */
-const IN_COMPUTED_KEY = /^(?:\s*\[|(?:[^[\];]|\[[^[\];]*\])*\][\s)]*(?::|\+\+|--|(?:[-+*/%&|^?]+|<<|>>+)=))/;
+const BEFORE_COMPUTED_READ = new RegExp(`^(?:(?:[\\s()]*\\[)?${END_OF_KEY}${UPDATE}|${END_OF_KEY}:)`);
 
 /** Gives an inherited member to code that spells its name, and never to a computed key. */
 export class SpelledMembers implements InheritedMembers {
@@ -50,7 +52,7 @@ export class SpelledMembers implements InheritedMembers {
 function spells({ before, after }: SourcePlace, name: string): boolean {
   const [read = "", word, quoted] = READ.exec(after) ?? [];
   const rest = after.slice(read.length);
-  if (IN_COMPUTED_KEY.test(rest)) return false;
+  if (BEFORE_COMPUTED_READ.test(rest)) return false;
   if ((word ?? quoted) === name) return true;
   if (word === "in") return BEFORE_IN.exec(before)?.[1] === name;
   return /^\s*[,}]/.test(rest) && BEFORE_ALIAS.exec(before)?.[1] === name;

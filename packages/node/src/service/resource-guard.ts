@@ -39,8 +39,6 @@ export const OTHER_TRAPS = [
   "defineProperty",
   "getOwnPropertyDescriptor",
 ] as const;
-/** The file through which a service in the realm reads variables. */
-const REALM_FILE = /[\\/]realm[\\/]machine-modules\.[jt]s$/;
 const STANDARD_OUTPUTS: readonly unknown[] = [1, 2];
 
 /**
@@ -169,14 +167,18 @@ function isHarmless(name: string, first: unknown): boolean {
   return name === "fs.writeSync()" && STANDARD_OUTPUTS.includes(first);
 }
 
+/** What a service finds in `NODE_ENV` if it may not read variables. `trap` is the function that the read has called. */
+export function fixedNodeEnv(trap: Callee): string | undefined {
+  if (!isRestricted("environment") || policy.onUse !== refuseUse) return undefined;
+  if (policy.guardedNodeEnv === true && isCalledFrom(OWN_FILE, trap)) checkVariable("NODE_ENV", trap);
+  // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
+  return "production";
+}
+
 function guardVariables(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   function get(target: object, key: PropertyKey): unknown {
-    if (key !== "NODE_ENV") checkVariable(key, get);
-    else if (isRestricted("environment") && policy.onUse === refuseUse) {
-      if (policy.guardedNodeEnv === true && isCalledFrom(OWN_FILE, get, REALM_FILE)) checkVariable(key, get);
-      // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
-      return "production";
-    }
+    if (key === "NODE_ENV") return fixedNodeEnv(get) ?? Reflect.get(target, key);
+    checkVariable(key, get);
     return Reflect.get(target, key);
   }
   const traps = OTHER_TRAPS.map((name) => [

@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import type { Resource } from "@destiny/core/service/resources";
-import { checkUse, guardResources, OTHER_TRAPS } from "../resource-guard.ts";
+import { checkUse, fixedNodeEnv, guardResources, OTHER_TRAPS } from "../resource-guard.ts";
 import { currentLoading, readOnce, refuseAction, refuseInOwnFile } from "./loading.ts";
 
 type Members = Record<string, unknown>;
@@ -129,7 +129,8 @@ function environment(): object {
   const variables = guardsOf(process)["env"] as NodeJS.ProcessEnv;
   function get(_: object, key: PropertyKey): unknown {
     const loading = currentLoading();
-    if (loading?.isStrict !== true || loading.allowsEnvironment) return Reflect.get(variables, key);
+    if (loading?.isStrict !== true || loading.allowsEnvironment)
+      return (key === "NODE_ENV" ? fixedNodeEnv(get) : undefined) ?? Reflect.get(variables, key);
     refuseInOwnFile(`process.env.${String(key)}`, get);
     return key === "NODE_ENV" ? "production" : undefined;
   }
