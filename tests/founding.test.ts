@@ -105,3 +105,24 @@ test("only the owner spends, only whole positive amounts, and only listed client
   );
   expect((await started.interrupt()).stderr).not.toContain("no checkpoint covers");
 });
+
+test("a founder whose program differs can neither accept the genesis nor start", async () => {
+  writeFileSync(at("edited.ts"), readFileSync(at("ledger.ts"), "utf8").replace("too low", "low"));
+  const cards: string[] = [];
+  for (const name of ["founder", "second", "third"]) {
+    await destiny("keys", "--dir", at(name), "--host", "127.0.0.1", "--founding");
+    cards.push(at(`${name}/member.json`));
+  }
+  const terms = ["--dir", at("assembled"), "--program", at("ledger.ts"), "--with", at("balances.json")];
+  const assembled = await destiny("assemble", ...cards, ...terms);
+  expect(assembled.stdout, assembled.stderr).toMatch(/program digest +[0-9a-f]{64}/);
+  const folderWith = (program: string): string[] => ["--config", at("founder"), "--program", at(program)];
+  const refusal = { code: 2, stderr: expect.stringContaining("the program with the digest") };
+  expect(await destiny("accept", at("assembled/genesis.json"), ...folderWith("edited.ts"))).toMatchObject(
+    refusal,
+  );
+  expect(await destiny("accept", at("assembled/genesis.json"), ...folderWith("ledger.ts"))).toMatchObject({
+    code: 0,
+  });
+  expect(await destiny("start", ...folderWith("edited.ts"))).toMatchObject(refusal);
+});

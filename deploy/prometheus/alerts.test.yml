@@ -381,6 +381,26 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyReplicaDisagrees fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_disagrees{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaDisagrees",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyReplicaDisagrees stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_disagrees{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyReplicaDisagrees",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyClocksDisagree fires
     interval: 1m
     input_series:

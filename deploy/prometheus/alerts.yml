@@ -26,6 +26,12 @@ groups:
         annotations:
           summary: A replica is not ready
           description: GET /readyz of the replica gives the reasons.
+      - alert: DestinyReplicaDisagrees
+        expr: destiny_disagrees == 1
+        labels: { severity: critical }
+        annotations:
+          summary: A replica has stopped because its results differ from those of its peers
+          description: destiny status names the call. Stop the replica, run destiny roll-back on its folder, and start it with the right program.
       - alert: DestinySignerAwaitsApproval
         expr: destiny_signer_awaits_approval == 1
         for: 1m

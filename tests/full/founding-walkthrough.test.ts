@@ -75,8 +75,23 @@ test("four organisations found the ledger on dqpbft, with names and an agreed pr
   for (const title of page.titles.slice(1)) await page.run(title);
 
   expect(admin.output).toContain("org3");
-  expect(admin.output).toContain("digest of the program: none ->");
-  expect(hosts.named("admin2").output).toContain("epoch 1 is in force; cluster/client.json is updated");
+  expect(admin.output).toMatch(/program digest +[0-9a-f]{64}/);
+
+  // The manual of version 0.5.0 has the program approved in a first change.
+  const signedBy = (name: string): string[] => [
+    "--program",
+    "ledger.ts",
+    "--dir",
+    "cluster",
+    "--key",
+    join(hosts.named(name).folder, "admin.key"),
+  ];
+  await admin.destiny("upgrade", ...signedBy("admin0"), "--out", "change.json").end();
+  for (const name of ["admin1", "admin2"])
+    await admin.destiny("approve", "change.json", ...signedBy(name)).end();
+  expect(
+    await admin.destiny("change", "change.json", "--dir", "cluster", "--client-key", "client.key").end(),
+  ).toContain("epoch 1 is in force");
   expect(await admin.destiny("call", "balance", "--key", "client.key", "--dir", "cluster").end()).toMatch(
     /^100$/m,
   );

@@ -51,7 +51,13 @@ export async function runChange(
   const run = await beginRun(options);
   const { survey, output } = run;
   const intent = await intentOf(survey);
-  if (isInForce(survey.epochs, survey.current, intent)) return confirmInForce(run);
+  // Scripts for version 0.5.0 approve the founding program in a first change, and need that change's file.
+  const approvesFounding =
+    survey.epochs.length === 1 &&
+    survey.current.programDigest !== undefined &&
+    intent.type === "upgrade" &&
+    intent.sourceDigest !== undefined;
+  if (!approvesFounding && isInForce(survey.epochs, survey.current, intent)) return confirmInForce(run);
 
   // Without administrators the hosts approve, and --key names the administrator that the cluster gets.
   const hasNone = survey.current.administrators === undefined;

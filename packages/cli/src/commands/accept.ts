@@ -8,6 +8,7 @@ import type { OnProgress } from "@destiny/node/operator/export/export-reader";
 import { type Accepted, acceptGenesis } from "@destiny/node/operator/founding/accept";
 import { openFirstState, verifyState } from "@destiny/node/operator/founding/first-state";
 import { reviewGenesis } from "@destiny/node/operator/founding/review";
+import { checkPinnedProgram } from "@destiny/node/operator/init/pinned-program";
 import { describeLaterProgram, describeProgram } from "@destiny/node/operator/local/describe-program";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, InvalidArgumentError } from "commander";
@@ -75,7 +76,10 @@ async function accept(path: string, options: AcceptOptions): Promise<void> {
       throw new UsageError(`${file} is missing: see destiny accept --help`);
   }
   const genesis = readGenesis(path);
-  if (options.program !== undefined) await checkProgram(genesis, options.program);
+  if (options.program !== undefined) {
+    await checkProgram(genesis, options.program);
+    checkPinnedProgram(genesis, options.program);
+  }
   const outcome = await withProgress("verifying", ({ onProgress }) => carryOut(genesis, options, onProgress));
   if (options.json) printJson({ ...factsOfGenesis(genesis, outcome.from), replica: outcome.id ?? null });
   else {
@@ -122,6 +126,12 @@ function conclusionOf(genesis: Genesis, options: AcceptOptions, { id, isNew }: O
       : `The members and administrators are exactly those of the ${cards.length} cards.`,
   ];
   if (key !== undefined) lines.push(`${key} is the key of an administrator.`);
+  if (genesis.programDigest !== undefined)
+    lines.push(
+      options.program === undefined
+        ? "Give --program FILE to compare your copy of the program with the digest. That runs the program."
+        : `${options.program} has the digest that the genesis names.`,
+    );
   if (identity === undefined)
     lines.push("Compare the identity with every other organisation before the cluster starts.");
   if (config === undefined || id === undefined)

@@ -56,6 +56,10 @@ export function assembleCommand(): Command {
     .addOption(originClusterOption())
     .addOption(newRevisionsOption())
     .addOption(programOption())
+    .option(
+      "--no-pin-program",
+      "leave the program's digest out of the genesis, so that replicas may run other code",
+    )
     .addOption(withOption())
     .addOption(clientsOption("the gateways"))
     .addOption(namedOption())

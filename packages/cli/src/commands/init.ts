@@ -7,6 +7,7 @@ import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { describeGrants } from "../founding/describe-genesis.ts";
 import { shellWord } from "../output/command-name.ts";
+import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { httpOption, statusOption } from "./exposure-options.ts";
@@ -87,6 +88,10 @@ export function initCommand(): Command {
     .addOption(originClusterOption())
     .addOption(newRevisionsOption())
     .addOption(programOption())
+    .option(
+      "--pin-program",
+      "name the program's digest in the genesis, so that no replica starts with other code",
+    )
     .addOption(withOption())
     .addOption(clientsOption())
     .addOption(namedOption())
@@ -120,6 +125,8 @@ export function initCommand(): Command {
 async function init(options: InitOptions, command: Command): Promise<void> {
   const { replicas, protocol, dir, hostTemplate, basePort } = options;
   const { http, status, origin, certificates, json, from } = options;
+  if (options.pinProgram && options.program === undefined)
+    throw new UsageError("--pin-program needs a program: name it with --program FILE");
   const schemes = schemesOf(certificates);
   const plan = {
     replicas,
@@ -142,6 +149,10 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   const survives = describeSurvival(genesis);
   if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });
   printCluster(genesis, directory, dir, hostTemplate !== undefined);
+  if (genesis.programDigest !== undefined)
+    printLine(`\nReplicas start only with the program that has the digest ${genesis.programDigest}.`);
+  else if (options.pinProgram)
+    note("warning: the program is not pinned, because the export's feature level is below 4");
   const grants = describeGrants(genesis, options);
   if (grants !== "") printLine(`\n${grants}`);
 }

@@ -8,11 +8,14 @@ import { jsonOption } from "./options.ts";
 const EXAMPLES = `
 Examples:
   destiny roll-back cluster               all replicas in that folder
-  destiny roll-back cluster/replica-0     one replica; do the same on every machine
+  destiny roll-back cluster/replica-0     one replica
 
 For a cluster whose replicas disagree because the service was not deterministic. Stop
 all replicas, correct the service, roll all replicas back, and start them. No command
-is lost: the commands after the last agreed state execute again, in the same order.`;
+is lost: the commands after the last agreed state execute again, in the same order.
+
+If destiny status shows that a replica "disagrees" while the others go on, stop and roll
+back only that replica, and start it with the same program as the others.`;
 
 /** `destiny roll-back`: takes stopped replicas back to the last agreed state. */
 export function rollBackCommand(): Command {
@@ -50,6 +53,6 @@ function describe(replicas: readonly Outcome[], mayDifferFrom: number): string {
     "",
     `At the next start the commands from slot ${mayDifferFrom} on execute again, in the same order.`,
     "Their results may differ from those that clients have received. Earlier results stand.",
-    "Roll back every replica of the cluster before you start any.",
+    "Roll back every replica of the cluster before you start any, unless the others agree and still serve.",
   ].join("\n");
 }

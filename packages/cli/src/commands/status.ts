@@ -5,6 +5,7 @@ import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { clientWarningsOf } from "@destiny/node/live/client-warnings";
 import { failuresOf } from "@destiny/node/live/cluster-view";
 import { conversionRemarksOf } from "@destiny/node/live/conversion-remarks";
+import { disagreementRemarksOf } from "@destiny/node/live/disagreement-remarks";
 import { divergences } from "@destiny/node/live/divergences";
 import { epochNumberOf, isGuest } from "@destiny/node/live/epoch-of-status";
 import { importWarningsOf } from "@destiny/node/live/import-warnings";
@@ -30,6 +31,7 @@ import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { formatTable, printJson, printLine } from "../output/print.ts";
+import { printable } from "../output/user-text.ts";
 import { jsonOption } from "./options.ts";
 
 const EXAMPLES = `
@@ -41,6 +43,7 @@ The first table has a line for each replica:
   state       "serving" if all is well; "awaiting admission" if its trusted signer
               lost its memory: it votes again once the others have admitted it;
               "awaiting approval" if its new external signer lacks approvals;
+              "disagrees" if it has stopped because its peers have other results;
               "not answering" if its peers have a link to it and it is silent;
               "no status" if it answers only at its client port
   executed    the last slot of the common order that it has executed
@@ -83,7 +86,7 @@ pending change with who is not ready and why, the machines that join or leave, t
 progress of conversions and indexes with their failed entries, and warnings about clocks, the agreed time, the quota and the disks.
 
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
-have waited for 10 s while nothing has executed.`;
+have waited for 10 s while nothing has executed. Also 1 if a replica disagrees.`;
 
 /** `destiny status`: shows the state of each replica. */
 export function statusCommand(): Command {
@@ -117,7 +120,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
   const { genesis, statuses, change, guests } = found;
   const differences = divergences(statuses);
   const view = viewOf(genesis, statuses);
-  const failures = failuresOf(view);
+  const failures = [...failuresOf(view), ...disagreementRemarksOf(statuses).map(printable)];
   const answering = statuses.filter((each) => each !== null).length;
   const trust = trustFactsOf(genesis, statuses);
   if (options.json) {
@@ -129,7 +132,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     );
     printJson({ answering, divergences: differences, failures, replicas, epoch, change, guests, ...trust });
   } else {
-    const isKnown = failures.length === 0 && !found.answeredAt?.includes("client");
+    const isKnown = failuresOf(view).length === 0 && !found.answeredAt?.includes("client");
     const verdict = isKnown ? `\n${view.remarks[0]?.text}` : "";
     printLine(`${tableOf(found, options)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
     const reports = statuses.filter((each) => each !== null);
@@ -142,7 +145,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     ])
       printLine(line);
   }
-  if (failures.length > 0 || answering === 0) throwCause(found, dir);
+  if (failuresOf(view).length > 0 || answering === 0) throwCause(found, dir);
   if (failures.length > 0) throw new Failure(failures.join(" "));
 }
 
@@ -168,7 +171,7 @@ function throwCause({ genesis, statuses, answeredAt }: PresentEpoch, dir: string
 /** The tables of replicas, instances, links and stored bytes. */
 function tableOf({ genesis, statuses, answeredAt }: PresentEpoch, { links }: StatusOptions): string {
   const isPresent = (report: StatusReport): boolean =>
-    epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report);
+    epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report) && !report.disagreement;
   const present = statuses.filter((report) => report !== null).filter(isPresent);
   const members = genesis.replicas.toSorted((one, other) => memberOf(one) - memberOf(other));
   const rows = members.map((replica) => {
@@ -216,7 +219,7 @@ const HEADINGS = [
 ];
 
 function stateOf(report: StatusReport, isPresent: boolean): string {
-  if (isPresent) return obstaclesOf(report)[0]?.state ?? "serving";
+  if (isPresent || report.disagreement) return obstaclesOf(report)[0]?.state ?? "serving";
   return report.role === "leaving" ? "leaving" : `in epoch ${epochNumberOf(report)}`;
 }
 

@@ -24,6 +24,7 @@ export interface TermsOptions extends FoundingOptions {
   readonly from?: string;
   readonly cluster?: string;
   readonly newRevisions?: true;
+  readonly pinProgram?: boolean;
 }
 
 /** `--name`: the cluster's name. */
@@ -80,7 +81,7 @@ export function checkOrigin({ from, cluster }: Pick<TermsOptions, "from" | "clus
  * the export's values apply.
  */
 export async function termsOf(options: TermsOptions, command: Command): Promise<ClusterTerms> {
-  const { name, program, from } = options;
+  const { name, program, pinProgram, from } = options;
   checkOrigin(options);
   const quota = quotaOf({ quotaBytes: options.quota, shareBytes: options.share });
   const parameters = { slowReplicas: options.slow, replies: options.replies, ...quota };
@@ -93,13 +94,14 @@ export async function termsOf(options: TermsOptions, command: Command): Promise<
     return {
       name,
       program,
+      pinProgram,
       access,
       parameters: { ...parameters, ...retention },
       ...(await foundingPlan(options)),
     };
   }
   return {
-    ...{ program, access, parameters },
+    ...{ program, pinProgram, access, parameters },
     name: command.getOptionValueSource("name") === "cli" ? name : undefined,
     ...clientsPlan(options),
   };

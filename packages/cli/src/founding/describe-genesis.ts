@@ -47,6 +47,7 @@ export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): 
   return {
     ...{ identity: toHex(clusterOf(genesis)), name, protocol, certificates: genesis.schemes.commits.kind },
     ...{ members: membersOf(genesis), administrators, service, admission, access, start },
+    programDigest: genesis.programDigest ?? null,
     founding: genesis.founding ?? null,
     foundingDigest: genesis.founding === undefined ? null : digestOf(genesis.founding),
     parameters: unusualParameters(genesis),
@@ -77,6 +78,12 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
     ["protocol", `${protocol} with ${n} replicas, f = ${f}, ${kinds} certificates`],
     ...under("administrators", administratorLines(genesis)),
     ["service", isSameService(service, KEY_VALUE) ? "the key-value store" : describeService(service)],
+    ...under(
+      "program digest",
+      isSameService(service, KEY_VALUE)
+        ? []
+        : [genesis.programDigest ?? "none: replicas may run any code with this version"],
+    ),
     ...under("founding data", foundingLines(genesis)),
     ...under("clients", clientLines(genesis)),
     ...(genesis.admission.names ? under("names", nameLines(genesis)) : []),

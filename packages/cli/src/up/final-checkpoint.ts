@@ -2,6 +2,7 @@ import { setTimeout } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { disagreementRemarksOf } from "@destiny/node/live/disagreement-remarks";
 import { divergences } from "@destiny/node/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import {
@@ -26,7 +27,9 @@ export async function checkpointBeforeStop(
   const { service, replicas } = cluster.genesis;
   if (service?.name === KEY_VALUE.name) return;
   // Replicas that disagree reach no stable checkpoint, and another start would not help.
-  const [difference] = divergences(await statusesOf(cluster).catch(() => []));
+  const statuses = await statusesOf(cluster).catch(() => []);
+  for (const remark of disagreementRemarksOf(statuses)) warn(`destiny: ${remark}`);
+  const [difference] = divergences(statuses);
   if (difference !== undefined) return warn(`destiny: ${difference}: see destiny roll-back --help`);
   const down = replicas.map(({ id }) => id).filter((id) => !cluster.processes.has(id));
   const advice = "start and stop the cluster once more before you edit the service";
@@ -51,7 +54,7 @@ async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
       awaitReplicas: false,
     });
     for (;;) {
-      const statuses = await statusesOf(cluster);
+      const statuses = (await statusesOf(cluster)).filter(({ disagreement }) => !disagreement);
       if (statuses.every(({ stable }) => stable >= target)) return true;
       if (statuses.some(({ checkpoint }) => checkpoint.seq >= target)) requested?.stop();
       else requested ??= await requestCheckpoint(client, signal);

@@ -219,6 +219,8 @@ const FIRST_LEVEL = {
   keyedPositions: 6,
   /** From the first change of an import to its last, the store refuses all other operations. */
   closedImports: 6,
+  /** Replicas ask each other whether their results differ. Earlier versions cannot decode the question. */
+  comparedResults: 6,
   /**
    * For a library before 0.5.0, the store leaves the events of binary keys out, and refuses a transaction
    * whose result has a value that the library cannot decode.

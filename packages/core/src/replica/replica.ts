@@ -325,7 +325,7 @@ export class Replica {
       orderer: () => this.#orderer,
       finalSeq: () => (epoch.finalSlot ?? Number.POSITIVE_INFINITY) - epoch.slotsBefore,
       push: (effect) => this.#options.outbox.push(effect),
-      covered: (seq) => this.#proofs.retire(epoch.slotsBefore + seq - parameters.checkpointPeriod),
+      covered: (seq) => this.#proofs.retire(epoch.slotsBefore + seq, parameters.checkpointPeriod),
       installed: (seq) => this.#onInstalled(epoch.slotsBefore + seq),
     });
   }
@@ -382,6 +382,7 @@ export class Replica {
       this.#options.transit?.survey();
       this.#status.renew();
       this.#handler.renew();
+      this.#proofs.comparison?.renew();
       this.notices.renew();
       this.#balancer?.renew();
       this.#batches.window?.forget();
@@ -397,6 +398,7 @@ export class Replica {
     else if (timer === timers.TAKING_TIMER) this.#checkpointer.proceed();
     else if (timer === timers.READ_TIMER) this.reads.tick();
     else if (timer === timers.TIME_TIMER) this.#clock.tick();
+    else if (timer === timers.COMPARISON_TIMER) this.#proofs.comparison?.tick();
     else this.#batches.onTimer();
   }
 }

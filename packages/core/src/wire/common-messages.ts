@@ -12,6 +12,7 @@ import { MILESTONE_MESSAGES } from "./milestones.ts";
 import { POLL_MESSAGES } from "./poll-messages.ts";
 import { CheckpointProof, CheckpointSig, Status } from "./progress.ts";
 import { READ_MESSAGES } from "./read-messages.ts";
+import { RESULT_MESSAGES } from "./result-messages.ts";
 import { ROSTER_MESSAGES } from "./roster.ts";
 import { STATE_TRANSFER_MESSAGES } from "./state-transfer.ts";
 import { SUSPICION_MESSAGES } from "./suspicion.ts";
@@ -72,5 +73,6 @@ export const COMMON_MESSAGES: MessageTable = mergeTables(
   MILESTONE_MESSAGES,
   READ_MESSAGES,
   POLL_MESSAGES,
+  RESULT_MESSAGES,
   EPOCH_MESSAGES,
 );

@@ -119,6 +119,9 @@ export const MessageKind = {
   /** Linearizable reads of a gateway: asks a member how far it has executed. */
   Poll: 61,
   PollAnswer: 62,
+  /** Asks the members whether they have other results for recent entries. */
+  ResultsAsk: 15,
+  ResultsAnswer: 63,
   /** A share of the certificate that ends an epoch. Also in the log. */
   HandoverShare: 13,
   /** A learner asks for the newest stable checkpoint. */

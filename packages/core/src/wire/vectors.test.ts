@@ -33,6 +33,7 @@ import {
   requestLeaf,
 } from "./reply.ts";
 import { Request } from "./request.ts";
+import { ResultsAnswer, ResultsAsk } from "./result-messages.ts";
 import { GENESIS_ROSTER } from "./roster.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "./state-transfer.ts";
 import * as statements from "./statement.ts";
@@ -216,6 +217,8 @@ describe("frames between replicas", () => {
     fetchAnchor: new FetchAnchor({ stable: 128 }),
     poll: new Poll({ askerRun: 7, serial: 2 }),
     pollAnswer: new PollAnswer({ askerRun: 7, serial: 2, run: 9, seq: 130, entry: 1 }),
+    resultsAsk: new ResultsAsk({ entries: [{ seq: 130, entry: 1, root: 7 }] }),
+    resultsAnswer: new ResultsAnswer({ seq: 130, entry: 1, other: { root: 8, checksums: [3, 4] } }),
   };
   pinFrames(file("frames"), samples);
 

@@ -297,6 +297,7 @@ export class EpochRun {
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
       ...this.shared.serviceLog?.follow(checked.wasExecuted),
+      lastCalls: checked.lastCalls,
       links: this.links,
       diskRoom: () => this.diskSpace?.roomBytes ?? null,
       ...withDescription(

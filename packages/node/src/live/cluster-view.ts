@@ -2,6 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../observability/status-report.ts";
 import { conversionRemarksOf } from "./conversion-remarks.ts";
+import { disagreementRemarksOf } from "./disagreement-remarks.ts";
 import { divergences } from "./divergences.ts";
 import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
 import { importWarningsOf } from "./import-warnings.ts";
@@ -86,13 +87,14 @@ export function clusterView(all: ClusterReports): ClusterView {
     elsewhere: members.filter((status) => !statuses.includes(status)),
   };
   const [furthest] = statuses
-    .filter(({ role }) => role !== "fetching")
+    .filter(({ role, disagreement }) => role !== "fetching" && !disagreement)
     .sort((a, b) => b.executed - a.executed);
   const instances = furthest?.instances ?? [];
   const order = orderOf(statuses, cluster.n);
   const replicas = Array.from({ length: cluster.n }, (_, id) => replicaView(id, known, { instances, order }));
   const remarks = remarksOn({ cluster, statuses, replicas, instances, order });
-  return { replicas, order, instances, remarks };
+  const stopped = disagreementRemarksOf(members).map(noticeRemark);
+  return { replicas, order, instances, remarks: [...remarks, ...stopped] };
 }
 
 /**
@@ -163,6 +165,7 @@ function stateOfProcess(process: ProcessReport | null, at: number): State | null
 
 function stateFromOwnStatus(status: StatusReport | null): State | null {
   if (status === null) return null;
+  if (status.disagreement) return { condition: "away", state: "stopped by a disagreement" };
   const [obstacle] = obstaclesOf(status);
   if (obstacle === undefined) return { condition: "working", state: "working" };
   return {
@@ -172,6 +175,7 @@ function stateFromOwnStatus(status: StatusReport | null): State | null {
 }
 
 function stateInOtherEpoch(status: StatusReport | undefined): State | null {
+  if (status?.disagreement) return stateFromOwnStatus(status);
   return status === undefined
     ? null
     : { condition: "recovering", state: `in epoch ${epochNumberOf(status)}` };

@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { StatusReport } from "../observability/status-report.ts";
+import { describeDifference } from "./disagreement-remarks.ts";
 
 /** Peers send something every second. A peer that has sent nothing for this long counts as away. */
 export const SILENT_SECONDS = 3;
@@ -18,7 +19,15 @@ const LAG_SLOTS_MAX = 64;
 
 /** One reason why a replica does not serve commands. */
 export interface Obstacle {
-  readonly kind: "disagreement" | "no-quorum" | "stalled" | "transfer" | "admission" | "few-peers" | "lag";
+  readonly kind:
+    | "stopped"
+    | "disagreement"
+    | "no-quorum"
+    | "stalled"
+    | "transfer"
+    | "admission"
+    | "few-peers"
+    | "lag";
   /** A few words for a table. */
   readonly state: string;
   /** A sentence for `/readyz`. */
@@ -33,6 +42,8 @@ const FETCHING_OBSTACLE: Obstacle = {
 
 /** Why a replica does not serve commands, the most serious reason first; empty if the replica serves. */
 export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
+  if (status.disagreement)
+    return [{ kind: "stopped", state: "disagrees", reason: describeDifference(status.disagreement) }];
   // A machine that fetches the state executes nothing, so the other checks do not apply.
   if (status.role === "fetching") return [transferObstacle(status) ?? FETCHING_OBSTACLE];
   return [

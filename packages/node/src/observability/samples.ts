@@ -5,6 +5,9 @@ import type { StoreStatistics } from "../store/store-types.ts";
 import type { ClientServerStatistics } from "../transport/clients/options.ts";
 import type { NodeStatus, PeerStatus } from "./node-status.ts";
 
+const READY_HELP = "1 if /readyz answers 200";
+const DISAGREES_HELP = "1 if the replica has stopped because its results or its state differ from its peers'";
+
 /** The state that a scrape looks at. */
 export type MetricsSource = Pick<
   NodeStatus,
@@ -224,8 +227,16 @@ const HOST_READINGS: readonly Reading<MetricsSource>[] = [
     "1 while a new external signer lacks the administrators' approval",
     ({ awaitedApproval }) => Number(awaitedApproval !== null),
   ],
-  ["ready", "1 if /readyz answers 200", ({ ready }) => (ready ? 1 : 0)],
+  ["ready", READY_HELP, ({ ready }) => (ready ? 1 : 0)],
+  ["disagrees", DISAGREES_HELP, () => 0],
 ];
+
+/** All metrics of a replica that has stopped because it disagrees, in Prometheus's format. */
+export function disagreementMetrics(): string {
+  const gauge = (name: string, help: string, value: number): string =>
+    `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${value}\n`;
+  return gauge("destiny_ready", READY_HELP, 0) + gauge("destiny_disagrees", DISAGREES_HELP, 1);
+}
 
 const STORAGE_READINGS: readonly Reading<[string, { bytes: number; limitBytes: number | null }]>[] = [
   [

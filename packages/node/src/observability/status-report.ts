@@ -48,6 +48,17 @@ export interface ProgressReport {
   readonly differingPeers: readonly ReplicaId[];
 }
 
+/** Where a replica differs from its peers. Anybody may read a status, so it has no caller, argument or result. */
+export interface DisagreementReport {
+  /** Whether a call's result differs, or the state at a checkpoint. */
+  readonly kind: "result" | "state";
+  readonly slot: number;
+  /** The numbers of f + 1 members that have another result. Empty for a state. */
+  readonly members: readonly number[];
+  /** The name of the first differing call's function; null if it is unknown. */
+  readonly call: string | null;
+}
+
 /** The pending change, as one machine sees it. */
 export interface ChangeReport {
   /** The digest that the administrators have approved. */
@@ -149,6 +160,8 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly disk?: DiskSpace | null;
   /** Whether the native addon is in use. Absent before version 0.3.0. */
   readonly nativeCode?: boolean;
+  /** Present if the replica has stopped because it differs from its peers. */
+  readonly disagreement?: DisagreementReport;
 }
 
 /**

@@ -123,7 +123,7 @@ export async function runReplica(
     surroundings.ready?.();
     started.log.logger.info(
       { ...replica.addresses, pid: process.pid },
-      member === null ? "listening" : "serving",
+      member === null || replica.disagrees ? "listening" : "serving",
     );
     const code = await runUntilStopped(replica, surroundings, started.log);
     return removalOf(directory) === null ? code : reportRemoval(directory, surroundings);

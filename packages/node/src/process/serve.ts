@@ -1,4 +1,5 @@
 import type { OpenSocket } from "@destiny/client/links/open-socket";
+import { present } from "@destiny/core/kernel/invariant";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import { type Program, STORE_PROGRAM } from "../configuration/program.ts";
@@ -16,28 +17,22 @@ import { BatchTrace } from "../live/batch-trace.ts";
 import { LiveView } from "../live/live-view.ts";
 import { hostLog, type Log } from "../observability/logger.ts";
 import { createMetrics } from "../observability/metrics.ts";
-import type { NodeAddresses } from "../observability/status-report.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
 import { reportDependences } from "../service/dependence/report-dependences.ts";
 import type { EditedPrograms } from "../service/edited-programs.ts";
 import { RealmService } from "../service/realm/realm-service.ts";
 import { ServiceLog } from "../service/service-log.ts";
 import { ServiceVersions, type ServiceVersionsOptions } from "../service/service-versions.ts";
+import { serveDisagreement, untilDisagreement } from "./disagreeing-replica.ts";
+import { readDisagreement, recordDisagreement } from "./disagreement-record.ts";
 import { MovingListener, openStatusListener } from "./listeners.ts";
 import { OwnGateway } from "./own-gateway.ts";
 import { OwnStatus } from "./own-status.ts";
 import { tellParent } from "./parent-channel.ts";
+import type { Serving } from "./serving.ts";
 import { WatchedService } from "./watched-service.ts";
 
-/** A replica that serves, its gateway included. */
-export interface Serving {
-  readonly addresses: NodeAddresses;
-  /** Stops cleanly. */
-  stop(): Promise<void>;
-  /** As {@link RunningReplica.failed}. */
-  readonly failed: Promise<Error>;
-  readonly ended?: RunningReplica["ended"];
-}
+export type { Serving };
 
 /** The links between a replica and the life of its process. */
 export interface ProcessTies {
@@ -68,6 +63,8 @@ export async function serve(
   program: Program = STORE_PROGRAM,
   { parent = null, code, isDevelopment, edits, ...ties }: ProcessTies = {},
 ): Promise<Serving> {
+  const disagreement = readDisagreement(configuration);
+  if (disagreement !== null) return serveDisagreement(configuration, log, disagreement);
   const options = {
     log: hostLog(log, "service"),
     isDevelopment,
@@ -153,7 +150,15 @@ async function serveWith(
     parts.onStop(unwatch);
     parts.onStop(await serveData(replica, executing, log));
     const { failed, ended } = replica;
-    return { addresses: own.addressesOf(replica), stop: () => parts.stop(), failed, ended };
+    const serving = { addresses: own.addressesOf(replica), stop: () => parts.stop(), failed, ended };
+    return untilDisagreement(serving, {
+      log,
+      configuration: () => replica.configuration,
+      record: (difference) => {
+        const status = present(own.status(), "a replica that has started");
+        return recordDisagreement(replica.configuration, difference, status, services.current?.service);
+      },
+    });
   } catch (error) {
     await parts.stop();
     throw error;

@@ -14,6 +14,8 @@ export const TAKING_TIMER: TimerId = 5;
 export const TIME_TIMER: TimerId = 6;
 /** Expires when the replica should check the certified reads that are waiting. */
 export const READ_TIMER: TimerId = 7;
+/** Expires when the replica should compare its recent results with those of its peers. */
+export const COMPARISON_TIMER: TimerId = 8;
 
 /** The names under which recordings of simulations show these timers, by timer id. */
 export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
@@ -24,4 +26,5 @@ export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
   [TAKING_TIMER]: "checkpoint",
   [TIME_TIMER]: "clock reading",
   [READ_TIMER]: "waiting reads",
+  [COMPARISON_TIMER]: "comparison of results",
 };

@@ -8,6 +8,7 @@ import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { strideOf } from "../../kernel/stride.ts";
 import { checkpointClaim } from "../../wire/checkpoint-claim.ts";
 import { CheckpointProof, CheckpointSig } from "../../wire/progress.ts";
+import { Disagreement } from "../base/disagreement.ts";
 
 /** Distance between consecutive collectors, as a fraction of the cluster size. */
 const COLLECTOR_DISTANCE = 0.5;
@@ -223,7 +224,7 @@ export class Checkpoints {
   /** Discards the pending checkpoints that the proof covers, up to the newest one taken locally. */
   #discardCovered(proof: CheckpointProof): void {
     const own = this.#pending.get(proof.seq)?.root ?? proof.root;
-    invariant(own === proof.root, `our state at slot ${proof.seq} differs from the proven one`);
+    if (own !== proof.root) throw new Disagreement({ kind: "state", seq: proof.seq, peers: [], call: null });
     const covered = Math.min(proof.seq, this.#newestTaken);
     let newest = this.#settled;
     for (const [seq, checkpoint] of this.#pending) {

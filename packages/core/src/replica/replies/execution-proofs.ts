@@ -10,6 +10,7 @@ import type { ExecutionClaim } from "../../wire/claim.ts";
 import { ExecProof, ExecSig } from "../../wire/messages.ts";
 import type { Answered, Execution } from "../execution/executor.ts";
 import type { LateProofs } from "./late-proofs.ts";
+import { ENTRIES, type ResultComparison } from "./result-comparison.ts";
 
 export interface ExecutionProofsOptions {
   readonly self: ReplicaId;
@@ -32,6 +33,8 @@ export interface ExecutionProofsOptions {
   readonly ownWait?: TimedWait | undefined;
   /** Makes proofs again for repeated requests. It also gets every share that a peer sends. */
   readonly late?: LateProofs | undefined;
+  /** Is told of shares and proofs for other results. */
+  readonly comparison?: ResultComparison | undefined;
 }
 
 /** The most entries that one slot of this ordering can have. */
@@ -62,8 +65,6 @@ class Entry {
   age = 0;
 }
 
-/** The number of entries in a slot that messages can name. */
-export const ENTRIES = 65_536;
 /** Maximum number of entries that are not executed yet and that one peer's messages have created. */
 const CREATED_PER_PEER_MAX = 16_384;
 /** Maximum number of unproven entries that one tick handles. */
@@ -76,6 +77,7 @@ const RESENDS_PER_TICK_MAX = 64;
  * `tick` sends the share to the collectors of higher ranks.
  */
 export class ExecutionProofs {
+  readonly comparison: ResultComparison | undefined;
   readonly #options: ExecutionProofsOptions;
   readonly #entries = new Map<number, Entry>();
   /** For each peer, the number of entries that have this peer as their `creator`. */
@@ -86,6 +88,7 @@ export class ExecutionProofs {
 
   constructor(options: ExecutionProofsOptions) {
     this.#options = options;
+    this.comparison = options.comparison;
   }
 
   /** Whether an executed entry has no proof yet. */
@@ -138,6 +141,8 @@ export class ExecutionProofs {
     this.late?.onExecSig(from, message);
     const entry = this.#entryForPeer(from, message);
     if (entry === null) return;
+    if (entry.proof === null && entry.execution !== null && entry.execution.root !== message.root)
+      this.comparison?.onOtherRoot(from, message);
     const again = !entry.shares.add(from, message.root, message.share);
     // A peer that repeats its share, or sends it to a fallback collector, has missed the proof: the peer was
     // disconnected or has restarted.
@@ -175,8 +180,10 @@ export class ExecutionProofs {
     }
   }
 
-  /** Forgets the entries up to slot `seq`, which a stable checkpoint covers. */
-  retire(seq: SequenceNumber): void {
+  /** Forgets the entries that a stable checkpoint covers, except the proofs of its last `keptSlots` slots. */
+  retire(stable: SequenceNumber, keptSlots = 0): void {
+    this.comparison?.retire(stable);
+    const seq = stable - keptSlots;
     this.#options.ownWait?.endUpTo(seq);
     for (const [key, entry] of this.#entries) {
       if (Math.floor(key / ENTRIES) > seq) continue;
@@ -239,10 +246,11 @@ export class ExecutionProofs {
   #acceptProof(entry: Entry, from: ReplicaId, proof: ExecProof): void {
     const { n } = this.#options.faults;
     const rank = (from - entry.coordinator + n) % n;
-    if (entry.proof !== null || rank > Math.max(0, entry.age - 1)) return;
-    if (entry.execution?.root !== proof.root) {
-      return this.#options.port.report(from, Misbehaviour.WrongResult);
-    }
+    if (entry.proof !== null) return;
+    const differs = entry.execution?.root !== proof.root;
+    if (differs) this.comparison?.onOtherRoot(from, proof);
+    if (rank > Math.max(0, entry.age - 1)) return;
+    if (differs) return this.#options.port.report(from, Misbehaviour.WrongResult);
     if (entry.waiting.length > 0) this.#options.relay(proof, entry.waiting);
     this.#storeProof(entry, proof);
   }

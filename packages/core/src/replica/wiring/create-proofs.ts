@@ -1,3 +1,4 @@
+import { rulesOf } from "../../kernel/rules.ts";
 import type { BatchObserver, Orderer, OrderingProtocol } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { Hash } from "../../wire/value.ts";
@@ -5,6 +6,7 @@ import type { ReplyStyle } from "../execution/executor.ts";
 import type { Responder } from "../intake/responder.ts";
 import { ExecutionProofs, type ExecutionProofsOptions, entriesMaxOf } from "../replies/execution-proofs.ts";
 import { LateProofs } from "../replies/late-proofs.ts";
+import { ResultComparison, type ResultComparisonOptions } from "../replies/result-comparison.ts";
 
 /** The parts of a replica that its proofs of execution need. */
 interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "port" | "jobs" | "window"> {
@@ -15,6 +17,7 @@ interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "p
   readonly observer?: BatchObserver | undefined;
   readonly orderer: Pick<Orderer, "executed" | "proofWait">;
   readonly slotsBefore: number;
+  readonly lastCalls?: ResultComparisonOptions["lastCalls"] | undefined;
 }
 
 /**
@@ -23,10 +26,14 @@ interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "p
 export function createProofs(parts: ProofParts, responder: () => Responder): ExecutionProofs {
   const { self, faults, port, jobs, window, ordering, parameters, observer, orderer, slotsBefore } = parts;
   const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => responder().onProven(proof, waiting);
+  const executed = (): number => slotsBefore + orderer.executed;
+  const { lastCalls } = parts;
+  const mayAsk = rulesOf(parameters).comparedResults;
   return new ExecutionProofs({
     ...{ self, faults, port, jobs, window },
     entriesMax: entriesMaxOf(ordering, faults.n, parameters),
-    executed: () => slotsBefore + orderer.executed,
+    executed,
+    comparison: lastCalls && new ResultComparison({ faults, port, mayAsk, slotsBefore, executed, lastCalls }),
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
       responder().onProven(proof, answered);

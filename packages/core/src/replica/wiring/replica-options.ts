@@ -7,6 +7,7 @@ import type { MemoryOrigin } from "../base/memory-check.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import type { ClockOptions } from "../clock/clock-reader.ts";
 import type { ExecutionStateOptions, StateHooks } from "../execution/execution-state.ts";
+import type { ResultComparisonOptions } from "../replies/result-comparison.ts";
 
 /** What a driver gives a replica. */
 export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateHooks>, ClockOptions {
@@ -39,6 +40,8 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
    * polls of linearizable reads.
    */
   readonly runId?: number | undefined;
+  /** Without it, the replica compares only its checkpoints with its peers, and no results. */
+  readonly lastCalls?: ResultComparisonOptions["lastCalls"] | undefined;
   /** Sources of certified reads in addition to the event log. */
   readonly readSources?: readonly ReadSource[] | undefined;
   readonly history?: HistoryObserver | undefined;

@@ -10,6 +10,7 @@ import { Milestones } from "../../wire/milestones.ts";
 import { Poll, PollAnswer } from "../../wire/poll-messages.ts";
 import { CheckpointProof, CheckpointSig, Status } from "../../wire/progress.ts";
 import { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
+import { ResultsAnswer, ResultsAsk } from "../../wire/result-messages.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
 import type { StatusExchange } from "../peers/status-exchange.ts";
@@ -29,7 +30,7 @@ export interface RootHandlers {
 const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
   ...[ExecSig, ExecProof, Poll, PollAnswer, CheckpointSig, Status, Milestones],
   ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
-  ...[HandoverShare, FetchAnchor],
+  ...[HandoverShare, FetchAnchor, ResultsAsk, ResultsAnswer],
 ]);
 
 /**
@@ -55,6 +56,8 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
   else if (message instanceof Forward) parts.handler.onForward(from, message);
   else if (message instanceof ReadAsk) parts.reads.onAsk(from, message);
   else if (message instanceof ReadShare) parts.reads.onShare(from, message);
+  else if (message instanceof ResultsAsk) parts.proofs.comparison?.onAsk(from, message);
+  else if (message instanceof ResultsAnswer) parts.proofs.comparison?.onAnswer(from, message);
   else {
     invariant(message instanceof Status, "the checks must let only a Status message through to here");
     parts.status.onStatus(from, message);
@@ -64,5 +67,6 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
 /** Whether a message can give work only to its own handler. */
 export function enablesNothingElse(message: Message): boolean {
   const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
-  return isOfProof || message instanceof Poll || message instanceof PollAnswer;
+  if (isOfProof || message instanceof ResultsAsk || message instanceof ResultsAnswer) return true;
+  return message instanceof Poll || message instanceof PollAnswer;
 }

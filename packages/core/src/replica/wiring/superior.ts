@@ -93,6 +93,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   );
   if (executor.checkpointRequests > checkpointRequests) parts.work.request();
   parts.history?.onExecuted(ordered, execution?.root ?? null);
+  parts.proofs.comparison?.onExecuted(delivery, execution?.root ?? null);
   if (execution !== null) {
     const waiting = handler.onExecuted(execution.answered);
     if (options.replies === "plain") handler.responder.onAnswered(execution.answered);

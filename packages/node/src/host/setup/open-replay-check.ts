@@ -1,6 +1,8 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { asError } from "@destiny/core/kernel/thrown";
+import type { ExecutedCalls } from "@destiny/core/replica/replies/result-comparison";
 import type { Service } from "@destiny/core/service/service";
+import type { Request } from "@destiny/core/wire/request";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";
 import { parametersOf } from "../../genesis/genesis.ts";
@@ -38,6 +40,8 @@ interface ReplicaLifetime {
 export interface CheckedService {
   readonly service: Service;
   readonly onResults: ReplayCheck["onResults"];
+  /** The calls of the last entry. Null if its results may differ from those that peers have from before an edit. */
+  readonly lastCalls: () => ExecutedCalls | null;
   /** Whether an earlier process has executed the entry that is executing. */
   readonly wasExecuted: ResultLog["has"];
 }
@@ -51,7 +55,12 @@ export function openReplayCheck(
   const { slotsBefore } = epochOf(genesis);
   const results = new ResultLog(dataDirectory, () => slotsBefore + (store.loadCheckpoint()?.seq ?? 0));
   const checksums = new StateChecksums(service);
-  const accept = (difference: string): void => log("warn", "a changed result is accepted", { difference });
+  let lastCalls: ExecutedCalls | null = null;
+  let isChanged = false;
+  const accept = (difference: string): void => {
+    isChanged = true;
+    log("warn", "a changed result is accepted", { difference });
+  };
   const check = new ReplayCheck({
     log: results,
     checksums,
@@ -68,9 +77,18 @@ export function openReplayCheck(
   const onResults: ReplayCheck["onResults"] = (delivery, executed) => {
     const resultChecksums = check.onResults(delivery, executed);
     recorder.schedule();
+    const requests: Request[] = [];
+    for (const { request } of executed) requests.push(request);
+    lastCalls = isChanged ? null : { requests, checksums: resultChecksums };
+    isChanged = false;
     return resultChecksums;
   };
-  return { service: checksums.service, onResults, wasExecuted: (entry) => results.has(entry) };
+  return {
+    service: checksums.service,
+    onResults,
+    lastCalls: () => lastCalls,
+    wasExecuted: (entry) => results.has(entry),
+  };
 }
 
 /**

@@ -15,6 +15,7 @@ import { openExport, termsAfter } from "../export/restore.ts";
 import { resolveAccessRules } from "../init/access-file.ts";
 import { type ClusterTerms, newParameters, writePublicFiles } from "../init/init-cluster.ts";
 import { checkEmpty, writeNewFolder } from "../init/new-folder.ts";
+import { pinnedDigestOf } from "../init/pinned-program.ts";
 import { type ExportChoice, verifyState } from "./first-state.ts";
 import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./founding-cards.ts";
 
@@ -82,6 +83,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
   const withoutMembers: Genesis = {
     ...{ format: GENESIS_FORMAT, name, protocol, parameters, founding, start, replicas: [] },
     service: service && { name: service.name, version: service.version },
+    programDigest: plan.pinProgram && plan.program ? pinnedDigestOf(plan.program, parameters) : undefined,
     administrators: administratorsFor(founders, faults, plan.threshold),
     schemes: emptySchemes(founders[0], faults),
     admission: withNames(

@@ -39,6 +39,7 @@ import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { withAccessRules } from "./access-file.ts";
 import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
 import { checkEmpty, writeNewFolder } from "./new-folder.ts";
+import { pinnedDigestOf } from "./pinned-program.ts";
 
 /** @public Released programs import the names of the files from here. */
 export { CLUSTER_FILES };
@@ -60,6 +61,8 @@ export interface ClusterPlan {
    * store.
    */
   readonly program?: string | undefined;
+  /** Whether the genesis names the digest of `program`, so that no replica starts with other code. */
+  readonly pinProgram?: boolean | undefined;
   /** The value that the service's function `initial` gets. The genesis holds this value. */
   readonly founding?: Json | undefined;
   /** Host of each replica, `{i}` standing for its id; `127.0.0.1` if absent. */
@@ -115,6 +118,7 @@ export type ClusterTerms = Pick<
   | "name"
   | "service"
   | "program"
+  | "pinProgram"
   | "founding"
   | "admission"
   | "clientNames"
@@ -187,10 +191,12 @@ async function dealKeysAndAddresses(
     ),
   );
   const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
+  const programDigest = plan.pinProgram && plan.program && pinnedDigestOf(plan.program, parameters);
   const genesis = {
     ...cluster.genesis,
     admission: withNames(cluster.genesis.admission, plan.clientNames),
     ...(protocolFile && { protocolFile }),
+    ...(programDigest && { programDigest }),
     ...(plan.start && { start: plan.start.at }),
   };
   // Validate the genesis now, as every replica will at startup.

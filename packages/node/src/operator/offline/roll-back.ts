@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { decodeFrame, STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { ROOT, type SequenceNumber } from "@destiny/core/kernel/ids";
@@ -7,7 +7,7 @@ import { MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { loadClusterProtocol } from "../../protocols/cluster-protocol.ts";
-import { dataPath } from "../../store/file/layout.ts";
+import { dataPath, disagreementPath } from "../../store/file/layout.ts";
 import { discardResults } from "../../store/log/result-log.ts";
 import { Store } from "../../store/store.ts";
 import { hasSignerRun, recallRecords } from "./stopped-signer.ts";
@@ -47,6 +47,7 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
     const rolledBack = await discardUnstable(store, configuration);
     // The commands after the agreed state may now have other results.
     discardResults(dataDirectory);
+    rmSync(disagreementPath(dataDirectory), { force: true });
     return rolledBack;
   } finally {
     await store.close();

@@ -1,0 +1,24 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import type { Parameters } from "@destiny/core/parameters";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { digestOfProgram } from "../../service/loading/program-digest.ts";
+import { sourceDigestOf } from "../../service/loading/source-digest.ts";
+
+/** The digest that a genesis names for a program. Undefined at a feature level that has no digests. */
+export function pinnedDigestOf(program: string, parameters: Parameters): string | undefined {
+  const { loadedDigests, programDigests } = rulesOf(parameters);
+  if (loadedDigests) return digestOfProgram(program, { execArgv: process.execArgv });
+  return programDigests ? sourceDigestOf(program) : undefined;
+}
+
+/** Throws {@link ConfigurationError} if the genesis names the digest of another program. */
+export function checkPinnedProgram({ programDigest, parameters }: Genesis, program: string): void {
+  if (programDigest === undefined) return;
+  const digest = pinnedDigestOf(program, parameters);
+  if (digest === programDigest) return;
+  throw new ConfigurationError(
+    `the genesis names the program with the digest ${programDigest}, and ${program} has ${digest ?? "none"}: ` +
+      "get the same files and packages as the other founders, or have the genesis assembled again",
+  );
+}
