@@ -1,5 +1,5 @@
 // What Linux reports about the servers' processes.
-import { readFileSync } from "node:fs";
+import { readFileSync, readlinkSync } from "node:fs";
 import { childrenOf, resourceUse } from "@destiny/node/operator/local/resource-use";
 import { sumOf } from "./statistics.ts";
 
@@ -10,9 +10,17 @@ export interface InputOutput {
   readonly bytesWritten: number;
 }
 
-/** A process and all its descendants. */
+/** A process and its descendants that run Node. A replica also starts short-lived tools of the system. */
 export function familyOf(pid: number): number[] {
-  return [pid, ...childrenOf(pid).flatMap(familyOf)];
+  return [pid, ...childrenOf(pid).filter(runsNode).flatMap(familyOf)];
+}
+
+function runsNode(pid: number): boolean {
+  try {
+    return readlinkSync(`/proc/${pid}/exe`) === process.execPath;
+  } catch {
+    return false;
+  }
 }
 
 /** The processor time that these processes have used so far. Throws if one of them has ended. */
