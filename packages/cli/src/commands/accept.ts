@@ -126,12 +126,7 @@ function conclusionOf(genesis: Genesis, options: AcceptOptions, { id, isNew }: O
       : `The members and administrators are exactly those of the ${cards.length} cards.`,
   ];
   if (key !== undefined) lines.push(`${key} is the key of an administrator.`);
-  if (genesis.programDigest !== undefined)
-    lines.push(
-      options.program === undefined
-        ? "Give --program FILE to compare your copy of the program with the digest. That runs the program."
-        : `${options.program} has the digest that the genesis names.`,
-    );
+  if (genesis.programDigest !== undefined) lines.push(digestConclusionOf(options));
   if (identity === undefined)
     lines.push("Compare the identity with every other organisation before the cluster starts.");
   if (config === undefined || id === undefined)
@@ -147,6 +142,12 @@ function conclusionOf(genesis: Genesis, options: AcceptOptions, { id, isNew }: O
     ...lines,
     `Start it here:  destiny start --config ${shellWord(config)}${needsProgram ? " --program FILE" : ""}`,
   ];
+}
+
+function digestConclusionOf({ program }: AcceptOptions): string {
+  return program === undefined
+    ? "Give --program FILE to compare your copy of the program with the digest. That runs the program."
+    : `${program} has the digest that the genesis names.`;
 }
 
 function identityOf(text: string): string {
