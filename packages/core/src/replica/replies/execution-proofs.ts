@@ -250,7 +250,9 @@ export class ExecutionProofs {
     const differs = entry.execution?.root !== proof.root;
     if (differs) this.comparison?.onOtherRoot(from, proof);
     if (rank > Math.max(0, entry.age - 1)) return;
-    if (differs) return this.#options.port.report(from, Misbehaviour.WrongResult);
+    if (differs) {
+      return this.#options.port.report(from, Misbehaviour.WrongResult);
+    }
     if (entry.waiting.length > 0) this.#options.relay(proof, entry.waiting);
     this.#storeProof(entry, proof);
   }

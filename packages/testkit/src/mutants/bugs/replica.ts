@@ -120,7 +120,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "takes a proof of execution from a collector for another result than its own",
     source: "S11",
     file: PROOFS,
-    find: "if (entry.execution?.root !== proof.root) {",
+    find: "if (differs) {",
     replace: "if (entry.execution === null) {",
     test: [PROOFS_TEST, "a proof of other results"],
   },
