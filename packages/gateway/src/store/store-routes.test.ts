@@ -230,7 +230,7 @@ test("a transaction with a name twice, and a page after a key of another range, 
   const twice = '{"compare":[{"key":"a1","exists":false}],"compare":[],"success":[{"delete":"a1"}]}';
   expect(await bed.ask("POST /txn", twice)).toMatchObject({ status: 400, code: "bad-json" });
   expect(await bed.ask("GET /kv?prefix=a&after=b1")).toMatchObject({ status: 400, code: "bad-argument" });
-  expect(await bed.ask("POST /txn", '{"success":[{"range":{"to":"b","after":"b"}}]}')).toMatchObject({
+  expect(await bed.ask("POST /txn", '{"success":[{"range":{"prefix":"a","after":"b"}}]}')).toMatchObject({
     code: "bad-argument",
   });
 });
