@@ -28,7 +28,9 @@ const UPDATE = /(?:\+\+|--|(?:[-+*/%&|^?]+|<<|>>+)=)/.source;
  * The reads in `table[key] += 1` and `{ [key]: value } = table` have no place of their own. V8 reports the place
  * before, which spells a name in `table[id.toString()] += 1` and in `cars.constructor[key] += 1`.
  */
-const BEFORE_COMPUTED_READ = new RegExp(`^(?:(?:[\\s()]*\\[)?${END_OF_KEY}${UPDATE}|${END_OF_KEY}:)`);
+const BEFORE_COMPUTED_READ = new RegExp(
+  `^(?!\\??\\.\\w)(?:(?:[\\s()]*\\[)?${END_OF_KEY}${UPDATE}|${END_OF_KEY}:)`,
+);
 
 /** Gives an inherited member to code that spells its name, and never to a computed key. */
 export class SpelledMembers implements InheritedMembers {

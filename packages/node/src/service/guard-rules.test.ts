@@ -34,7 +34,7 @@ function outcomes(uses: readonly Use[], { rules, ...levels }: Setting, key = "")
 }
 
 const COMPUTED = compiled([
-  "(table.valueOf()[key] ??= true)",
+  "({ valueOf: () => table }.valueOf()[key] ??= true)",
   ...["table[key] === undefined", "table?.[key.toString()] === undefined", "!(key.toString() in table)"],
   ...["Reflect.get(table, key) === undefined", "table[{ constructor: key }.constructor] === undefined"],
   ...["(table[key.toString()] ??= true)", "(table[key.toString() || [key][0]] ||= true)"],
@@ -43,6 +43,7 @@ const COMPUTED = compiled([
   "{ const constructor = key; return table[constructor] === undefined; }",
 ]);
 const SPELLED = compiled([
+  "(table[table.constructor.name] ??= true)",
   "table.constructor['name'] === 'Object'",
   ...["table.constructor === Object", "table?.constructor.name === 'Object'", "'valueOf' in table"],
   ...["!table.hasOwnProperty(key)", "table['toString']() === '[object Object]'"],
