@@ -5,7 +5,7 @@ import { OperationRunner } from "@destiny/core/replica/execution/operation-runne
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { reportDependences } from "@destiny/node/service/dependence/report-dependences";
+import { reportDependences } from "@destiny/node/dependence/report-dependences";
 import { traceProgram } from "@destiny/node/service/loading/program-trace";
 import { LENIENT, RealmProgram } from "@destiny/node/service/realm/realm-program";
 import { RealmService } from "@destiny/node/service/realm/realm-service";

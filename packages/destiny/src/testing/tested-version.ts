@@ -6,8 +6,8 @@ import {
   type CheckedCall,
   DEPENDENCE_ADVICE,
   DependenceCheck,
-} from "@destiny/node/service/dependence/dependence-check";
-import { saveState } from "@destiny/node/service/dependence/saved-state";
+} from "@destiny/node/dependence/dependence-check";
+import { saveState } from "@destiny/node/dependence/saved-state";
 import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { functionNameOf } from "@destiny/node/service/function-name";
 import { RealmService } from "@destiny/node/service/realm/realm-service";

@@ -7,6 +7,7 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import { readServiceMemory } from "../configuration/service-memory.ts";
 import { openDataPort } from "../data/data-port.ts";
 import { readData } from "../data/read-data.ts";
+import { reportDependences } from "../dependence/report-dependences.ts";
 import { provesReplies } from "../genesis/check-genesis.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import type { RunningReplica } from "../host/running-replica.ts";
@@ -18,7 +19,6 @@ import { LiveView } from "../live/live-view.ts";
 import { hostLog, type Log } from "../observability/logger.ts";
 import { createMetrics } from "../observability/metrics.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
-import { reportDependences } from "../service/dependence/report-dependences.ts";
 import type { EditedPrograms } from "../service/edited-programs.ts";
 import { RealmService } from "../service/realm/realm-service.ts";
 import { ServiceLog } from "../service/service-log.ts";

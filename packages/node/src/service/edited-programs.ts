@@ -113,8 +113,9 @@ function unused(
 ): { version: ServiceVersion; converters?: Converters } {
   const placed = inRealm(program, epoch);
   if (typeof placed !== "object") return { version: program };
-  const version = present(placed.program.evaluate(placed.rules).line[placed.place], "the newest version");
-  return { version, converters: placed.program.realm.inside };
+  const { line, enter } = placed.program.evaluate(placed.rules);
+  const version = present(line[placed.place], "the newest version");
+  return { version, converters: { ...placed.program.realm.inside, enter } };
 }
 
 function failureOf(error: unknown): string {

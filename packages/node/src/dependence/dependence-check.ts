@@ -6,11 +6,11 @@ import type { Service } from "@destiny/core/service/service";
 import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { runGuarded } from "../guarded-invocation.ts";
-import { withoutOutput } from "../realm/machine-modules.ts";
-import type { Evaluation } from "../realm/realm-program.ts";
-import type { RealmService } from "../realm/realm-service.ts";
-import { repeatThrough } from "../released/second-run.ts";
+import { runGuarded } from "../service/guarded-invocation.ts";
+import { withoutOutput } from "../service/realm/machine-modules.ts";
+import type { Evaluation } from "../service/realm/realm-program.ts";
+import type { RealmService } from "../service/realm/realm-service.ts";
+import { repeatThrough } from "../service/released/second-run.ts";
 import { RecordedInvocation, Requests } from "./recorded-invocation.ts";
 import { type SavedState, saveState } from "./saved-state.ts";
 
