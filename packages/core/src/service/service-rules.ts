@@ -61,7 +61,7 @@ export function checkRulesName(name: RulesName | undefined): RulesName | undefin
 }
 
 /** The rules of a version that names none and comes into force at this feature level. */
-export function ruleSetAt(featureLevel = 1): RuleSet {
+function ruleSetAt(featureLevel = 1): RuleSet {
   return RULE_SETS[Math.min(Math.max(featureLevel, 1) - 1, RULE_SETS.indexOf("unnamed"))] as RuleSet;
 }
 
