@@ -67,7 +67,7 @@ const replicaPartMayImport = {
   base: [],
   state: ["base"],
   execution: ["base", "state"],
-  replies: ["state", "execution"],
+  replies: ["base", "state", "execution"],
   checkpoints: ["base", "state", "execution"],
   reads: ["base", "state", "execution", "checkpoints"],
   intake: ["base", "state", "execution", "replies", "checkpoints"],

@@ -44,7 +44,7 @@ function run(protocol: Protocol, parameters: Partial<Parameters>, commands: stri
   cluster.recordLetters();
   const client = cluster.addClient(0);
   client.submit([commandOf("same")]);
-  cluster.run(600_000);
+  cluster.run(1_100_000);
   client.submit(commands.map(commandOf));
   try {
     cluster.run(micros);

@@ -1,3 +1,5 @@
+import { join } from "node:path";
+
 /** Names of the files in a replica's folder. */
 export const FILES = {
   settings: "replica.json",
@@ -17,3 +19,8 @@ export const FILES = {
   /** What `destiny accept` has written and not yet moved into place. */
   accepted: "accepted",
 } as const;
+
+/** Path of the file which says that the stored state differs from that of the peers. */
+export function disagreementPath(dataDirectory: string): string {
+  return join(dataDirectory, "disagreement.json");
+}

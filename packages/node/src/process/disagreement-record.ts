@@ -9,12 +9,12 @@ import { unlessMalformed } from "@destiny/core/wire/reader";
 import { isThere, readText } from "@destiny/system/files/read-text";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import { disagreementPath } from "../configuration/replica-files.ts";
 import { toJsonText } from "../files/secret-file.ts";
 import { epochOf } from "../genesis/epoch.ts";
 import { memberAt } from "../live/epoch-of-status.ts";
 import type { DisagreementReport, StatusReport } from "../observability/status-report.ts";
 import { functionNameOf } from "../service/function-name.ts";
-import { disagreementPath } from "../store/file/layout.ts";
 
 /** What the data folder keeps of a replica that has stopped because it disagrees. */
 export interface DisagreementRecord {

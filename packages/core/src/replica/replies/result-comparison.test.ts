@@ -14,6 +14,7 @@ function open(slots: number, mayAsk = true) {
   const comparison = new ResultComparison({
     ...{ faults: FaultModel.byzantine(7), mayAsk, slotsBefore: 0, executed: () => slots },
     port: new Port({ push: (effect) => void effects.push(effect) }, ROOT),
+    hasProofs: false,
     lastCalls: () => ({ requests: [], checksums: [5] }),
   });
   for (let seq = 1; seq <= slots; seq += 1) comparison.onExecuted({ seq, entry: 0 }, "a".repeat(32));
@@ -40,7 +41,7 @@ test("f peers that agree with a wrong result do not hide it", () => {
   expect(() => answer(5, 1, 8)).toThrow(Disagreement);
 });
 
-test("false shares of f peers stop no replica, and cause at most one question", () => {
+test("false shares of f peers stop no replica, and cause at most one immediate question", () => {
   const share = new ExecSig({ seq: 1, entry: 0, root: "b".repeat(32), share: new Uint8Array(0) });
   for (const mayAsk of [true, false]) {
     const { comparison, sent } = open(1, mayAsk);

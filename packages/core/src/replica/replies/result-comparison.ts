@@ -32,6 +32,8 @@ export interface ResultComparisonOptions {
   readonly port: Port;
   /** Whether the feature level has `ResultsAsk`. Otherwise only shares and proofs show a difference. */
   readonly mayAsk: boolean;
+  /** With proofs, which show a difference, one question in each status period is enough. */
+  readonly hasProofs: boolean;
   readonly slotsBefore: number;
   /** The last executed slot, counted from the genesis. */
   readonly executed: () => SequenceNumber;
@@ -74,7 +76,7 @@ export class ResultComparison {
   }
 
   onExecuted({ seq, entry }: EntryPlace, root: Digest | null): void {
-    const { lastCalls, mayAsk, port } = this.#options;
+    const { lastCalls, mayAsk, hasProofs } = this.#options;
     const calls = lastCalls();
     if (calls === null) return;
 
@@ -83,9 +85,7 @@ export class ResultComparison {
     this.#kept.set(key, own);
     this.#keptCalls += own.checksums.length;
     this.#open.set(key, { own, requests: calls.requests, objections: null });
-    if (this.#isTimerSet || !mayAsk || root === null) return;
-    this.#isTimerSet = true;
-    port.setTimer(COMPARISON_TIMER, ASK_DELAY);
+    if (mayAsk && !hasProofs && root !== null) this.#askSoon();
   }
 
   /** Called when `COMPARISON_TIMER` expires. */
@@ -144,11 +144,20 @@ export class ResultComparison {
   /** Called with a peer's share or proof for other results. A correct peer sends only the root that it has. */
   onOtherRoot(from: ReplicaId, message: ExecSig | ExecProof): void {
     const open = this.#open.get(keyOf(message));
-    if (open === undefined || this.#hasAskedEarly) return;
+    if (open === undefined) return;
 
     if (!this.#options.mayAsk) return this.#object(from, open, { root: shortened(message.root), call: -1 });
+    // Peers that have not executed the entry yet need a second question.
+    this.#askSoon();
+    if (this.#hasAskedEarly) return;
     this.#hasAskedEarly = true;
     this.#ask();
+  }
+
+  #askSoon(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
+    this.#options.port.setTimer(COMPARISON_TIMER, ASK_DELAY);
   }
 
   #ask(): void {

@@ -28,12 +28,15 @@ export function createProofs(parts: ProofParts, responder: () => Responder): Exe
   const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => responder().onProven(proof, waiting);
   const executed = (): number => slotsBefore + orderer.executed;
   const { lastCalls } = parts;
+  const hasProofs = parts.replies === "proven";
   const mayAsk = rulesOf(parameters).comparedResults;
   return new ExecutionProofs({
     ...{ self, faults, port, jobs, window },
     entriesMax: entriesMaxOf(ordering, faults.n, parameters),
     executed,
-    comparison: lastCalls && new ResultComparison({ faults, port, mayAsk, slotsBefore, executed, lastCalls }),
+    comparison:
+      lastCalls &&
+      new ResultComparison({ faults, port, mayAsk, hasProofs, slotsBefore, executed, lastCalls }),
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
       responder().onProven(proof, answered);
@@ -41,6 +44,6 @@ export function createProofs(parts: ProofParts, responder: () => Responder): Exe
     },
     relay,
     ownWait: orderer.proofWait,
-    late: parts.replies === "proven" ? new LateProofs({ ...parts, answer: relay }) : undefined,
+    late: hasProofs ? new LateProofs({ ...parts, answer: relay }) : undefined,
   });
 }

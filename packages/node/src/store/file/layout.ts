@@ -20,11 +20,6 @@ export function logPath(dir: string): string {
   return join(dir, "log");
 }
 
-/** Path of the file which says that the stored state differs from that of the peers. */
-export function disagreementPath(dir: string): string {
-  return join(dir, "disagreement.json");
-}
-
 /** Version of the layout. */
 export const FORMAT = 5;
 /**
