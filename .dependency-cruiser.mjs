@@ -137,7 +137,10 @@ const nodeSubfolders = {
   store: ["checks", "file", "log", "state", "audit", "released"],
   transport: ["mesh", "clients"],
   process: ["released"],
-  service: ["loading", "built-ins", "portable"],
+  service: [
+    ...["loading", "built-ins", "portable", "output", "guard", "released"],
+    ...["realm", "approval", "upgrades", "running", "edits"],
+  ],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
   operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local", "editing"],
 };

@@ -3,9 +3,9 @@ import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { STORE_PROGRAM } from "@destiny/node/configuration/program";
+import { inspectProgram } from "@destiny/node/service/approval/program-files";
 import { digestOfModules, digestOfProgram } from "@destiny/node/service/loading/program-digest";
 import { compiledUrlOf, traceProgram } from "@destiny/node/service/loading/program-trace";
-import { inspectProgram } from "@destiny/node/service/program-files";
 import { expect, onTestFinished, test } from "vitest";
 
 const LIMIT = { timeout: 120_000 };

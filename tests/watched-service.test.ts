@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { divergences } from "@destiny/node/live/divergences";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
-import { editsFileOf, readEdits } from "@destiny/node/service/edits-file";
+import { editsFileOf, readEdits } from "@destiny/node/service/edits/edits-file";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";

@@ -15,7 +15,7 @@ import { hasAccessRules, readAccessFile } from "@destiny/node/operator/init/acce
 import { initCluster } from "@destiny/node/operator/init/init-cluster";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { describeExit, type Exit, type ReplicaProcess } from "@destiny/node/operator/local/replica-process";
-import { checkNoOpenEdit, editsFileOf } from "@destiny/node/service/edits-file";
+import { checkNoOpenEdit, editsFileOf } from "@destiny/node/service/edits/edits-file";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, type Option } from "commander";

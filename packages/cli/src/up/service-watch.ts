@@ -7,9 +7,9 @@ import { applyEdit } from "@destiny/node/operator/editing/apply-edit";
 import { SavedCodes, shareEdits } from "@destiny/node/operator/editing/saved-codes";
 import { SourceFiles } from "@destiny/node/operator/editing/source-files";
 import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
-import { checkNoOpenEdit, type SavedCode } from "@destiny/node/service/edits-file";
-import { dropUnboundCopy } from "@destiny/node/service/program-copy";
-import { reportText } from "@destiny/node/service/service-report";
+import { dropUnboundCopy } from "@destiny/node/service/approval/program-copy";
+import { checkNoOpenEdit, type SavedCode } from "@destiny/node/service/edits/edits-file";
+import { reportText } from "@destiny/node/service/output/service-report";
 import { UsageError } from "../output/failure.ts";
 import type { ReplicaSwitches } from "./replica-switches.ts";
 

@@ -27,14 +27,14 @@ import { describeService, isSameService } from "@destiny/node/configuration/prog
 import type { ClientNames } from "@destiny/node/genesis/genesis";
 import { inScope, setPortable } from "@destiny/node/service/built-ins/command-scope";
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
-import { CallUpgrade } from "@destiny/node/service/call-upgrade";
-import { DataCheck, needsFitData } from "@destiny/node/service/data-check";
-import { guardStoredFunctions, withDeterminismGuard } from "@destiny/node/service/determinism-guard";
-import { setFunctionObserver } from "@destiny/node/service/function-observer";
-import { guardBy } from "@destiny/node/service/guard-rules";
-import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
-import { runGuarded } from "@destiny/node/service/guarded-invocation";
+import { guardStoredFunctions, withDeterminismGuard } from "@destiny/node/service/guard/determinism-guard";
+import { guardBy } from "@destiny/node/service/guard/guard-rules";
+import { runConversion, tryConversion } from "@destiny/node/service/guard/guarded-conversion";
+import { runGuarded } from "@destiny/node/service/guard/guarded-invocation";
+import { setFunctionObserver } from "@destiny/node/service/output/function-observer";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
+import { CallUpgrade } from "@destiny/node/service/upgrades/call-upgrade";
+import { DataCheck, needsFitData } from "@destiny/node/service/upgrades/data-check";
 import { TestedVersion } from "./tested-version.ts";
 import { unguardConsole } from "./unguarded-console.ts";
 

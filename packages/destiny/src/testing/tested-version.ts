@@ -8,8 +8,8 @@ import {
   DependenceCheck,
 } from "@destiny/node/dependence/dependence-check";
 import { saveState } from "@destiny/node/dependence/saved-state";
-import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
-import { functionNameOf } from "@destiny/node/service/function-name";
+import { withDeterminismGuard } from "@destiny/node/service/guard/determinism-guard";
+import { functionNameOf } from "@destiny/node/service/output/function-name";
 import { RealmService } from "@destiny/node/service/realm/realm-service";
 import { placeForTest } from "./test-realm.ts";
 

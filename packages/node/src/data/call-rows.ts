@@ -8,10 +8,10 @@ import { readFailure } from "@destiny/core/service/failure-details";
 import { toHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { OutcomeCode } from "@destiny/core/wire/reply";
-import { describeError } from "../service/error-description.ts";
-import { CALL_LIMITS, type RecentCall, type RecentCalls } from "../service/recent-calls.ts";
-import { subjectOf } from "../service/service-log.ts";
-import { reportText } from "../service/service-report.ts";
+import { describeError } from "../service/output/error-description.ts";
+import { CALL_LIMITS, type RecentCall, type RecentCalls } from "../service/output/recent-calls.ts";
+import { subjectOf } from "../service/output/service-log.ts";
+import { reportText } from "../service/output/service-report.ts";
 import type { CallRow, EventRow, Invoked, Rows, ScheduledRow } from "./data-report.ts";
 import { type Asked, numbersIn, takeRows, textOrHex } from "./rows.ts";
 

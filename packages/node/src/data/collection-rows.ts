@@ -2,7 +2,7 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import type { IndexRange } from "@destiny/core/service/collection";
 import { functionGuard } from "@destiny/core/service/function-guard";
 import type { CollectionView } from "@destiny/core/service/state-view";
-import { describeError } from "../service/error-description.ts";
+import { describeError } from "../service/output/error-description.ts";
 import type { EntryRow, Rows } from "./data-report.ts";
 import { type Asked, parsedIfJson, takeRows } from "./rows.ts";
 

@@ -14,7 +14,7 @@ import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
-import { CALL_LIMITS, RecentCalls } from "../service/recent-calls.ts";
+import { CALL_LIMITS, RecentCalls } from "../service/output/recent-calls.ts";
 import { DATA_LIMITS, type DataQuestion } from "./data-report.ts";
 import { type DataSource, readData } from "./read-data.ts";
 

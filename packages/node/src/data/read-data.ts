@@ -3,8 +3,8 @@ import { isKeyValue } from "@destiny/core/service/key-value";
 import { PagedMap } from "@destiny/core/service/paged-map";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { StateView } from "@destiny/core/service/state-view";
-import { observed } from "../service/function-observer.ts";
-import { runGuarded } from "../service/guarded-invocation.ts";
+import { runGuarded } from "../service/guard/guarded-invocation.ts";
+import { observed } from "../service/output/function-observer.ts";
 import { type Activity, callRows, eventRows, scheduledRows } from "./call-rows.ts";
 import { collectionRows } from "./collection-rows.ts";
 import {

@@ -6,7 +6,7 @@ import type { Service } from "@destiny/core/service/service";
 import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { runGuarded } from "../service/guarded-invocation.ts";
+import { runGuarded } from "../service/guard/guarded-invocation.ts";
 import { withoutOutput } from "../service/realm/machine-modules.ts";
 import type { Evaluation } from "../service/realm/realm-program.ts";
 import type { RealmService } from "../service/realm/realm-service.ts";

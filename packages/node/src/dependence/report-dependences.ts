@@ -1,9 +1,9 @@
 import type { Invocation } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import { withState } from "@destiny/core/service/with-state";
-import { functionNameOf } from "../service/function-name.ts";
+import { functionNameOf } from "../service/output/function-name.ts";
+import { reportText, type ServiceReport } from "../service/output/service-report.ts";
 import type { RealmService } from "../service/realm/realm-service.ts";
-import { reportText, type ServiceReport } from "../service/service-report.ts";
 import { DEPENDENCE_ADVICE, type Dependence, DependenceCheck } from "./dependence-check.ts";
 
 /** Checked calls may take this long at once, and then this share of the time. */

@@ -17,7 +17,7 @@ import {
 } from "../configuration/replica-configuration.ts";
 import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
-import { SLICE_MILLIS } from "../service/data-check.ts";
+import { SLICE_MILLIS } from "../service/upgrades/data-check.ts";
 import type { EpochRun } from "./epoch-run.ts";
 import { type DescribedChange, nextOf } from "./epochs/change-finder.ts";
 import { membersToProbe } from "./epochs/members-to-probe.ts";

@@ -14,7 +14,7 @@ import { toJsonText } from "../files/secret-file.ts";
 import { epochOf } from "../genesis/epoch.ts";
 import { memberAt } from "../live/epoch-of-status.ts";
 import type { DisagreementReport, StatusReport } from "../observability/status-report.ts";
-import { functionNameOf } from "../service/function-name.ts";
+import { functionNameOf } from "../service/output/function-name.ts";
 
 /** What the data folder keeps of a replica that has stopped because it disagrees. */
 export interface DisagreementRecord {

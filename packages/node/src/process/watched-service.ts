@@ -8,7 +8,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Logger } from "pino";
 import { inScope } from "../service/built-ins/command-scope.ts";
-import { functionNameOf } from "../service/function-name.ts";
+import { functionNameOf } from "../service/output/function-name.ts";
 import { tellParent } from "./parent-channel.ts";
 import { releaseStopSignals } from "./stop-requests.ts";
 

@@ -24,8 +24,8 @@ import { administratorsOf } from "../genesis/epoch.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { factsInForce } from "../process/facts-on-demand.ts";
 import { currentScope } from "./built-ins/command-scope.ts";
-import { removeDeterminismGuard } from "./determinism-guard.ts";
-import { tryConversion } from "./guarded-conversion.ts";
+import { removeDeterminismGuard } from "./guard/determinism-guard.ts";
+import { tryConversion } from "./guard/guarded-conversion.ts";
 import { ServiceVersions } from "./service-versions.ts";
 
 // Other test files run in the same process.

@@ -23,18 +23,18 @@ import { applyAccessRules, notKeyValueStoreError } from "../genesis/access-rules
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
-import { ApprovedCode, type ProgramCode } from "./approved-code.ts";
-import { CallUpgrade } from "./call-upgrade.ts";
-import { DataCheck, needsFitData, type TriedChange } from "./data-check.ts";
-import { EditedIndexes } from "./edited-indexes.ts";
-import type { EditedPrograms } from "./edited-programs.ts";
-import { guardForGenesis } from "./guard-service.ts";
-import { runConversion, tryConversion } from "./guarded-conversion.ts";
-import { lastingState } from "./lasting-state.ts";
-import { createPlaced, evaluatedAnew, flawOfPlace } from "./placed-service.ts";
+import { ApprovedCode, type ProgramCode } from "./approval/approved-code.ts";
+import { EditedIndexes } from "./edits/edited-indexes.ts";
+import type { EditedPrograms } from "./edits/edited-programs.ts";
+import type { ServiceEdit } from "./edits/service-edit.ts";
+import { runConversion, tryConversion } from "./guard/guarded-conversion.ts";
 import { RealmService } from "./realm/realm-service.ts";
 import { ResourceUses } from "./released/resource-uses.ts";
-import type { ServiceEdit } from "./service-edit.ts";
+import { guardForGenesis } from "./running/guard-service.ts";
+import { lastingState } from "./running/lasting-state.ts";
+import { createPlaced, evaluatedAnew, flawOfPlace } from "./running/placed-service.ts";
+import { CallUpgrade } from "./upgrades/call-upgrade.ts";
+import { DataCheck, needsFitData, type TriedChange } from "./upgrades/data-check.ts";
 
 /**
  * A trial runs a conversion of the service's data and discards the result. A failure is cached for this

@@ -3,7 +3,7 @@ import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
-import type { ServiceLog } from "../../service/service-log.ts";
+import type { ServiceLog } from "../../service/output/service-log.ts";
 import type { ServiceVersions } from "../../service/service-versions.ts";
 
 /** The objects that a replica needs from its process, beside its configuration. */

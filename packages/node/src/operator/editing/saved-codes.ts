@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { hasHandover, readHandovers, saveHandover } from "../../configuration/chain-files.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
-import { editsFileOf, readEdits, type SavedCode, writeEdits } from "../../service/edits-file.ts";
+import { editsFileOf, readEdits, type SavedCode, writeEdits } from "../../service/edits/edits-file.ts";
 import type { LocalCluster } from "../local/local-cluster.ts";
 
 /** Deletes the saved code. To be called once other code has run, as a later start must not bring it back. */

@@ -4,7 +4,7 @@ import { sep } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { SavedCode } from "../../service/edits-file.ts";
+import type { SavedCode } from "../../service/edits/edits-file.ts";
 import { digestOfModules } from "../../service/loading/program-digest.ts";
 import { type FailedTrace, type ProgramModule, withContents } from "../../service/loading/program-trace.ts";
 import { TraceChild, type TraceEnd } from "./trace-child.ts";

@@ -3,10 +3,10 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
-import { hardenWhenShared, prepareForProgram } from "../../service/guard-process.ts";
+import { inspectProgram, modulesOf } from "../../service/approval/program-files.ts";
 import { loadService } from "../../service/loading/load-service.ts";
-import { inspectProgram, modulesOf } from "../../service/program-files.ts";
 import { noteModules } from "../../service/realm/placement.ts";
+import { hardenWhenShared, prepareForProgram } from "../../service/running/guard-process.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { Execution } from "./replay-log.ts";
 

@@ -9,10 +9,10 @@ import {
 import { decodeDescription } from "../../genesis/description.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
-import { hardenWhenShared, prepareForProgram } from "../../service/guard-process.ts";
+import { modulesOf } from "../../service/approval/program-files.ts";
 import { loadService } from "../../service/loading/load-service.ts";
-import { modulesOf } from "../../service/program-files.ts";
 import { noteModules } from "../../service/realm/placement.ts";
+import { hardenWhenShared, prepareForProgram } from "../../service/running/guard-process.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
 

@@ -7,7 +7,7 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../../process/describe-flags.ts";
 import { entryPath } from "../../process/launch.ts";
-import { reportText } from "../../service/service-report.ts";
+import { reportText } from "../../service/output/service-report.ts";
 import { formatReport } from "./service-reports.ts";
 
 /**

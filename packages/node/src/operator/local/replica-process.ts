@@ -8,8 +8,8 @@ import { renameDurably } from "@destiny/system/files/replace-file";
 import { Countdown } from "@destiny/system/time/running-time";
 import { entryPath, RUNTIME_OPTIONS } from "../../process/launch.ts";
 import type { ParentMessage } from "../../process/parent-channel.ts";
-import type { EditAnswer, EditQuestion } from "../../service/edited-programs.ts";
-import { reportText, type ServiceReport } from "../../service/service-report.ts";
+import type { EditAnswer, EditQuestion } from "../../service/edits/edited-programs.ts";
+import { reportText, type ServiceReport } from "../../service/output/service-report.ts";
 import { lastLineOf, PROGRAM_PRINTED } from "./last-line.ts";
 
 /** Name of the file in a replica's folder that its process logs to. */

@@ -1,4 +1,4 @@
-import type { ServiceReport } from "../../service/service-report.ts";
+import type { ServiceReport } from "../../service/output/service-report.ts";
 
 /** How many reports from outside the order are remembered. */
 const REMEMBERED_MAX = 1_000;

@@ -2,7 +2,7 @@
 // find the same.
 import { agreedRandom } from "@destiny/core/service/agreed-random";
 import type { ServiceId } from "@destiny/core/service/service";
-import { isCalledFrom, OWN_FILE } from "../call-sites.ts";
+import { isCalledFrom, OWN_FILE } from "../guard/call-sites.ts";
 
 /** How one evaluation of a program goes. */
 export interface Loading {

@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import type { Resource } from "@destiny/core/service/resources";
-import { checkUse, fixedNodeEnv, guardResources, OTHER_TRAPS } from "../resource-guard.ts";
+import { checkUse, fixedNodeEnv, guardResources, OTHER_TRAPS } from "../guard/resource-guard.ts";
 import { currentLoading, readOnce, refuseAction, refuseInOwnFile } from "./loading.ts";
 
 type Members = Record<string, unknown>;

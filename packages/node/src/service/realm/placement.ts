@@ -5,8 +5,8 @@ import { rulesInForce, type ServiceRules } from "@destiny/core/service/service-r
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, isSameService, type Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import { describeError } from "../error-description.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
+import { describeError } from "../output/error-description.ts";
 import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
 import type { RealmVersion } from "./realm-service.ts";
 

@@ -6,7 +6,7 @@ import type { ServiceDescription } from "@destiny/core/service/service-descripti
 import type { ServiceLevels } from "@destiny/core/service/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { describeError } from "../error-description.ts";
+import { describeError } from "../output/error-description.ts";
 import type { Evaluation, LoadingRules, RealmProgram } from "./realm-program.ts";
 
 /** `ordered` runs only what all replicas run, in the same order. `local` runs everything else. */

@@ -2,7 +2,7 @@ import type { Rules } from "@destiny/core/kernel/rules";
 import type { Resource } from "@destiny/core/service/resources";
 import type { HostLog } from "../../observability/host-log.ts";
 import { inScope } from "../built-ins/command-scope.ts";
-import { describeError } from "../error-description.ts";
+import { describeError } from "../output/error-description.ts";
 
 /**
  * Records what a service with the rules of 0.4.0 or earlier uses of its machine, and whether it catches errors of the

@@ -5,7 +5,7 @@ import type { FunctionGuard } from "@destiny/core/service/function-guard";
 import type { Invocation } from "@destiny/core/service/invocation";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "../built-ins/command-scope.ts";
-import { type Run, reportCaught, runChecked } from "../violations.ts";
+import { type Run, reportCaught, runChecked } from "../guard/violations.ts";
 
 /** Not 0, which a library may take for an empty cache. */
 const PLACEHOLDER_TIME = 1;

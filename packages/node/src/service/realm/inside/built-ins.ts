@@ -1,7 +1,7 @@
 import { freezeBuiltIns } from "../../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
-import { guardBuiltIns } from "../../determinism-guard.ts";
+import { guardBuiltIns } from "../../guard/determinism-guard.ts";
 import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime } from "../loading.ts";
 

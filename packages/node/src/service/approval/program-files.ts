@@ -1,0 +1,142 @@
+import { lstatSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { isInstance, type Program, STORE_PROGRAM, versionsOf } from "../../configuration/program.ts";
+import { digestOfModules } from "../loading/program-digest.ts";
+import { type ProgramModule, traceProgram } from "../loading/program-trace.ts";
+import { sourceDigestOf } from "../loading/source-digest.ts";
+import { type ModuleSource, noteModules } from "../realm/placement.ts";
+import type { ProgramCode } from "./approved-code.ts";
+import { dropUnboundCopy, loadCopy, saveCopy } from "./program-copy.ts";
+
+/** A program that this process has loaded for the replica in `directory`. */
+interface LoadedProgram {
+  readonly file: string;
+  readonly program: Program;
+  readonly directory: string;
+  readonly mayDiffer: boolean;
+  served(): Promise<Program>;
+}
+
+/** Marks of CommonJS and of imports at run time, with which only running a program shows its modules. */
+const DYNAMIC_LOADING = /\b(import|require)\s*\(|\bcreateRequire\b|\bmodule\.exports\b|\bexports[.,[]/;
+
+type Trace = { readonly modules: readonly ProgramModule[]; readonly digest: string } | Error;
+
+/** The modules of a program's file, as this process has loaded them or will load them. */
+class ProgramTraces {
+  readonly #file: string;
+  #trace: Trace | undefined;
+  #read: Trace | undefined;
+
+  constructor(file: string) {
+    this.#file = file;
+  }
+
+  /** A program that cannot run a second time, for example because it holds a lock, is read instead. */
+  readonly traced = (): Trace => {
+    const trace = this.#run();
+    return trace instanceof Error ? (this.#readIfComplete() ?? trace) : trace;
+  };
+
+  /** Reading is quicker than a trace, and runs no code. */
+  readonly listed = (): Trace => this.#readIfComplete() ?? this.#run();
+
+  readonly checkRunsAgain = (): void => {
+    if (this.#run() instanceof Error) throw this.#run();
+  };
+
+  readonly modules: ModuleSource = () => {
+    const listed = this.listed();
+    if (listed instanceof Error) throw listed;
+    return listed.modules;
+  };
+
+  /** Runs the program in a child process, once. */
+  #run(): Trace {
+    this.#trace ??= traceOf(this.#file);
+    return this.#trace;
+  }
+
+  #readIfComplete(): Trace | undefined {
+    this.#read ??= this.#trace && !(this.#trace instanceof Error) ? this.#trace : traceOf(this.#file, "read");
+    const read = this.#read;
+    return read instanceof Error || read.modules.some(({ content }) => DYNAMIC_LOADING.test(content))
+      ? undefined
+      : read;
+  }
+}
+
+const tracesByFile = new Map<string, ProgramTraces>();
+
+function tracesOf(file: string): ProgramTraces {
+  const traces = tracesByFile.get(resolve(file)) ?? new ProgramTraces(resolve(file));
+  tracesByFile.set(resolve(file), traces);
+  return traces;
+}
+
+/** The modules of the program in this file. They are read when they are first needed. */
+export function modulesOf(file: string): ModuleSource {
+  return tracesOf(file).modules;
+}
+
+/** Takes the digests of a program, and loads the copy of the approved program if that copy has to run. */
+export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode> {
+  const { file, program, directory, mayDiffer } = loaded;
+  const sourceDigest = sourceDigestIfReadable(file);
+  const { traced, listed, modules, checkRunsAgain } = tracesOf(file);
+  if (program !== STORE_PROGRAM) noteModules(program, modules);
+  // A trace costs a process, and a program with one version needs it only if an epoch names a digest.
+  if (versionsOf(program).length > 1) traced();
+  const loadedDigest = (): string | Error => {
+    const result = traced();
+    return result instanceof Error ? result : result.digest;
+  };
+  const has = (digest: string): boolean => digest === sourceDigest || digest === loadedDigest();
+  return {
+    ...{ sourceDigest, loadedDigest, mayDiffer },
+    copy: mayDiffer ? undefined : await loadCopy(directory, { ...loaded, has, checkRunsAgain }),
+    forget: () => dropUnboundCopy(directory),
+    keep(approved, service) {
+      if (approved === null && (program === STORE_PROGRAM || isInstance(program))) return;
+      const result = approved === null ? listed() : traced();
+      if (result instanceof Error) throw result;
+      saveCopy(directory, { approved, service, modules: result.modules });
+    },
+  };
+}
+
+function sourceDigestIfReadable(file: string): string | undefined {
+  try {
+    return sourceDigestOf(file);
+  } catch {
+    // The file is gone, or the code came from the command line.
+    return undefined;
+  }
+}
+
+/** The modules of the program, if their files are still those that this process has loaded. */
+function traceOf(file: string, mode: "run" | "read" = "run"): Trace {
+  try {
+    const execArgv = process.execArgv.filter((option) => !/^--(inspect|watch)/.test(option));
+    const modules = traceProgram(file, { mode, execArgv, args: process.argv.slice(2) });
+    const changed = [...linksIn(file), ...modules.map(({ path }) => path)].find(hasChangedSinceStart);
+    if (changed !== undefined) return new Error(`${changed} has changed since the process started`);
+    return { modules, digest: digestOfModules(modules) };
+  } catch (error) {
+    return error as Error;
+  }
+}
+
+/** The symbolic links on the way to a file, which a deployment may turn to another release. */
+function linksIn(path: string): string[] {
+  if (path === dirname(path)) return [];
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
+  return [...(isLink ? [path] : []), ...linksIn(dirname(path))];
+}
+
+function hasChangedSinceStart(path: string): boolean {
+  const { ctimeMs, mtimeMs, nlink } = lstatSync(path);
+  // A package manager that adds a hard link to a file changes only the file's ctime.
+  const changed = nlink > 1 ? mtimeMs : ctimeMs;
+  return changed > performance.timeOrigin && changed <= Date.now() + 1;
+}

@@ -1,0 +1,81 @@
+import { setTimeout } from "node:timers/promises";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { Program } from "../../configuration/program.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { installDeterminismGuard } from "../guard/determinism-guard.ts";
+import { importCopy } from "../loading/import-copy.ts";
+import { definitionsIn } from "../loading/load-service.ts";
+import { loadTypeScript } from "../loading/load-typescript.ts";
+import type { ProgramModule } from "../loading/program-trace.ts";
+import { loadInRealm, noteModules } from "../realm/placement.ts";
+import type { SavedCode } from "./edits-file.ts";
+
+/** How long a module that exports no service has, after it is loaded, to call `serve`. */
+const SERVE_MILLIS = 2_000;
+
+/** One state of a service's files, as a replica has loaded it. */
+export interface EditedCode {
+  readonly digest: string;
+  readonly program: ServiceVersion;
+  /** What earlier code may have left for this code; absent in the realm. */
+  readonly leftovers?: string;
+}
+
+/** Options of {@link loadCode}. */
+export interface CodeOptions {
+  /** The path of the service's module. */
+  readonly file: string;
+  readonly epoch: Genesis;
+  /** Whether the process has loaded no other code. */
+  readonly isFirst: boolean;
+  /** Resolves when a program next calls `serve`. */
+  served(): Promise<Program>;
+}
+
+/** Loads saved code with new instances of its packages. The process imports only code that the realm cannot run. */
+export async function loadCode(code: SavedCode, options: CodeOptions): Promise<EditedCode> {
+  const { digest, allModules } = code;
+  const source = allModules && (() => allModules);
+  const environment = { ...process.env };
+  const program = source && loadInRealm(source, options.epoch);
+  useEnvironment(environment);
+  const loaded = program ? { program } : await loadInProcess(code, options);
+  if (source) noteModules(loaded.program, source);
+  return { digest, ...loaded };
+}
+
+/** Undoes what modules have written to `process.env`, which the realm shares with the process. */
+export function useEnvironment(variables: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(process.env)) if (!(name in variables)) delete process.env[name];
+  Object.assign(process.env, variables);
+}
+
+async function loadInProcess(code: SavedCode, options: CodeOptions): Promise<Omit<EditedCode, "digest">> {
+  const { modules, allModules = modules } = code;
+  installDeterminismGuard();
+  if (/\.[cm]?ts$/i.test(options.file)) loadTypeScript();
+  if (!options.isFirst && allModules.length > modules.length) {
+    // A package that changes built-ins cannot be loaded once they are frozen.
+    const program = await importService(allModules, options).catch(() => undefined);
+    if (program !== undefined) return { program, leftovers: "globals and timers" };
+  }
+  return {
+    program: await importService(modules, options),
+    leftovers: "globals, timers and settings of packages",
+  };
+}
+
+async function importService(
+  modules: readonly ProgramModule[],
+  options: CodeOptions,
+): Promise<ServiceVersion> {
+  const served = options.served().then((program) => ({ default: program }));
+  const exported = definitionsIn(await importCopy(modules, options.file, served));
+  const [found, another] =
+    exported.length > 0
+      ? exported
+      : definitionsIn(await Promise.race([served, setTimeout(SERVE_MILLIS, {})]));
+  if (found !== undefined && another === undefined) return found;
+  throw new ConfigurationError(`${options.file} must export what defineService returns as default`);
+}

@@ -1,0 +1,68 @@
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import { collection } from "@destiny/core/service/collection";
+import { defineService } from "@destiny/core/service/define-service";
+import { joinPages } from "@destiny/core/service/snapshot-pages";
+import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
+import { makeCluster } from "@destiny/testkit/node/cluster-files";
+import { beforeAll, expect, test } from "vitest";
+import { loadReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { ApprovedCode } from "../approval/approved-code.ts";
+import { ServiceEdit } from "./service-edit.ts";
+
+const plain = (state: object, more: object = {}) =>
+  defineService({ name: "s", initial: () => state, commands: {}, ...more });
+const collected = (name: string) =>
+  defineService({ name: "s", collections: { [name]: collection() }, commands: {} });
+let epoch: Genesis;
+
+beforeAll(async () => {
+  const { genesis } = loadReplicaConfiguration((await makeCluster({})).replicaDirectories[0] ?? "");
+  epoch = { ...genesis, service: { name: "s", version: "1" } };
+});
+
+test("an edit of initial adds new fields at any depth, and neither resets stored fields nor restores deleted ones", () => {
+  const before = plain({ kept: 0, deleted: 0, inner: {}, gone: {}, list: [] });
+  const after = plain({
+    kept: 1,
+    deleted: 0,
+    inner: { added: 1 },
+    gone: { added: 1 },
+    list: [1],
+    set: 1,
+    added: [],
+  });
+  const stored = { kept: 9, inner: {}, list: [], set: 9 };
+  const data = new Convertible(plain(stored).create(), [before], 5, true);
+  const state = (): unknown => decodeJson(joinPages(pagesOf(data.service.state)));
+  const edit = new ServiceEdit(before, after, epoch);
+
+  expect([edit.tryOn(data), state()]).toEqual([null, stored]);
+  expect([edit.applyTo(data), state()]).toEqual([null, { ...stored, inner: { added: 1 }, added: [] }]);
+});
+
+test.each([
+  ["another name", plain({}, { name: "t" }), 'cannot be renamed to "t"'],
+  ["collections", collected("c"), "between a plain state and collections"],
+  ["a raised version without previous", plain({}, { version: 2 }), "name that definition as previous"],
+  ["an async command", plain({}, { commands: { wait: async () => 1 } }), "async functions (wait)"],
+])("an edit that gives a plain service %s is refused with its cause", (_, edited, cause) => {
+  expect(() => new ServiceEdit(plain({}), edited, epoch)).toThrow(cause);
+});
+
+test("an edit that renames a collection gets a note on each name", () => {
+  expect(new ServiceEdit(collected("a"), collected("b"), epoch).notes.join()).toMatch(
+    /b is new.*a stay stored/,
+  );
+});
+
+test("edited code opens an epoch that names another digest only in development", () => {
+  const code = { loadedDigest: () => "edited", mayDiffer: false };
+  const open = (isDevelopment: boolean) => () =>
+    new ApprovedCode(code, plain({}), () => undefined, isDevelopment).open({
+      ...epoch,
+      programDigest: "approved",
+    });
+  expect(open(true)).not.toThrow();
+  expect(open(false)).toThrow("the administrators approved");
+});

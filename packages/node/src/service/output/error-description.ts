@@ -1,0 +1,51 @@
+import { fileURLToPath } from "node:url";
+import { inspect } from "node:util";
+import { originalOf } from "@destiny/core/service/original-error";
+
+/** The folder of Destiny's packages, in the two forms that stacks have. */
+const PACKAGES_URL = new URL("../../../../", import.meta.url).href;
+const PACKAGES = [PACKAGES_URL, fileURLToPath(PACKAGES_URL)];
+const OWN_FILE = /^(core|gateway|node|destiny)\/(?!.*\.test\.ts)/;
+const FRAME = /^\s+at /;
+/** What `importCopy` appends to the URL of a module. */
+const COPY_MARK = /#copy-[\da-f-]{36}/g;
+const CAUSES_MAX = 3;
+/** A message may quote a client's long argument, and must leave room for the stack. */
+const MESSAGE_LENGTH_MAX = 1_000;
+
+/**
+ * What a service has thrown, with its causes, and with the stack frames outside Destiny and Node. Never
+ * throws.
+ */
+export function describeError(error: unknown): string {
+  try {
+    const original = originalOf(error);
+    const parts = Object.is(original, error) ? [] : [(error as Error).message];
+    let next = original;
+    do {
+      parts.push([headOf(next).slice(0, MESSAGE_LENGTH_MAX), ...framesOf(next)].join("\n"));
+      next = next instanceof Error ? next.cause : undefined;
+    } while (next !== undefined && parts.length <= CAUSES_MAX);
+    return parts.join("\ncaused by ");
+  } catch {
+    return "a value that cannot be read";
+  }
+}
+
+/** The lines of an error's stack that are outside Destiny and Node. */
+export function framesOf(error: unknown): string[] {
+  if (!(error instanceof Error)) return [];
+  const lines = String(error.stack).replace(error.message, "").replaceAll(COPY_MARK, "").split("\n");
+  return lines.filter((line) => FRAME.test(line) && !isOwnFrame(line));
+}
+
+function headOf(error: unknown): string {
+  return error instanceof Error
+    ? `${error.name}: ${error.message}`
+    : inspect(error, { customInspect: false });
+}
+
+function isOwnFrame(line: string): boolean {
+  if (/[ (](node:|evalmachine\.)|\/node_modules\/@?destiny\//.test(line)) return true;
+  return PACKAGES.some((folder) => OWN_FILE.test(line.split(folder)[1] ?? ""));
+}

@@ -1,0 +1,47 @@
+import { type RulesName, rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { setPortable } from "../built-ins/command-scope.ts";
+import { freezeBuiltIns } from "../built-ins/freeze-built-ins.ts";
+import { listBuiltIns } from "../built-ins/list-built-ins.ts";
+import { installDeterminismGuard, useUtc } from "../guard/determinism-guard.ts";
+import { installPortableBuiltIns } from "../portable/portable-built-ins.ts";
+import { usePortablePowers } from "../portable/portable-powers.ts";
+import { fitsRealm, type ModuleSource } from "../realm/placement.ts";
+
+let hardening: "off" | "when shared" | "done" = "off";
+
+/** Selects the time zone and the arithmetic of an epoch's version. Returns whether commands are guarded. */
+export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): boolean {
+  const { portableBuiltIns, guardedCommands } = rulesInForce(parameters, named);
+  setPortable(portableBuiltIns);
+  if (portableBuiltIns) usePortablePowers();
+  if (guardedCommands) useUtc();
+  return guardedCommands;
+}
+
+/**
+ * To be called before a program is loaded, because a module may compute a local date or keep a reference to
+ * `Date.now`. The built-ins stay as they are if the program will run in the realm.
+ */
+export function prepareForProgram(modules: ModuleSource, epoch: Genesis): void {
+  useFeatureLevel(parametersOf(epoch));
+  if (!fitsRealm(modules, epoch)) installDeterminismGuard();
+}
+
+/**
+ * Has the built-ins frozen before a service uses them. To be called by every process that executes a user's
+ * service, after the service's module is loaded, because a module may add to the built-ins.
+ */
+export function hardenWhenShared(): void {
+  if (hardening === "off") hardening = "when shared";
+}
+
+/** To be called before a service runs outside the realm. */
+export function shareBuiltIns(): void {
+  installDeterminismGuard();
+  if (hardening !== "when shared") return;
+  hardening = "done";
+  const replaced = listBuiltIns();
+  installPortableBuiltIns();
+  freezeBuiltIns(new Set([...replaced, ...listBuiltIns()]));
+}

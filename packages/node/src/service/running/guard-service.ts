@@ -1,0 +1,162 @@
+import type { Json } from "@destiny/core/service/canonical-json";
+import { KeyValue } from "@destiny/core/service/key-value";
+import { originalOf } from "@destiny/core/service/original-error";
+import type { PagedState, Service } from "@destiny/core/service/service";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
+import type { Entries } from "@destiny/core/state-tree/state-tree";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import type { HostLog } from "../../observability/host-log.ts";
+import { inScope } from "../built-ins/command-scope.ts";
+import { noteRefusedChange } from "../built-ins/refused-changes.ts";
+import { type GuardOptions, guardBy } from "../guard/guard-rules.ts";
+import { runGuarded } from "../guard/guarded-invocation.ts";
+import { framesOf } from "../output/error-description.ts";
+import { BACKGROUND_STEP, observed } from "../output/function-observer.ts";
+import { surviveLateErrors } from "../output/late-errors.ts";
+import { repeatThrough, SECOND_RUN } from "../released/second-run.ts";
+import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
+
+type Policy = Omit<GuardOptions, "runner"> & Pick<Service, "rules"> & { readonly isInRealm?: boolean };
+
+/** The arguments of `setFeatureLevel` that say where the state comes from. */
+interface Origin {
+  readonly founding?: Json | undefined;
+  readonly continues?: boolean | undefined;
+}
+
+/**
+ * Tells a service the feature level and the founding data of its cluster, and returns the service that the
+ * replica runs. From level 3 on, `Date` and `Math.random` give the agreed values inside commands and queries;
+ * other clocks and random sources, timers and the locale throw; and the process uses UTC. From the rules "0.5" on,
+ * resources that are not allowed throw too; before, `onUse` is told of them. Throws a
+ * `ConfigurationError` if the service cannot run at this level or with this data.
+ */
+export function guardService(
+  service: Service,
+  { featureLevel = 1, serviceLevel, founding, continues }: ServiceLevels & Origin,
+  log: HostLog,
+  { allow = service.allow ?? [], rules: named = service.rules, isInRealm, ...listeners }: Policy = {},
+): Service {
+  if (service instanceof KeyValue) return service;
+  surviveLateErrors(log);
+  const isGuarded = useFeatureLevel({ featureLevel, serviceLevel }, named);
+  if (isInRealm !== true) shareBuiltIns();
+  const rules = rulesInForce({ featureLevel, serviceLevel }, named);
+  const twice = { allow, ...listeners, runner: SECOND_RUN };
+  // Outside the realm, the caches of modules differ between replicas under all rules.
+  guardBy(rules, rules.noGuesses && isInRealm === true ? { ...twice, runner: undefined } : twice);
+  const scope = isGuarded ? "guarded service" : "unguarded service";
+  runInitial(() =>
+    inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues, serviceLevel)),
+  );
+  const enter: typeof runGuarded = isGuarded
+    ? runGuarded
+    : (invocation, call) => inScope(scope, () => call(invocation));
+  const run: typeof runGuarded = (invocation, call) => {
+    repeatThrough(invocation);
+    try {
+      return enter(invocation, call);
+    } catch (error) {
+      noteRefusedChange(error, log);
+      throw error;
+    } finally {
+      repeatThrough(undefined);
+    }
+  };
+  return {
+    ...(service.id === undefined ? {} : { id: service.id }),
+    ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
+    ...(service.mayReadEvents && {
+      mayReadEvents: (client, filter) =>
+        observed("mayReadEvents", () =>
+          inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
+        ),
+    }),
+    state: withUnguardedStore(service.state, () => guardBy(rules, twice)),
+    apply: (operation, invocation) => run(invocation, (own) => service.apply(operation, own)),
+    query: (question, invocation) => run(invocation, (own) => service.query(question, own)),
+  };
+}
+
+/** Adds the place to an error of `initial`, because a replica that does not start shows only a message. */
+function runInitial(run: () => void): void {
+  try {
+    observed("initial", run);
+  } catch (error) {
+    const original = originalOf(error);
+    const [frame] = original === error ? [] : framesOf(original);
+    if (error instanceof Error && frame !== undefined) error.message += `; thrown ${frame.trim()}`;
+    throw error;
+  }
+}
+
+/**
+ * The service as the cluster of this genesis runs it: at its feature level, with its founding data, and
+ * guarded. Throws as {@link guardService}.
+ */
+export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog, policy?: Policy): Service {
+  const { founding, start } = genesis;
+  return guardService(
+    service,
+    { ...parametersOf(genesis), founding, continues: start !== undefined },
+    log,
+    policy,
+  );
+}
+
+/**
+ * Wraps a service's state so that its accesses to the replica's store run outside the guard. A command may
+ * read its entries from the disk, and the store needs the real clock and timers for that. Background steps
+ * run a user's functions, and so run under the guard. The check of indexes finds other caches than the commands
+ * that wrote the entries, so it begins with `allowSecondRun`.
+ */
+function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void): PagedState {
+  const { moveInto, copyInto, background } = state;
+  if (moveInto === undefined) return state;
+  return {
+    get pageCount() {
+      return state.pageCount;
+    },
+    background: background && {
+      ...background,
+      step: () =>
+        observed(BACKGROUND_STEP, (onError) => runGuarded(undefined, () => background.step(onError))),
+      checkIndexes({ countOf, rebuilds }) {
+        const check = { rebuilds, countOf: (size: number) => inScope("replica", () => countOf(size)) };
+        const restore = allowSecondRun();
+        try {
+          return observed("the check of indexes and schemas", (onUnfit) =>
+            runGuarded(undefined, () => background.checkIndexes?.({ ...check, onUnfit }) ?? []),
+          );
+        } finally {
+          restore();
+        }
+      },
+    },
+    onCheckpoint: state.onCheckpoint,
+    takeDirty: () => state.takeDirty(),
+    page: (index) => state.page(index),
+    load: (pages) => state.load(pages),
+    moveInto: (entries) => moveInto.call(state, unguardedEntries(entries)),
+    ...(copyInto && { copyInto: (entries, count) => copyInto.call(state, unguardedEntries(entries), count) }),
+  };
+}
+
+function unguardedEntries(entries: Entries): Entries {
+  const { tree } = entries;
+  return {
+    tree: tree && {
+      generation: tree.generation,
+      hash: (...parts) => inScope("replica", () => tree.hash(...parts)),
+      scan: (position) => inScope("replica", () => tree.scan(position)),
+    },
+    get: (key) => inScope("replica", () => entries.get(key)),
+    put: (key, value) => inScope("replica", () => entries.put(key, value)),
+    delete: (key) => inScope("replica", () => entries.delete(key)),
+    *entries() {
+      const iterator = inScope("replica", () => entries.entries()[Symbol.iterator]());
+      const next = () => inScope("replica", () => iterator.next());
+      for (let step = next(); step.done !== true; step = next()) yield step.value;
+    },
+  };
+}

@@ -1,0 +1,50 @@
+import { defineService } from "@destiny/core/service/define-service";
+import type { Service } from "@destiny/core/service/service";
+import { afterAll, expect, test } from "vitest";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { removeDeterminismGuard } from "../guard/determinism-guard.ts";
+import { noteModules } from "../realm/placement.ts";
+import { RealmService } from "../realm/realm-service.ts";
+import { ServiceVersions } from "../service-versions.ts";
+import { createPlaced } from "./placed-service.ts";
+
+afterAll(removeDeterminismGuard);
+
+type Members = Partial<{ [Name in "rules" | "allow"]: NonNullable<Service[Name]> }>;
+
+const log = (): void => undefined;
+const epochWith = (serviceLevel?: number) => ({ parameters: { featureLevel: 6, serviceLevel } }) as Genesis;
+const TIMER = "setInterval(() => {}, 1000);";
+const FILES = 'import "node:fs";';
+
+/** A version whose module begins with `top`. */
+function versionOf(top: string, members: Members) {
+  const version = defineService({ name: "any", initial: () => ({}), commands: {}, ...members });
+  const content = `import { defineService } from "destiny"; ${top}
+    export default defineService({ name: "any", initial: () => ({}), commands: {}, ...${JSON.stringify(members)} });`;
+  noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
+  return version;
+}
+
+test.each<[string, Members, number | undefined, "realm" | "process"]>([
+  ["process.env.FEE;", {}, 4, "realm"],
+  [FILES, {}, 4, "process"],
+  [FILES, {}, 5, "realm"],
+  ['import "node:module";', { rules: "0.4" }, undefined, "process"],
+  [TIMER, {}, undefined, "process"],
+  [TIMER, { rules: "0.6", allow: ["network"] }, undefined, "process"],
+  ["process.env.FEE;", { rules: "0.6", allow: ["environment"] }, undefined, "realm"],
+])("a module with %s and %j, of level %s, runs in the %s", (top, members, level, place) => {
+  const service = createPlaced(versionOf(top, members), epochWith(level), log);
+  expect(service instanceof RealmService ? "realm" : "process").toBe(place);
+});
+
+test.each([
+  [TIMER, "setInterval()"],
+  ["process.env.FEE;", "process.env.FEE"],
+])("under the newest rules, a module with %s neither starts nor is ready", (top, cause) => {
+  const versions = new ServiceVersions(versionOf(top, { rules: "0.6" }), { log });
+  const refusal = `cannot run under the rules "0.6", because a module uses ${cause} while it loads`;
+  expect(versions.readiness(epochWith())).toContain(refusal);
+  expect(() => versions.open(epochWith())).toThrow(refusal);
+});

@@ -1,0 +1,55 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { KeyValue } from "@destiny/core/service/key-value";
+import type { Service } from "@destiny/core/service/service";
+import type { Converters } from "@destiny/core/service/versions/convertible";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import type { HostLog } from "../../observability/host-log.ts";
+import { inRealm, needsRealm } from "../realm/placement.ts";
+import { RealmService } from "../realm/realm-service.ts";
+import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
+
+/** The service of a version for an epoch: in the realm if it can run there, and otherwise in the process. Throws its {@link flawOfPlace}. */
+export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Service {
+  if (version === STORE_PROGRAM || version instanceof KeyValue) return newestOf(version);
+  useFeatureLevel(parametersOf(epoch), version.rules);
+  const flaw = isInstance(version) ? null : flawOfPlace(version, epoch);
+  if (flaw !== null) throw new ConfigurationError(flaw);
+  const placed = isInstance(version) ? undefined : inRealm(version, epoch);
+  if (typeof placed === "object") return new RealmService(placed);
+  if (placed !== undefined)
+    log("warn", "the service runs outside its realm, so a module's variable can make replicas disagree", {
+      why: placed,
+    });
+  shareBuiltIns();
+  return newestOf(version);
+}
+
+/** Why a version whose rules need the realm cannot run there; null if it can, or need not. */
+export function flawOfPlace(version: ServiceVersion | undefined, epoch: Genesis): string | null {
+  const why = version && needsRealm(version, epoch) ? inRealm(version, epoch) : undefined;
+  return typeof why === "string"
+    ? `the program cannot run under the rules "${version?.rules}", because ${why}: ` +
+        "remove that use from the service's modules, or name what they use of the machine in allow"
+    : null;
+}
+
+/** The versions that an upgrade passes, from a new evaluation if all later ones run in the realm. */
+export function evaluatedAnew(
+  passed: readonly ServiceVersion[],
+  next: Genesis,
+): { readonly line: readonly ServiceVersion[]; readonly converters?: Converters } {
+  const placed = passed.slice(1).map((version) => inRealm(version, next));
+  if (!placed.every((each) => typeof each === "object")) {
+    shareBuiltIns();
+    return { line: passed };
+  }
+  const { program, place, rules } = present(placed.at(-1), "a later version");
+  const { line, enter } = program.evaluate(rules);
+  return {
+    line: line.slice(place - placed.length, place + 1),
+    converters: { ...program.realm.inside, enter },
+  };
+}
