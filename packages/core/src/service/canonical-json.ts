@@ -12,6 +12,8 @@ export { PlainDataError, type Step };
 
 /** The maximum depth to which lists and objects may be nested. */
 const DEPTH_MAX = 64;
+/** The characters that JSON escapes, and surrogates. */
+const NEEDS_CARE = /[^ !#-[\]-\ud7ff\ue000-\uffff]/;
 
 /**
  * The canonical encoding of plain data: keys sorted by code units, no spaces, numbers as ECMAScript prints
@@ -98,6 +100,7 @@ export function checkKey(key: string): string {
 }
 
 function stringify(value: unknown, depth: number, dropsUndefined: boolean): string {
+  if (typeof value === "string" && !NEEDS_CARE.test(value)) return `"${value}"`;
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(checkScalar(value));
   if (typeof value !== "object" || value === null) return JSON.stringify(checkScalar(value));
   checkContainer(value, depth);
@@ -111,7 +114,7 @@ function stringifyObject(value: object, depth: number, dropsUndefined: boolean):
     const member = (value as Record<string, unknown>)[key];
     if (member === undefined && dropsUndefined) continue;
     try {
-      text += `${text === "" ? "" : ","}${JSON.stringify(key)}:${stringify(member, depth + 1, dropsUndefined)}`;
+      text += `${text === "" ? "" : ","}${stringify(key, 0, false)}:${stringify(member, depth + 1, dropsUndefined)}`;
     } catch (error) {
       throw PlainDataError.within(key, error);
     }
@@ -148,7 +151,9 @@ function checkContainer(value: object, depth: number): void {
 }
 
 function keysOf(value: object): string[] {
-  const keys = Object.keys(value).sort();
+  const keys = Object.keys(value);
+  // The keys of a decoded value are sorted already.
+  if (keys.some((key, at) => at > 0 && key < (keys[at - 1] as string))) keys.sort();
   for (const key of keys) checkKey(key);
   return keys;
 }

@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "../wire/utf8.ts";
+import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
 import { encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import { StateOutsideCommandError } from "./data-errors.ts";
 import type { OpenValues } from "./open-values.ts";
@@ -20,6 +20,15 @@ export interface DecodedRecord<Value> {
   isChanged: boolean;
 }
 
+/** A record as it is saved, with the size of its encoding. */
+interface StoredRecord {
+  readonly value: Json;
+  readonly bytes: number;
+}
+
+/** About 16 MB of branches. */
+const KEPT_RECORDS_MAX = 8_192;
+
 /**
  * The entries of all collections of a service, by entry name. A command's writes are buffered until the
  * command succeeds, so a command that throws changes nothing.
@@ -29,6 +38,8 @@ export class CollectionChanges {
   /** The buffered writes of the running command. Null marks a deletion. */
   readonly #changes = new Map<string, Uint8Array | null>();
   readonly #records = new Map<string, DecodedRecord<unknown>>();
+  /** The records that stay decoded between commands: the branches of indexes. */
+  readonly #kept = new Map<string, StoredRecord>();
   /**
    * The values that the running command may change in place; null outside a command, or if values are frozen.
    */
@@ -53,12 +64,17 @@ export class CollectionChanges {
       if (open?.changedLate && [...open.changedLate].some((name) => !this.#changes.has(name)))
         throw new StateOutsideCommandError();
       for (const [name, { value, isChanged }] of this.#records)
-        if (isChanged) this.set(name, encodeJson(value));
+        if (isChanged) this.set(name, encodeRecord(value));
       for (const [name, value] of this.#changes) {
+        this.#kept.delete(name);
         if (value === null) this.#saved.delete(name);
         else this.#saved.put(name, value);
       }
       return result;
+    } catch (error) {
+      // The command may have changed these records in place.
+      for (const name of this.#records.keys()) this.#kept.delete(name);
+      throw error;
     } finally {
       this.#writable = false;
       this.open = null;
@@ -75,29 +91,44 @@ export class CollectionChanges {
   }
 
   /** The value of a record, which the caller must not change. */
-  read(name: string): Json | undefined {
+  read(name: string, isKept = false): Json | undefined {
     const record = this.#records.get(name);
     if (record !== undefined) return record.value as Json;
-    const bytes = this.bytes(name);
-    return bytes === undefined ? undefined : decodeRecord(bytes);
+    return this.#load(name, isKept)?.value;
   }
 
   /**
    * A record that stays decoded until the running command ends. Its value is `absent` if it is not stored.
    */
-  record<Value>(name: string, absent: Value): DecodedRecord<Value> {
+  record<Value>(name: string, absent: Value, isKept = false): DecodedRecord<Value> {
     this.checkWritable();
     let record = this.#records.get(name);
     if (record === undefined) {
-      const bytes = this.bytes(name);
-      record = {
-        value: bytes ? decodeRecord(bytes) : absent,
-        bytes: bytes?.length ?? null,
-        isChanged: false,
-      };
+      const stored = this.#load(name, isKept);
+      record = { value: stored?.value ?? absent, bytes: stored?.bytes ?? null, isChanged: false };
       this.#records.set(name, record);
     }
     return record as DecodedRecord<Value>;
+  }
+
+  /** Forgets the kept records. To be called when the saved entries were replaced. */
+  forget(): void {
+    this.#kept.clear();
+  }
+
+  /** A kept record counts as the same work as a stored one, because replicas keep different records. */
+  #load(name: string, isKept: boolean): StoredRecord | undefined {
+    const kept = isKept ? this.#kept.get(name) : undefined;
+    if (kept !== undefined) {
+      this.work.units += WORK.read + kept.bytes / WORK.decodedBytesPerUnit;
+      return kept;
+    }
+    const bytes = this.bytes(name);
+    if (bytes === undefined) return undefined;
+    const stored = { value: decodeRecord(bytes), bytes: bytes.length };
+    if (isKept && this.#kept.size >= KEPT_RECORDS_MAX) this.#kept.clear();
+    if (isKept) this.#kept.set(name, stored);
+    return stored;
   }
 
   /** Replaces a record. The value is encoded when the command succeeds, so later changes in place count. */
@@ -126,6 +157,7 @@ export class CollectionChanges {
     this.work.units += WORK.write;
     this.#changes.set(name, null);
     this.#records.delete(name);
+    this.#kept.delete(name);
   }
 
   /** Notes a change to a value of an earlier command. The running command fails unless it writes that entry. */
@@ -138,6 +170,11 @@ export class CollectionChanges {
   checkWritable(): void {
     if (!this.#writable) throw new PlainDataError("a query does not change the state");
   }
+}
+
+/** The nodes of indexes are lists of checked keys and of ids, for which JSON has only one spelling. */
+function encodeRecord(value: unknown): Uint8Array {
+  return Array.isArray(value) ? encodeUtf8(JSON.stringify(value)) : encodeJson(value);
 }
 
 /**

@@ -176,10 +176,10 @@ export class KeyIndex {
     let start = "";
     let end: string | undefined;
     for (let level = height; level > 0; level -= 1) {
-      const branch = this.#read<Branch>(id, isForChange);
+      const branch = this.#read<Branch>(id, isForChange, true);
       const at = Math.max(
         0,
-        branch.findLastIndex(([first]) => isBefore(first)),
+        branch.findLastIndex((item) => isBefore(item[0])),
       );
       steps.push({ id, branch, at });
       if (at > 0) [start] = branch[at] as [string, number];
@@ -190,11 +190,11 @@ export class KeyIndex {
   }
 
   /** Reads a node. Only a node that is read for a change may be changed in place. */
-  #read<T extends Leaf | Branch>(id: number, isForChange = false): T {
+  #read<T extends Leaf | Branch>(id: number, isForChange = false, isKept = false): T {
     const name = this.#prefix + id;
     return (isForChange
-      ? this.#values.record(name, []).value
-      : (this.#values.read(name) ?? [])) as unknown as T;
+      ? this.#values.record(name, [], isKept).value
+      : (this.#values.read(name, isKept) ?? [])) as unknown as T;
   }
 
   #write(id: number, node: Leaf | Branch): void {

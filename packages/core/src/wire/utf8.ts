@@ -1,13 +1,22 @@
 import { invariant } from "../kernel/invariant.ts";
 import { DecodeError } from "./reader.ts";
 
-/** The maximum number of code units that are passed to one call of `String.fromCharCode`. */
-const CHUNK = 4096;
-/**
- * Up to this many bytes, appending characters is faster than filling an array of code units (five times as
- * fast for a key of twelve bytes).
- */
-const SHORT = 48;
+// The platform's codecs are deterministic, but the core's types have only the language.
+declare const TextEncoder: new () => {
+  encode(text: string): Uint8Array;
+  encodeInto(text: string, bytes: Uint8Array): { written: number };
+};
+declare const TextDecoder: new (
+  encoding: "utf-8",
+  options: { fatal: true; ignoreBOM: true },
+) => { decode(bytes: Uint8Array): string };
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+/** Up to these lengths, a loop over ASCII is faster than a call of the platform. */
+const SHORT = { encoded: 32, decoded: 12 };
+/** Copying from this buffer costs less than the buffer that `encode` makes for each text. */
+const SCRATCH = new Uint8Array(12_288);
 /** With the flag `u`, the pattern matches only lone surrogates, not the halves of a valid pair. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -23,36 +32,24 @@ export function isWellFormed(text: string): boolean {
 export function encodeUtf8(text: string): Uint8Array {
   // V8 has many kinds of string. Once it has seen several here, each lookup of a member of `text` is slow.
   const { length } = text;
+  if (length > SHORT.encoded) return encodeLong(text);
   const ascii = new Uint8Array(length);
   for (let i = 0; i < length; i += 1) {
     const unit = String.prototype.charCodeAt.call(text, i);
-    if (unit > 0x7f) return encodeNonAscii(text);
+    if (unit > 0x7f) return encodeLong(text);
     ascii[i] = unit;
   }
   return ascii;
 }
 
-function encodeNonAscii(text: string): Uint8Array {
-  const out = new Uint8Array(text.length * 3);
-  let at = 0;
-  for (let i = 0; i < text.length; i += 1) {
-    const point = text.codePointAt(i) as number;
-    invariant(point < 0xd800 || point > 0xdfff, "only well-formed text is encoded");
-    if (point > 0xffff) i += 1;
-    at = writeCodePoint(point, out, at);
-  }
-  return out.slice(0, at);
-}
-
-function writeCodePoint(point: number, out: Uint8Array, at: number): number {
-  if (point < 0x80) {
-    out[at] = point;
-    return at + 1;
-  }
-  const length = point < 0x800 ? 2 : point < 0x1_0000 ? 3 : 4;
-  out[at] = (0xf00 >> length) | (point >> (6 * (length - 1)));
-  for (let i = 1; i < length; i += 1) out[at + i] = 0x80 | ((point >> (6 * (length - 1 - i))) & 0x3f);
-  return at + length;
+function encodeLong(text: string): Uint8Array {
+  const { length } = text;
+  const bytes =
+    3 * length > SCRATCH.length
+      ? ENCODER.encode(text)
+      : SCRATCH.slice(0, ENCODER.encodeInto(text, SCRATCH).written);
+  invariant(bytes.length === length || isWellFormed(text), "only well-formed text is encoded");
+  return bytes;
 }
 
 /** Throws {@link DecodeError} unless the bytes are valid UTF-8. */
@@ -62,18 +59,24 @@ export function checkUtf8(bytes: Uint8Array): void {
 
 /** Whether the bytes are valid UTF-8. */
 export function isUtf8(bytes: Uint8Array): boolean {
+  return flawOf(bytes) === null;
+}
+
+/** Why the bytes are not UTF-8; null if they are. The platform's messages differ between its versions. */
+function flawOf(bytes: Uint8Array): string | null {
   for (let at = 0; at < bytes.length; ) {
     const first = bytes[at] as number;
     const length = first < 0x80 ? 1 : lengthOf(first);
-    if (length > 1 && typeof readCodePoint(bytes, at, length) === "string") return false;
+    const point = length > 1 ? readCodePoint(bytes, at, length) : first;
+    if (typeof point === "string") return point;
     at += length;
   }
-  return true;
+  return null;
 }
 
 /** Decodes UTF-8. Throws {@link DecodeError} on invalid input, including overlong encodings. */
 export function decodeUtf8(bytes: Uint8Array): string {
-  if (bytes.length > SHORT) return decodeLong(bytes);
+  if (bytes.length > SHORT.decoded) return decodeLong(bytes);
   let text = "";
   for (let i = 0; i < bytes.length; i += 1) {
     const byte = bytes[i] as number;
@@ -84,28 +87,12 @@ export function decodeUtf8(bytes: Uint8Array): string {
 }
 
 function decodeLong(bytes: Uint8Array): string {
-  const units = new Uint16Array(Math.min(bytes.length + 1, CHUNK));
-  let text = "";
-  let used = 0;
-  for (let at = 0; at < bytes.length; ) {
-    if (used + 2 > units.length) {
-      text += fromUnits(units, used);
-      used = 0;
-    }
-    const first = bytes[at] as number;
-    if (first < 0x80) {
-      units[used] = first;
-      used += 1;
-      at += 1;
-      continue;
-    }
-    const length = lengthOf(first);
-    const point = readCodePoint(bytes, at, length);
-    if (typeof point === "string") throw new DecodeError(point);
-    at += length;
-    used += writeUnits(point, units, used);
+  try {
+    return DECODER.decode(bytes);
+  } catch (error) {
+    const flaw = flawOf(bytes);
+    throw flaw === null ? error : new DecodeError(flaw);
   }
-  return text + fromUnits(units, used);
 }
 
 /** The length of the character that begins with this byte, which is not ASCII. */
@@ -129,18 +116,4 @@ function readCodePoint(bytes: Uint8Array, at: number, length: number): number | 
     return "text that is not UTF-8";
   }
   return point;
-}
-
-function writeUnits(point: number, units: Uint16Array, at: number): number {
-  if (point <= 0xffff) {
-    units[at] = point;
-    return 1;
-  }
-  units[at] = 0xd7c0 + (point >> 10);
-  units[at + 1] = 0xdc00 | (point & 0x3ff);
-  return 2;
-}
-
-function fromUnits(units: Uint16Array, count: number): string {
-  return String.fromCharCode.apply(null, units.subarray(0, count) as unknown as number[]);
 }

@@ -43,6 +43,7 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #calls = { running: 0, count: 0 };
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
+  #keptGeneration = 0;
   rules: StateRules;
   /** `initial` runs before the level is set, and must give the state that it gave in version 0.4.0. */
   levelRules: ServiceRules = serviceRulesOf(4);
@@ -145,6 +146,8 @@ export class CollectionsState<State> implements HeldState<State> {
   #begin(invocation?: Invocation): void {
     this.#storage.invocation = invocation;
     const { generation } = this.#map;
+    if (generation !== this.#keptGeneration) this.#storage.changes.forget();
+    this.#keptGeneration = generation;
     // Below feature level 4 there is no catalog, and reading one would count against the limits of a conversion.
     if (generation !== this.#catalogGeneration && this.levelRules.largeCollections) {
       // Replicas load the catalog at different moments, so the load is not the operation's work.
