@@ -1,0 +1,63 @@
+// Runs the tests of released versions, unchanged, against the current build. tests/released/README.md has the arguments.
+import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { redirectMovedImports } from "./released-tests/moved-exports.mjs";
+import { runTests } from "./released-tests/run-tests.mjs";
+import { COMPARED, RECORDED, RELEASES, SUPPORT } from "./released-tests/suites.mjs";
+import { listedIn, verdictOf } from "./released-tests/verdict.mjs";
+import { archiveOf, copyCheckout, ROOT, unpack } from "./released-tests/workspace.mjs";
+
+const { values: flags, positionals: filters } = parseArgs({
+  allowPositionals: true,
+  options: { release: { type: "string" }, recorded: { type: "boolean" }, record: { type: "boolean" } },
+});
+const differences = JSON.parse(readFileSync(join(ROOT, "tests/released/differences.json"), "utf8"));
+const recordOf = (version) => join(ROOT, `tests/released/${version}-tests.tar.xz`);
+const isChosen = (path) =>
+  COMPARED.test(path) && (filters.length === 0 || filters.some((each) => path.includes(each)));
+
+/** The verdict on one release; undefined if the release has none of the chosen files. */
+function compare(version) {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "destiny-released-")));
+  try {
+    copyCheckout(folder);
+    const archive = flags.recorded
+      ? recordOf(version)
+      : archiveOf(
+          RELEASES[version],
+          (path) => isChosen(path) || SUPPORT.test(path),
+          join(folder, "tests.tar"),
+        );
+    const sources = unpack(archive, folder).filter((path) => path.endsWith(".ts"));
+    if (!sources.some(isChosen)) return undefined;
+    redirectMovedImports(folder, sources);
+    console.log(`The tests of ${version}:`);
+    const listed = listedIn(differences, version);
+    const skipped = listed.filter(
+      ({ file, error }) => error === null && sources.includes(file) && isChosen(file),
+    );
+    const unrun = skipped
+      .filter(({ test }) => test === "(file)")
+      .map((each) => ({ ...each, status: "skipped" }));
+    const files = sources.filter((path) => isChosen(path) && !unrun.some(({ file }) => file === path));
+    const names = skipped.map(({ test }) => test);
+    const verdict = verdictOf(version, [...runTests(folder, files, names), ...unrun], listed);
+    for (const problem of verdict.problems) console.log(`${problem}\n`);
+    return verdict;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+const versions = Object.keys(RELEASES).filter((version) => version === (flags.release ?? version));
+if (flags.record) {
+  for (const version of versions)
+    console.log(archiveOf(RELEASES[version], (path) => RECORDED.test(path), recordOf(version)));
+} else {
+  const verdicts = versions.flatMap((version) => compare(version) ?? []);
+  const none = `No test file of ${Object.keys(RELEASES).join(" or ")} matches the arguments.`;
+  console.log(verdicts.map(({ summary }) => summary).join("\n") || none);
+  process.exitCode = verdicts.length > 0 && verdicts.every(({ problems }) => problems.length === 0) ? 0 : 1;
+}

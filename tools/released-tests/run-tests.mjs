@@ -1,0 +1,41 @@
+// Runs test files in a copy of the checkout, with the settings that the releases gave Vitest.
+import { spawnSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+
+const FROM_SOURCES = { conditions: ["source"] };
+
+function configurationOf(files, skipped) {
+  const isUnit = (file) => file.startsWith("packages/");
+  const unit = {
+    ...{ name: "unit", include: files.filter(isUnit), isolate: false, testTimeout: 60_000 },
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    setupFiles: ["tools/typescript-sources.mjs"],
+  };
+  const processes = { name: "processes", include: files.filter((file) => !isUnit(file)) };
+  const test = {
+    ...{ pool: "forks", cache: false, maxWorkers: 1, testTimeout: 120_000, hookTimeout: 120_000 },
+    ...{ globalSetup: "tools/temporary-folder.mjs", expect: { poll: { timeout: 30_000 } } },
+    testNamePattern: `^(?!(${skipped.map((name) => name.replaceAll(/[^\w ]/g, "\\$&")).join("|")})$)`,
+    projects: [
+      { extends: true, resolve: FROM_SOURCES, ssr: { resolve: FROM_SOURCES }, test: unit },
+      { extends: true, test: processes },
+    ],
+  };
+  return `export default { test: { ...${JSON.stringify(test)}, server: { deps: { external: [/\\/dist\\//] } } } };`;
+}
+
+/**
+ * Returns `{ file, test, status, error }` for each test. A file that fails as a whole has an outcome whose `test` is
+ * "(file)". Tests with the names in `skipped` do not run.
+ */
+export function runTests(folder, files, skipped) {
+  writeFileSync(join(folder, "vitest.config.mjs"), configurationOf(files, skipped));
+  const reporter = "--reporter=./tools/released-tests/reporter.mjs";
+  spawnSync(process.execPath, ["node_modules/vitest/vitest.mjs", "run", reporter], {
+    cwd: folder,
+    stdio: ["ignore", "inherit", "inherit"],
+  });
+  const outcomes = JSON.parse(readFileSync(join(folder, "outcomes.json"), "utf8"));
+  return outcomes.map((each) => ({ ...each, file: relative(folder, each.file) }));
+}

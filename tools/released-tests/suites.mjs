@@ -1,0 +1,33 @@
+// Which tests of which releases are compared with the current build.
+
+/** The commit of each release. */
+export const RELEASES = { "0.4.0": "140c7c16", "0.5.0": "87bb41d5" };
+
+/** The folders whose tests describe what a service or a client observes. */
+const FOLDERS = [
+  "examples/(auction|shipments)",
+  "packages/client/src(?!/links)",
+  "packages/core/src/service",
+  "packages/destiny/src",
+  "packages/node/src/(gateway|service)",
+];
+
+/** The tests of services and clients with real processes, in `tests/`. */
+const WITH_PROCESSES =
+  `client-commands client-names conversion edited-index edited-service endless-function etcd
+  event-readers events failing-service founding-version frozen-built-ins gateway gateway-reads holding-on
+  key-value powers program-digest proven-entry raised-level receipts service-mistakes service-output shared-key
+  short-lived-clients start-cluster typescript-service waiting-client watched-service`.split(/\s+/);
+
+/** Matches the paths of the compared test files. */
+export const COMPARED = new RegExp(
+  `^((${FOLDERS.join("|")})/.*|tests/(${WITH_PROCESSES.join("|")}))\\.test\\.ts$`,
+);
+
+/** Matches the other files that are taken from the release: its example programs, and the helpers and data of its tests. */
+export const SUPPORT =
+  /^(examples|tests\/support|tests\/recorded)\/(?!.*\.test\.ts$)|^tests\/package\.json$|\/test-certificates\.ts$/;
+
+/** Matches the test files that `tests/released/VERSION-tests.tar.xz` holds for CI. */
+export const RECORDED =
+  /^packages\/destiny\/src\/(checked-functions|refusals|testing|testing-errors|testing-state|versions)\.test\.ts$/;
