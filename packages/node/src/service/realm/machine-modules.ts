@@ -1,4 +1,3 @@
-import { createRequire } from "node:module";
 import type { Resource } from "@destiny/core/service/resources";
 import { checkUse, fixedNodeEnv, guardResources, OTHER_TRAPS } from "../guard/resource-guard.ts";
 import { currentLoading, readOnce, refuseAction, refuseInOwnFile } from "./loading.ts";
@@ -21,7 +20,6 @@ const READS = /^(fs\.(access|exists|l?stat|readdir|readFile|realpath)Sync|os\.(?
 /** The first run of the program in the process has registered its listeners already. */
 const LISTENS = ["on", "once", "off", "addListener", "removeListener", "setMaxListeners", "emitWarning"];
 
-const require = createRequire(import.meta.url);
 let guards: Map<object, Members> | undefined;
 
 /** What the guard of resources would put in place of an object's members. The object stays as it is. */
@@ -37,7 +35,7 @@ function guardsOf(owner: object): Members {
 /** A copy of one of the {@link MACHINE_MODULES}, whose functions follow the rules for calls and for loading. */
 export function machineModule(name: string): Members {
   const resource = MACHINE_MODULES.get(name);
-  const copy = guardedCopy(require(`node:${name}`), name.replace("/", "."), resource);
+  const copy = guardedCopy(process.getBuiltinModule(name) as Members, name.replace("/", "."), resource);
   if (MACHINE_MODULES.has(`${name}/promises`)) copy["promises"] = machineModule(`${name}/promises`);
   return copy;
 }

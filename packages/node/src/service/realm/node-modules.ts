@@ -1,5 +1,5 @@
 import nodeCrypto from "node:crypto";
-import { builtinModules, createRequire, isBuiltin } from "node:module";
+import { builtinModules, isBuiltin } from "node:module";
 import { fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
 import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from "./machine-modules.ts";
 
@@ -21,8 +21,6 @@ const OTHER_RANDOM = [
   "generateKeyPairSync",
   "generatePrimeSync",
 ];
-
-const require = createRequire(import.meta.url);
 
 /**
  * Node's modules and globals as one realm has them. Those with a clock, randomness, timers or the machine are
@@ -74,7 +72,7 @@ export class NodeModules {
   /** Throws for a module that a realm lacks. */
   get(specifier: string): Members {
     const name = specifier.replace(/^node:/, "");
-    if (SHARED_MODULE.test(name)) return require(`node:${name}`);
+    if (SHARED_MODULE.test(name)) return process.getBuiltinModule(name) as Members;
     if (MACHINE_MODULES.has(name) && !this.#copies.has(name))
       this.#copies.set(name, Object.freeze(machineModule(name)));
     return this.#copies.get(name) ?? refuseAction(`node:${name}`);

@@ -101,7 +101,8 @@ function withOwnPromises(
   });
   try {
     const evaluation = evaluate();
-    if (pending.size > 0 && !evaluation.serves)
+    // In the trial, Node may load modules of its own for the first time, and those leave promises too.
+    if (pending.size > 0 && !evaluation.serves && realm === processRealm)
       throw new Error("a module goes on working after it has loaded");
     return evaluation;
   } finally {

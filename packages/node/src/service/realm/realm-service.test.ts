@@ -80,6 +80,12 @@ test.each([
   expect(() => serviceOf(top)).toThrow(cause);
 });
 
+test("a program may use what Node itself loads only on demand", () => {
+  expect(
+    serviceOf('import "node:http"; const kept = new Headers({ a: "1" });', 'kept.get("a")').write(),
+  ).toBe("1");
+});
+
 test("the realm's built-ins are frozen, and those of the process stay as they are", () => {
   expect(serviceOf("", '({})["__proto__"].admin = true').write).toThrow(TypeError);
   expect([Date, Math.random, Array.prototype.sort, setTimeout, process.env]).toEqual(BUILT_INS);
