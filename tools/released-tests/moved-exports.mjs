@@ -4,6 +4,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 const IMPORT = /^import \{([^}]*)\} from "((?:\.|@destiny\/)[^"]*)";/gm;
+/** An import in the text of a program that a test starts. */
+const BUILT_IMPORT = /import \{ (\w+)[^}]*\} from "\$\{built\("([^"]*)"\)\}"/g;
 const EXPORT = /^export (?:async |abstract )?(?:const|let|class|function\*?) (\w+)/gm;
 const SOURCE = /^.*\/packages\/(\w+)\/src\/(.*)\.ts$/;
 const PUBLIC = /\/destiny\/src\/(index|lab|testing|browser\/index)\.ts$/;
@@ -20,6 +22,10 @@ export function redirectMovedImports(folder, files) {
       found = found.filter((path) => endOf(path, parts) === endOf(module, parts));
     return found.length === 1 ? specifierOf(found[0]) : undefined;
   };
+  const redirectBuilt = (statement, name, path) => {
+    const home = newHomeOf(join(folder, "packages", `${path.replace("/dist/", "/src/")}.ts`), name);
+    return statement.replace(path, home?.replace(/^@destiny\/(\w+)/, "$1/dist") ?? path);
+  };
   for (const file of files) {
     const redirect = (statement, list, from) => {
       const module = join(folder, pathOf(from, file));
@@ -28,7 +34,8 @@ export function redirectMovedImports(folder, files) {
       if (moved.every((home) => home === undefined)) return statement;
       return names.map((name, at) => `import { ${name} } from "${moved[at] ?? from}";`).join(" ");
     };
-    writeFileSync(join(folder, file), readFileSync(join(folder, file), "utf8").replace(IMPORT, redirect));
+    const text = readFileSync(join(folder, file), "utf8");
+    writeFileSync(join(folder, file), text.replace(IMPORT, redirect).replace(BUILT_IMPORT, redirectBuilt));
   }
 }
 
