@@ -169,7 +169,8 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
 
 /** Copies bytes. `slice` would not do, because on a Buffer it returns a view. */
 function copyOf(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes);
+  // biome-ignore lint/style/noRestrictedGlobals: in a realm, the bare name is the process's unfrozen class.
+  return new globalThis.Uint8Array(bytes);
 }
 
 function checkCanonical(bytes: Uint8Array, again: Uint8Array): void {

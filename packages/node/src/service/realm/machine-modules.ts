@@ -58,11 +58,12 @@ let isMuted = false;
 
 /** Runs code of a realm, and drops what that code prints. */
 export function withoutOutput(run: () => void): void {
+  const wasMuted = isMuted;
   isMuted = true;
   try {
     run();
   } finally {
-    isMuted = false;
+    isMuted = wasMuted;
   }
 }
 

@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+import { createRequire, isBuiltin } from "node:module";
 import { pathToFileURL } from "node:url";
 import { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
@@ -18,13 +20,15 @@ export interface Binding {
   readonly member: number | string | null;
 }
 
+export const DESTINY: RegExp = /^@?destiny(\/|$)/;
+
 /** The newest content of each path, so that the programs of a process share their packages' code. */
 const compiledByPath = new Map<string, CompiledModule & { readonly content: string }>();
 
 /** The compiled modules of a program, and what their imports lead to. */
 export class ModuleGraph {
   readonly entry: string;
-  readonly #modules: ReadonlyMap<string, ProgramModule & CompiledModule>;
+  readonly #modules: Map<string, ProgramModule & CompiledModule>;
   readonly #bindings = new Map<string, ReadonlyMap<string, Binding>>();
 
   /** The first module is the entry. Throws if a module cannot be compiled. */
@@ -42,6 +46,17 @@ export class ModuleGraph {
   resolve(importer: string, kind: "import" | "require", name: string): string {
     const { imports } = this.#modules.get(importer) ?? present(this.#modules.get(this.entry), "the entry");
     return imports[`${kind} ${name}`] ?? name;
+  }
+
+  /** As {@link resolve}, for a command of 0.4.0, which may require a file that no module has loaded before. */
+  resolveLate(importer: string, name: string): string {
+    const id = this.resolve(importer, "require", name);
+    if (this.#modules.has(id) || isBuiltin(id) || DESTINY.test(id)) return id;
+    const path = createRequire(importer).resolve(name);
+    if (this.#modules.has(path)) return path;
+    const module = { path, content: readFileSync(path, "latin1"), exports: [], imports: {} };
+    this.#modules.set(path, { ...module, ...compiled(module) });
+    return path;
   }
 
   /** Follows an import through the modules that pass it on. `namesOf` lists the exports of Node and Destiny. */

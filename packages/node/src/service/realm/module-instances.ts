@@ -4,6 +4,7 @@ import { pathToFileURL } from "node:url";
 import type { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
+import { currentLoading } from "./loading.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
 
 type Exports = Record<string, unknown>;
@@ -56,8 +57,11 @@ export class ModuleInstances {
   requireAt(path: string): (name: string) => unknown {
     const require = (name: string): unknown => {
       if (!isBuiltin(name)) this.#realm.checkRequire();
-      const id = this.#graph.resolve(path, "require", name);
-      if (this.#graph.at(id)?.es === undefined) return this.#exportsOf(id);
+      const id = currentLoading()
+        ? this.#graph.resolve(path, "require", name)
+        : this.#graph.resolveLate(path, name);
+      if (this.#graph.at(id)?.es === undefined)
+        return this.#exportsOf(id, this.#commonJs.get(path) ?? { id: path, filename: path });
       const namespace = this.import(id);
       const marked = "default" in namespace ? { __proto__: null, __esModule: true, ...namespace } : namespace;
       return namespace["module.exports"] ?? marked;
@@ -156,13 +160,13 @@ export class ModuleInstances {
   }
 
   /** The exports of a module that is no ES module. */
-  #exportsOf(id: string): Exports {
+  #exportsOf(id: string, parent?: object): Exports {
     const known = this.#commonJs.get(id);
     if (known !== undefined) return known.exports;
     const compiled = this.#graph.at(id);
     if (compiled === undefined) return this.#realm.provided(id);
     const exports = new this.#realm.global.Object() as Exports;
-    const module = { id, filename: id, path: dirname(id), exports };
+    const module = { id, filename: id, path: dirname(id), exports, parent };
     this.#commonJs.set(id, module);
     const { require } = Object.assign(module, { require: this.requireAt(id) });
     try {

@@ -1,13 +1,17 @@
 import nodeCrypto from "node:crypto";
 import { builtinModules, isBuiltin } from "node:module";
-import { fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
+import nodePath from "node:path";
+import v8 from "node:v8";
+import zlib from "node:zlib";
+import { checkUse } from "../guard/resource-guard.ts";
+import { currentLoading, fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
 import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from "./machine-modules.ts";
 
 type Members = Record<string, unknown>;
 
 /** The modules and globals of Node that a realm shares with the process, because they only compute. */
 const SHARED_MODULE =
-  /^(assert|async_hooks|buffer|constants|diagnostics_channel|events|path|punycode|querystring|stream|string_decoder|tty|url|util|zlib)\b/;
+  /^(assert|async_hooks|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;
 const SHARED_GLOBALS = [
   ...["Buffer", "TextDecoder", "TextEncoder", "URL", "URLSearchParams", "atob", "btoa", "DOMException"],
   ...["AbortController", "AbortSignal", "Event", "CustomEvent", "EventTarget", "Blob", "File", "FormData"],
@@ -28,9 +32,12 @@ const OTHER_RANDOM = [
  */
 export class NodeModules {
   readonly #copies: Map<string, Members>;
+  readonly #adopt: (value: unknown) => unknown;
 
-  /** `requireAt` gives the `require` of a module, for `createRequire`. */
-  constructor(requireAt: (path: string | URL) => unknown) {
+  /** `adopt` makes a value one of the realm. `requireAt` gives the `require` of a module, for `createRequire`. */
+  constructor(adopt: (value: unknown) => unknown, requireAt: (path: string | URL) => unknown) {
+    this.#adopt = adopt;
+    const path = pathModule();
     const starting = TIMERS.map((name) => `set${name}`);
     const clearing = Object.fromEntries(TIMERS.map((name) => [`clear${name}`, () => undefined]));
     const performance = { now: () => 0, timeOrigin: 0, mark() {}, measure() {} };
@@ -38,10 +45,13 @@ export class NodeModules {
       ["console", quietWhileLoading(console) as never],
       ["crypto", cryptoModule()],
       ["module", { createRequire: requireAt, builtinModules, isBuiltin, syncBuiltinESMExports() {} }],
+      ["path", path],
+      ["path/posix", path["posix"] as Members],
       ["perf_hooks", { performance }],
       ["process", { ...processObject(), getBuiltinModule: (name: string) => this.get(name) }],
       ["timers", { ...refusing(starting), ...clearing }],
       ["timers/promises", refusing(starting)],
+      ["zlib", zlibModule()],
     ]);
   }
 
@@ -74,8 +84,14 @@ export class NodeModules {
     const name = specifier.replace(/^node:/, "");
     if (SHARED_MODULE.test(name)) return process.getBuiltinModule(name) as Members;
     if (MACHINE_MODULES.has(name) && !this.#copies.has(name))
-      this.#copies.set(name, Object.freeze(machineModule(name)));
+      this.#copies.set(name, Object.freeze(this.#machineModule(name)));
     return this.#copies.get(name) ?? refuseAction(`node:${name}`);
+  }
+
+  #machineModule(name: string): Members {
+    const copy = machineModule(name);
+    if (name === "v8") copy["deserialize"] = (bytes: Uint8Array) => this.#adopt(v8.deserialize(bytes));
+    return copy;
   }
 
   /** Called once the guard is installed, so that no module keeps a value in a copy. */
@@ -87,6 +103,39 @@ export class NodeModules {
 /** Functions with these names that always throw. */
 function refusing(names: readonly string[], prefix = ""): Members {
   return Object.fromEntries(names.map((name) => [name, () => refuseAction(`${prefix}${name}()`)]));
+}
+
+/** The functions that can work in another thread. At each replica, a callback would run between other commands. */
+function withoutCallbacks(module: Members, prefix: string): Members {
+  const names = Object.keys(module).filter((name) => `${name}Sync` in module || /^(sign|verify)$/.test(name));
+  const guarded = (name: string): object =>
+    new Proxy(module[name] as () => unknown, {
+      apply(original, self, args) {
+        if (currentLoading() && typeof args.at(-1) === "function") refuseAction(`${prefix}.${name}()`);
+        return Reflect.apply(original, self, args);
+      },
+    });
+  return Object.fromEntries(names.map((name) => [name, guarded(name)]));
+}
+
+/** A spread would lose constants such as `Z_FINISH`, which are not enumerable. */
+function zlibModule(): Members {
+  const copy = Object.defineProperties({}, Object.getOwnPropertyDescriptors(zlib));
+  return Object.assign(copy, withoutCallbacks(zlib, "zlib"));
+}
+
+/** Node's own functions read the working directory from the process, which has no guard. */
+function pathModule(original = nodePath): Members {
+  const resolve = (...paths: string[]): string => {
+    const resolved = original.resolve(...paths);
+    if (!paths.some((each) => typeof each === "string" && original.isAbsolute(each)))
+      checkUse("environment", "process.cwd()");
+    return resolved;
+  };
+  const relative = (from: string, to: string) =>
+    from === to ? "" : original.relative(resolve(from), resolve(to));
+  const copy: Members = { ...original, resolve, relative };
+  return Object.assign(copy, { posix: original === original.posix ? copy : pathModule(original.posix) });
 }
 
 /** Packages draw seeds and markers while they load, and get the same bytes in every evaluation. */
@@ -102,7 +151,13 @@ function cryptoModule(): Members {
   const getRandomValues = drawing("getRandomValues", fill);
   const webcrypto = Object.create({ randomUUID, getRandomValues, subtle: nodeCrypto.subtle });
   return {
-    ...{ ...nodeCrypto, ...refusing(OTHER_RANDOM, "crypto."), webcrypto, randomUUID },
+    ...{
+      ...nodeCrypto,
+      ...withoutCallbacks(nodeCrypto, "crypto"),
+      ...refusing(OTHER_RANDOM, "crypto."),
+      webcrypto,
+      randomUUID,
+    },
     getRandomValues: (view: ArrayBufferView) => webcrypto.getRandomValues(view),
     randomFillSync: drawing("randomFillSync", fill),
     randomBytes: drawing("randomBytes", (length: number) => fill(Buffer.alloc(length))),

@@ -1,7 +1,11 @@
+import { fileURLToPath } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import type { Invocation } from "@destiny/core/service/invocation";
-import { expect, test } from "vitest";
+import { serviceRulesOf } from "@destiny/core/service/service-rules";
+import { expect, onTestFinished, test } from "vitest";
+import { guardBy } from "../guard/guard-rules.ts";
+import { runGuarded } from "../guard/guarded-invocation.ts";
 import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
 import { RealmService } from "./realm-service.ts";
 
@@ -12,12 +16,13 @@ const BUILT_INS = [Date, Math.random, Array.prototype.sort, setTimeout, process.
 /** A service whose command `write` and query `read` both evaluate `result`. */
 function serviceOf(top: string, result = "0", rules = LENIENT, library = "") {
   const content = `import { defineService, serve } from "destiny"; import library from "library"; ${top}
-    const run = () => ${result};
-    const service = defineService({ name: "s", initial: () => ({}), commands: { write: run }, queries: { read: run } });
+    const run = (state) => ${result};
+    const service = defineService({ name: "s", initial: () => ({}), ...globalThis.members, commands: { write: run }, queries: { read: run } });
     ${top.includes("serves") ? "await serve(service)" : "export default service"}`;
   const program = new RealmProgram([
     { path: "/app/service.mjs", content, exports: null, imports: { "import library": LIBRARY } },
-    { path: LIBRARY, content: library, exports: [], imports: {} },
+    { path: LIBRARY, content: library, exports: [], imports: { "require other": "/app/other.cjs" } },
+    { path: "/app/other.cjs", content: "module.exports = module.parent?.filename", exports: [], imports: {} },
   ]);
   const service = new RealmService({ program, place: 0, rules });
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
@@ -41,6 +46,64 @@ test.each([
   expect([write(), read(false), read(false), read(true), write()]).toEqual([1, 1, 2, 2, 3]);
   checkpoint();
   expect([read(false), write()]).toEqual([1, 1]);
+});
+
+test.each([
+  ["released rules", LENIENT, 10, 19],
+  ["released rules and a large first state", LENIENT, 70_000, null],
+  ["strict rules", STRICT, 10, null],
+])("a table that initial fills, with %s", (_, rules, bytes, expected) => {
+  const top = `const rates = {}; globalThis.members = { initial: () => (rates.tax = 19, ["x".repeat(${bytes})]) };`;
+  const { write, read, checkpoint } = serviceOf(top, "rates.tax", rules);
+  expect(write()).toBe(expected);
+  checkpoint();
+  expect([write(), read(false)]).toEqual([expected, expected]);
+});
+
+test("a command does not find what a read has matched", () => {
+  const { write, read } = serviceOf("", '[RegExp.$1, /(a)/.test("a"), RegExp.$1]');
+  const first = write();
+  read(false);
+  expect(write()).toEqual(first);
+});
+
+test("deserialized data has the realm's frozen prototypes", () => {
+  const top = `import v8 from "node:v8";
+    const map = v8.deserialize(v8.serialize(new Map([[1, { at: new Date(0), bytes: Buffer.of(1) }]])));
+    const entry = map.get(1);`;
+  const checks =
+    "[map instanceof Map, entry.at instanceof Date, Buffer.isBuffer(entry.bytes), Object.isFrozen(entry.__proto__)]";
+  expect(serviceOf(top, checks).write()).toEqual([true, true, true, true]);
+});
+
+test("a required module has a parent, and the symbols of `using` exist", () => {
+  const library = 'exports.other = require("other")';
+  expect(serviceOf("", "[library.other, typeof Symbol.dispose]", LENIENT, library).write()).toEqual([
+    LIBRARY,
+    "symbol",
+  ]);
+});
+
+test("a command without a guard of files requires a new module, which also begins anew", () => {
+  const file = fileURLToPath(new URL("../../../package.json", import.meta.url));
+  const library = `module.exports = () => require(${JSON.stringify(file)}).name += "!"`;
+  const { write, checkpoint } = serviceOf("", "library()", LENIENT, library);
+  expect([write(), write()]).toEqual(["@destiny/node!", "@destiny/node!!"]);
+  checkpoint();
+  expect(write()).toBe("@destiny/node!");
+});
+
+test("restore gets bytes of the realm", () => {
+  const top = "globalThis.members = { snapshot: () => Uint8Array.of(1), restore: (bytes) => bytes };";
+  expect(serviceOf(top, "state.constructor === Uint8Array").write()).toBe(true);
+});
+
+test("a path that depends on the working directory is a use of the environment", () => {
+  const run = (path: string) => () =>
+    runGuarded(undefined, serviceOf('import { resolve } from "node:path";', `resolve(${path})`).write);
+  onTestFinished(guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL), { allow: [] }));
+  expect(run('"/a", "b"')()).toBe("/a/b");
+  expect(run('"b"')).toThrow("process.cwd() cannot be used");
 });
 
 test("a package finds the same clock, random values and variables each time that it loads", () => {
@@ -70,6 +133,9 @@ test.each([
   ["try { setInterval(() => {}, 1) } catch {}", "setInterval()"],
   ["(async () => { await 0; setTimeout(() => {}, 1) })();", "setTimeout()"],
   ["const secret = crypto.randomUUID();", "crypto.randomUUID()"],
+  ['import zlib from "node:zlib"; zlib.gzip("", () => {});', "zlib.gzip()"],
+  ['import { scrypt } from "node:crypto"; scrypt("", "", 1, () => {});', "crypto.scrypt()"],
+  ["Function('[].toString = String')();", "in place of Array.prototype.toString"],
   ["await new Promise(() => {});", "awaits input or a timer"],
   ['crypto.subtle.digest("SHA-256", new Uint8Array()).then(() => {});', "goes on working"],
   ["Function('BigInt.prototype.toJSON = String')();", "cannot change a built-in"],

@@ -6,11 +6,16 @@ import type { ServiceDescription } from "@destiny/core/service/service-descripti
 import type { ServiceLevels } from "@destiny/core/service/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
+import { inScope } from "../built-ins/command-scope.ts";
 import { describeError } from "../output/error-description.ts";
+import { withoutOutput } from "./machine-modules.ts";
 import type { Evaluation, LoadingRules, RealmProgram } from "./realm-program.ts";
 
 /** `ordered` runs only what all replicas run, in the same order. `local` runs everything else. */
 type Role = "ordered" | "local";
+
+/** A larger first state would take too long to make at each checkpoint. */
+const REPEATED_STATE_BYTES_MAX = 65_536;
 
 /** A version of a program that can run in the realm. */
 export interface RealmVersion {
@@ -38,12 +43,15 @@ export class RealmService implements Service {
   readonly #inner: Service;
   #evaluations: Partial<Record<Role, Evaluation>>;
   #used: Evaluation;
+  /** The released versions ran `initial` at each start, so a program may fill its modules' tables there. */
+  readonly #repeatsInitial: boolean;
 
   constructor(version: RealmVersion) {
     this.#version = version;
     this.#used = version.program.evaluate(version.rules);
     this.#evaluations = { local: this.#used };
     this.#inner = this.#versionIn(this.#used).create();
+    this.#repeatsInitial = !version.rules.isStrict && isSmall(this.#inner.state);
     this.id = { ...present(this.#inner.id, "the id of a defined service") };
     this.allow = this.#inner.allow;
     this.rules = this.#inner.rules;
@@ -82,7 +90,10 @@ export class RealmService implements Service {
 
   #evaluate(): Evaluation {
     try {
-      return this.#version.program.evaluate(this.#version.rules);
+      const evaluation = this.#version.program.evaluate(this.#version.rules);
+      if (this.#repeatsInitial)
+        withoutOutput(() => inScope("replica", () => this.#versionIn(evaluation).create()));
+      return evaluation;
     } catch (error) {
       // Any other error would become the outcome of a command at this replica alone.
       throw new DamagedStateError(`the service's modules cannot be loaded again: ${describeError(error)}`);
@@ -122,4 +133,10 @@ export class RealmService implements Service {
   #local<Given extends unknown[], Result>(run: (...given: Given) => Result): (...given: Given) => Result {
     return (...given) => this.#run("local", () => run(...given));
   }
+}
+
+function isSmall(state: PagedState): boolean {
+  let room = REPEATED_STATE_BYTES_MAX;
+  for (let index = 0; index < state.pageCount && room >= 0; index += 1) room -= state.page(index).length;
+  return room >= 0;
 }

@@ -7,9 +7,11 @@ import { present } from "@destiny/core/kernel/invariant";
 import { PLAIN_PROTOTYPES } from "@destiny/core/service/data-errors";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { checkUse } from "../guard/resource-guard.ts";
+import { adopterInto } from "./adopt-value.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
 import { MACHINE_MODULES } from "./machine-modules.ts";
+import { DESTINY } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { NodeModules } from "./node-modules.ts";
 import * as SHARED from "./shared-modules.ts";
@@ -19,7 +21,6 @@ type AnyFunction = (...args: unknown[]) => unknown;
 /** Tests import this module as TypeScript, and the script exists only in `dist`. */
 const INSIDE_FILE = fileURLToPath(new URL("../../../dist/service/realm/inside.cjs", import.meta.url));
 const EMPTY = new vm.Script("");
-const DESTINY = /^@?destiny(\/|$)/;
 const LIBRARY_FILE = /\/destiny\/dist\/index\.js$/;
 
 let insideScript: vm.Script | undefined;
@@ -38,7 +39,7 @@ export class Realm implements ModuleRealm {
   readonly checkBuiltIns: () => void;
   /** Whether a program has imported a module of Node that reaches the machine. */
   hasMachineModule = false;
-  readonly #node = new NodeModules((path) =>
+  readonly #node = new NodeModules(adopterInto(this.global), (path) =>
     present(this.#entered, "a running program").requireAt(
       /^file:/.test(`${path}`) ? fileURLToPath(path) : `${path}`,
     ),
@@ -70,7 +71,11 @@ export class Realm implements ModuleRealm {
 
   /** Puts the added globals of an evaluation in place of those of the evaluation before. */
   enter(instances: ModuleInstances): void {
-    if (instances === this.#entered) return;
+    if (instances !== this.#entered) this.#exchangeGlobals(instances);
+    this.inside.forgetLastMatch();
+  }
+
+  #exchangeGlobals(instances: ModuleInstances): void {
     this.endCall();
     const { global } = this;
     const added: PropertyDescriptorMap = {};

@@ -3,7 +3,7 @@ import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../guard/determinism-guard.ts";
 import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
-import { fixedRandom, fixedTime } from "../loading.ts";
+import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;
@@ -27,6 +27,9 @@ const RETURNED = ["Object", "Function", "Array", "ArrayBuffer", "Uint8Array"] as
 export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
   const replaced = [...listBuiltIns()];
   fixClock();
+  // Before version 24, Node adds these symbols only to the process.
+  for (const name of ["dispose", "asyncDispose"])
+    if (!(name in Symbol)) Object.defineProperty(Symbol, name, { value: Reflect.get(outer.Symbol, name) });
   Object.assign(Math, { random: () => fixedRandom() });
   Object.assign(Error, { prepareStackTrace: undefined });
   Object.assign(process, { nextTick: afterCall });
@@ -56,6 +59,7 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
 }
 
 function watchChanges(builtIns: readonly object[]): () => void {
+  refuseShadowing();
   const saved = new SavedBuiltIns(builtIns);
   const { stackTraceLimit } = Error;
   const globals = Object.getOwnPropertyNames(globalThis).map((name) => [name, Reflect.get(globalThis, name)]);
@@ -66,6 +70,22 @@ function watchChanges(builtIns: readonly object[]): () => void {
       if (!Object.is(Reflect.get(globalThis, name), value))
         throw new Error(`a module replaces the global ${name}`);
   };
+}
+
+/**
+ * With frozen built-ins, an assignment such as `list.toString = …` is lost, and outside strict mode without an error.
+ * An accessor for `constructor` or a symbol would end V8's fast paths in the whole process.
+ */
+function refuseShadowing(): void {
+  for (const type of [Array, Map, Set, WeakMap, WeakSet, RegExp, Object.getPrototypeOf(Int8Array)]) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(type.prototype))) {
+      if (typeof value !== "function" || name === "constructor") continue;
+      const set = (given: unknown): void => {
+        if (given !== value) refuseAction(`an assignment in place of ${type.name}.prototype.${name}`);
+      };
+      Object.defineProperty(type.prototype, name, { get: () => value, set });
+    }
+  }
 }
 
 /** The guard gives the agreed time in a call. This clock is what all other code of the realm finds. */

@@ -17,6 +17,11 @@ import { prepareBuiltIns } from "./built-ins.ts";
 
 export { convertCollections, convertSnapshot, entryInspector, flawOfCommand, prepareBuiltIns };
 
+/** After a failed match, `RegExp.$1` would show what an earlier call has matched, perhaps at this replica alone. */
+export function forgetLastMatch(): void {
+  /^/.test("");
+}
+
 /** A module may import these functions for its clients. */
 const CLIENT_FUNCTIONS = ["connect", "verifyProof", "verifyReceipt"];
 
