@@ -127,7 +127,8 @@ export class CoordinatorChoice {
     this.overdueAt = at > now ? at : NEVER;
     if (at > now) return;
     const isMoveCostly = bytes > RESENT_BYTES_MAX || this.#avoided.length > this.#options.faults.f;
-    if (isMoveCostly && this.#areLinksFull(now)) return;
+    // On full links a move raises no throughput, and can only help a short call.
+    if (this.#areLinksFull(now) && (isMoveCostly || !this.#options.hasShortCall())) return;
     if (this.#leave(true, now)) [this.isOverdueMove, this.overdueAt] = [true, now];
     else if (now < this.#dialledAt + DIAL_MICROS) this.overdueAt = this.#dialledAt + DIAL_MICROS;
   }
