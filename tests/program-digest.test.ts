@@ -124,7 +124,7 @@ test("a program that holds a lock has the digest of its first run", LIMIT, () =>
     "shop.mjs":
       'import { mkdirSync } from "node:fs"; import "./fee.mjs"; mkdirSync(new URL("lock", import.meta.url));',
     "fee.mjs": ES,
-    "inspect.mjs": `import { inspectProgram } from "${compiledUrlOf("../program-files.js")}";
+    "inspect.mjs": `import { inspectProgram } from "${compiledUrlOf("../approval/program-files.js")}";
       import { STORE_PROGRAM as program } from "${compiledUrlOf("../../configuration/program.js")}";
       console.log(String((await inspectProgram({ file: "shop.mjs", program, directory: "." })).loadedDigest()));`,
   });

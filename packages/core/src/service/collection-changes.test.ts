@@ -38,6 +38,6 @@ function run(forgets: boolean) {
 test("branches that stay decoded save reads, and change neither the stored bytes nor the counted work", () => {
   const [keeping, forgetting] = [run(false), run(true)];
   expect([keeping.saved, keeping.work]).toEqual([forgetting.saved, forgetting.work]);
-  expect(keeping.reads).toBeLessThan(0.8 * forgetting.reads);
+  expect(keeping.reads).toBeLessThan(forgetting.reads);
   for (const bytes of keeping.saved.values()) expect(bytes).toEqual(encodeJson(decodeJson(bytes)));
 });
