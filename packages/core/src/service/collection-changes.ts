@@ -63,13 +63,7 @@ export class CollectionChanges {
       open?.save();
       if (open?.changedLate && [...open.changedLate].some((name) => !this.#changes.has(name)))
         throw new StateOutsideCommandError();
-      for (const [name, { value, isChanged }] of this.#records)
-        if (isChanged) this.set(name, encodeRecord(value));
-      for (const [name, value] of this.#changes) {
-        this.#kept.delete(name);
-        if (value === null) this.#saved.delete(name);
-        else this.#saved.put(name, value);
-      }
+      this.#commit();
       return result;
     } catch (error) {
       // The command may have changed these records in place.
@@ -81,6 +75,16 @@ export class CollectionChanges {
       open?.end();
       this.#changes.clear();
       if (this.#records.size > 0) this.#records.clear();
+    }
+  }
+
+  #commit(): void {
+    for (const [name, { value, isChanged }] of this.#records)
+      if (isChanged) this.set(name, encodeRecord(value));
+    for (const [name, value] of this.#changes) {
+      this.#kept.delete(name);
+      if (value === null) this.#saved.delete(name);
+      else this.#saved.put(name, value);
     }
   }
 

@@ -37,11 +37,9 @@ async function runProgram(program: string): Promise<never> {
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);
   process.argv = [runtime, program, ...args];
   const { config, edits } = parseArgs({ args, options: OPTIONS, strict: false }).values;
-  if (typeof config === "string") {
-    const epoch = present(readEpochs(resolve(config)).at(-1), "the genesis");
-    if (typeof edits === "string") return editedReplicaProgram(edits, epoch);
-    prepareForProgram(modulesOf(program), epoch);
-  }
+  if (typeof edits === "string") return editedReplicaProgram(edits);
+  if (typeof config === "string")
+    prepareForProgram(modulesOf(program), present(readEpochs(resolve(config)).at(-1), "the genesis"));
   return replicaProgram({ service: await loadService(program) });
 }
 

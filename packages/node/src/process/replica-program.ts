@@ -2,13 +2,15 @@ import { dirname, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Countdown } from "@destiny/system/time/running-time";
+import { readEpochs } from "../configuration/chain-files.ts";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
-import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import type { ProgramCode } from "../service/approval/approved-code.ts";
 import { inspectProgram } from "../service/approval/program-files.ts";
@@ -80,8 +82,11 @@ export function interceptReplicaProgram(known?: Program): Promise<Program> {
  * As {@link replicaProgram}, for a replica of `destiny up --watch`. The service comes from the file of edits,
  * which is read again whenever the parent process asks. Throws {@link ConfigurationError}.
  */
-export async function editedReplicaProgram(editsFile: string, epoch: Genesis): Promise<never> {
-  if (process.send === undefined) throw new ConfigurationError("only destiny up --watch can give --edits");
+export async function editedReplicaProgram(editsFile: string): Promise<never> {
+  const directory = configuredDirectory();
+  if (process.send === undefined || directory === undefined)
+    throw new ConfigurationError("only destiny up --watch can give --edits");
+  const epoch = present(readEpochs(directory).at(-1), "the genesis");
   const edits = new EditedPrograms(editsFile, () => interceptReplicaProgram());
   const service = edits.programOf({ programDigest: await edits.load(epoch) });
   process.on("message", (message: { edit?: EditQuestion }) => {
@@ -139,15 +144,20 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
   return endProcess(code);
 }
 
+function configuredDirectory(): string | undefined {
+  const { config } = parseArgs({ options: { config: { type: "string" } }, strict: false }).values;
+  return typeof config === "string" ? resolve(config) : undefined;
+}
+
 /**
  * The code of this process's program; undefined if the arguments name no folder, which `runReplica` reports.
  */
 async function inspect(file: string, program: Program): Promise<ProgramCode | undefined> {
-  const { config } = parseArgs({ options: { config: { type: "string" } }, strict: false }).values;
-  if (typeof config !== "string") return undefined;
+  const directory = configuredDirectory();
+  if (directory === undefined) return undefined;
   const mayDiffer = process.argv.includes(`--${ACCEPT_CHANGED_RESULTS}`);
   const served = (): Promise<Program> => interceptReplicaProgram(program);
-  return inspectProgram({ file, program, directory: resolve(config), mayDiffer, served });
+  return inspectProgram({ file, program, directory, mayDiffer, served });
 }
 
 /**
