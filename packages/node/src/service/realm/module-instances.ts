@@ -40,7 +40,12 @@ export class ModuleInstances {
   readonly #linked = new Map<string, Linked>();
   readonly #commonJs = new Map<string, { exports: Exports }>();
   readonly #namespaces = new Map<string, Exports>();
-  readonly #namesOf = (id: string): string[] => Object.keys(Object(this.#exportsOf(id)));
+  readonly #namesOf = (id: string): string[] =>
+    this.#graph.at(id) === undefined || typeof this.#exportsOf(id) === "function"
+      ? Object.keys(this.#exportsOf(id))
+      : Object.getOwnPropertyNames(Object(this.#exportsOf(id)));
+  /** Node copies the named exports of a CommonJS module when an ES module first imports that module. */
+  readonly #copied = new Map<string, PropertyDescriptorMap>();
 
   constructor(graph: ModuleGraph, realm: ModuleRealm) {
     this.#graph = graph;
@@ -67,12 +72,21 @@ export class ModuleInstances {
       return namespace["module.exports"] ?? marked;
     };
     const main = process.mainModule && this.#commonJs.get(process.mainModule.filename);
-    return Object.assign(require, { main, resolve: (name: string) => createRequire(path).resolve(name) });
+    return Object.assign(require, {
+      main,
+      cache: {},
+      resolve: (name: string) => createRequire(path).resolve(name),
+    });
   }
 
   #evaluate(id: string): void {
     const es = this.#graph.at(id)?.es;
-    if (es === undefined) return void this.#exportsOf(id);
+    if (es === undefined) {
+      const exports = this.#exportsOf(id);
+      if (this.#graph.at(id) && !this.#copied.has(id))
+        this.#copied.set(id, Object.getOwnPropertyDescriptors(Object(exports)));
+      return;
+    }
     const linked = this.#link(id);
     const { steps, failure } = linked;
     if (failure !== undefined) throw failure.error;
@@ -111,6 +125,11 @@ export class ModuleInstances {
 
   #accessOf(id: string, { imports }: EsModule, linked: Linked): ModuleAccess {
     let meta: object | undefined;
+    const resolve = (name: string): string =>
+      (/^(\.|\/|\w+:)/.test(name)
+        ? new URL(name, pathToFileURL(id))
+        : pathToFileURL(createRequire(id).resolve(name))
+      ).href;
     return {
       link: (getters) => {
         linked.getters = getters;
@@ -126,6 +145,7 @@ export class ModuleInstances {
           url: pathToFileURL(id).href,
           filename: id,
           dirname: dirname(id),
+          resolve,
           main: id === process.argv[1],
         };
         return meta;
@@ -143,7 +163,8 @@ export class ModuleInstances {
     if (member === null) return () => (value ??= this.#namespaceOf(id));
     if (member !== "default" && this.#graph.at(id) === undefined && !(member in this.#exportsOf(id)))
       throw new SyntaxError(`a module imports ${member} from ${id}, which a service cannot use`);
-    return () => (value ??= member === "default" ? this.#exportsOf(id) : this.#exportsOf(id)[member]);
+    if (member === "default") return () => (value ??= this.#exportsOf(id));
+    return () => (value ??= this.#copied.get(id)?.[member]?.value ?? this.#exportsOf(id)[member]);
   }
 
   #namespaceOf(id: string): Exports {
@@ -166,7 +187,16 @@ export class ModuleInstances {
     const compiled = this.#graph.at(id);
     if (compiled === undefined) return this.#realm.provided(id);
     const exports = new this.#realm.global.Object() as Exports;
-    const module = { id, filename: id, path: dirname(id), exports, parent };
+    const module = {
+      id,
+      filename: id,
+      path: dirname(id),
+      exports,
+      parent,
+      loaded: false,
+      children: [],
+      paths: [],
+    };
     this.#commonJs.set(id, module);
     const { require } = Object.assign(module, { require: this.requireAt(id) });
     try {
@@ -175,6 +205,7 @@ export class ModuleInstances {
       this.#commonJs.delete(id);
       throw error;
     }
+    module.loaded = true;
     return module.exports;
   }
 }

@@ -13,9 +13,10 @@ type Members = Record<string, unknown>;
 const SHARED_MODULE =
   /^(assert|async_hooks|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;
 const SHARED_GLOBALS = [
-  ...["Buffer", "TextDecoder", "TextEncoder", "URL", "URLSearchParams", "atob", "btoa", "DOMException"],
+  ...["Buffer", "TextDecoder", "atob", "btoa", "DOMException"],
   ...["AbortController", "AbortSignal", "Event", "CustomEvent", "EventTarget", "Blob", "File", "FormData"],
   ...["Headers", "Request", "Response", "ReadableStream", "WritableStream", "TransformStream", "CryptoKey"],
+  ...["TextDecoderStream", "TextEncoderStream", "Crypto", "SubtleCrypto"],
 ];
 const TIMERS = ["Timeout", "Interval", "Immediate"];
 const OTHER_RANDOM = [
@@ -105,14 +106,17 @@ function refusing(names: readonly string[], prefix = ""): Members {
   return Object.fromEntries(names.map((name) => [name, () => refuseAction(`${prefix}${name}()`)]));
 }
 
-/** The functions that can work in another thread. At each replica, a callback would run between other commands. */
+/**
+ * The functions that can work in another thread. At each replica, a callback would run between other commands, so
+ * the callback of a call never runs.
+ */
 function withoutCallbacks(module: Members, prefix: string): Members {
   const names = Object.keys(module).filter((name) => `${name}Sync` in module || /^(sign|verify)$/.test(name));
   const guarded = (name: string): object =>
     new Proxy(module[name] as () => unknown, {
       apply(original, self, args) {
-        if (currentLoading() && typeof args.at(-1) === "function") refuseAction(`${prefix}.${name}()`);
-        return Reflect.apply(original, self, args);
+        if (typeof args.at(-1) !== "function") return Reflect.apply(original, self, args);
+        return currentLoading() && refuseAction(`${prefix}.${name}()`);
       },
     });
   return Object.fromEntries(names.map((name) => [name, guarded(name)]));
@@ -149,13 +153,21 @@ function cryptoModule(): Members {
     "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replaceAll("x", () => Math.floor(16 * fixedRandom()).toString(16)),
   );
   const getRandomValues = drawing("getRandomValues", fill);
-  const webcrypto = Object.create({ randomUUID, getRandomValues, subtle: nodeCrypto.subtle });
+  // For the reason given at `withoutCallbacks`, these promises never settle.
+  const subtle = new Proxy(nodeCrypto.subtle, {
+    get: (original, name) =>
+      typeof Reflect.get(original, name) === "function" && !(name in Object.prototype)
+        ? () => new Promise(() => undefined)
+        : Reflect.get(original, name),
+  });
+  const webcrypto = Object.create({ randomUUID, getRandomValues, subtle });
   return {
     ...{
       ...nodeCrypto,
       ...withoutCallbacks(nodeCrypto, "crypto"),
       ...refusing(OTHER_RANDOM, "crypto."),
       webcrypto,
+      subtle,
       randomUUID,
     },
     getRandomValues: (view: ArrayBufferView) => webcrypto.getRandomValues(view),

@@ -76,7 +76,7 @@ export class RealmProgram {
       }
     };
     realm.enter(instances);
-    const exported = inScope("replica", () => whileLoading(loading, load));
+    const exported = inScope("replica", () => whileLoading(loading, () => realm.run(load)));
     const service = loading.served ?? exported;
     if (!isDefinition(service)) throw new Error("the program gives no result of defineService");
     return { line: lineOf(service), enter: () => realm.enter(instances), serves: service === loading.served };

@@ -14,7 +14,7 @@ const LIBRARY = "/app/node_modules/library/index.js";
 const BUILT_INS = [Date, Math.random, Array.prototype.sort, setTimeout, process.env];
 
 /** A service whose command `write` and query `read` both evaluate `result`. */
-function serviceOf(top: string, result = "0", rules = LENIENT, library = "") {
+function serviceOf(top: string, result = "0", rules = LENIENT, library = "", founding?: number) {
   const content = `import { defineService, serve } from "destiny"; import library from "library"; ${top}
     const run = (state) => ${result};
     const service = defineService({ name: "s", initial: () => ({}), ...globalThis.members, commands: { write: run }, queries: { read: run } });
@@ -25,7 +25,7 @@ function serviceOf(top: string, result = "0", rules = LENIENT, library = "") {
     { path: "/app/other.cjs", content: "module.exports = module.parent?.filename", exports: [], imports: {} },
   ]);
   const service = new RealmService({ program, place: 0, rules });
-  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding);
   return {
     write: () => decodeJson(service.apply(encodeJson(["write"]))),
     read: (isOrdered: boolean) =>
@@ -41,6 +41,11 @@ test.each([
   ["a global", "", "(globalThis.count = (globalThis.count ?? 0) + 1)"],
   ["a promise's callback", "let count = 1;", "(Promise.resolve().then(() => count++), count)"],
   ["the next tick", "let count = 1;", "(process.nextTick(() => count++), count)"],
+  [
+    "a stream's callback",
+    'import { PassThrough } from "node:stream"; let count = 0; const add = () => new PassThrough().on("finish", () => count++).end("a"); add();',
+    "(add(), count)",
+  ],
 ])("%s counts only the ordered calls since the checkpoint", (_, top, result) => {
   const { write, read, checkpoint } = serviceOf(top, result);
   expect([write(), read(false), read(false), read(true), write()]).toEqual([1, 1, 2, 2, 3]);
@@ -58,6 +63,41 @@ test.each([
   expect(write()).toBe(expected);
   checkpoint();
   expect([write(), read(false)]).toEqual([expected, expected]);
+});
+
+test.each([
+  [19, 19],
+  [70_000, null],
+])(
+  "a variable that initial sets from the founding data %d is %s in every evaluation",
+  (founding, expected) => {
+    const top = 'let rate; globalThis.members = { initial: (given) => (rate = given, ["x".repeat(given)]) };';
+    const { write, checkpoint } = serviceOf(top, "rate", LENIENT, "", founding);
+    expect([write(), checkpoint(), write()]).toEqual([expected, undefined, expected]);
+  },
+);
+
+test("work in another thread changes no variable between calls", async () => {
+  const { write } = serviceOf(
+    'import zlib from "node:zlib"; let count = 0;',
+    '(zlib.gzip("", () => count++), crypto.subtle.digest("SHA-1", Uint8Array.of()).then(() => count++), count)',
+  );
+  write();
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  expect([write(), write()]).toEqual([0, 0]);
+});
+
+test.each([
+  ['util.isDeepStrictEqual(new URL("a:?b=1").searchParams.getAll("b"), ["1"])', true],
+  ['util.isDeepStrictEqual(new TextEncoder().encode("a"), Uint8Array.of(97))', true],
+  ["util.inspect(((cycle) => (cycle.own = cycle))({}))", "<ref *1> { own: [Circular *1] }"],
+  ["(all.add(), [all.count, all.hidden])", [0, 1]],
+  ['import.meta.resolve("./a")', "file:///app/a"],
+])("%s gives what it gives outside the realm", (result, expected) => {
+  const library =
+    'exports.count = 0; exports.add = () => exports.count++; Object.defineProperty(exports, "hidden", { value: 1 })';
+  const top = 'import util from "node:util"; import * as all from "library";';
+  expect(serviceOf(top, result, LENIENT, library).write()).toEqual(expected);
 });
 
 test("a command does not find what a read has matched", () => {

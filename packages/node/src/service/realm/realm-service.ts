@@ -1,5 +1,8 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { BackgroundWork } from "@destiny/core/service/background-work";
+import type { Json } from "@destiny/core/service/canonical-json";
 import type { Invocation } from "@destiny/core/service/invocation";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
 import type { ServiceDescription } from "@destiny/core/service/service-description";
@@ -7,6 +10,7 @@ import type { ServiceLevels } from "@destiny/core/service/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "../built-ins/command-scope.ts";
+import { runGuarded } from "../guard/guarded-invocation.ts";
 import { describeError } from "../output/error-description.ts";
 import { withoutOutput } from "./machine-modules.ts";
 import type { Evaluation, LoadingRules, RealmProgram } from "./realm-program.ts";
@@ -45,6 +49,8 @@ export class RealmService implements Service {
   #used: Evaluation;
   /** The released versions ran `initial` at each start, so a program may fill its modules' tables there. */
   readonly #repeatsInitial: boolean;
+  /** The founding data with which `initial` is repeated. */
+  #founding: Json | undefined;
 
   constructor(version: RealmVersion) {
     this.#version = version;
@@ -82,7 +88,7 @@ export class RealmService implements Service {
     if (evaluation !== this.#used) this.#versionIn(evaluation).lendFunctions?.(this.#inner);
     this.#used = evaluation;
     try {
-      return run();
+      return this.#version.program.realm.run(run);
     } finally {
       this.#version.program.realm.endCall();
     }
@@ -91,13 +97,33 @@ export class RealmService implements Service {
   #evaluate(): Evaluation {
     try {
       const evaluation = this.#version.program.evaluate(this.#version.rules);
-      if (this.#repeatsInitial)
-        withoutOutput(() => inScope("replica", () => this.#versionIn(evaluation).create()));
-      return evaluation;
+      if (!this.#repeatsInitial || this.#repeatInitial(evaluation)) return evaluation;
+      this.#founding = undefined;
+      return this.#evaluate();
     } catch (error) {
       // Any other error would become the outcome of a command at this replica alone.
       throw new DamagedStateError(`the service's modules cannot be loaded again: ${describeError(error)}`);
     }
+  }
+
+  /** Returns false if the founding data does not fit this version, or gives a large state. */
+  #repeatInitial(evaluation: Evaluation): boolean {
+    const { featureLevel = NEWEST_FEATURE_LEVEL, serviceLevel } = this.levels;
+    let fits = true;
+    withoutOutput(() => {
+      const { state } = inScope("replica", () => this.#versionIn(evaluation).create());
+      if (this.#founding === undefined) return;
+      try {
+        runGuarded(undefined, () =>
+          state.setFeatureLevel?.(featureLevel, this.#founding, false, serviceLevel),
+        );
+        fits = isSmall(state);
+      } catch (error) {
+        if (!(error instanceof ConfigurationError)) throw error;
+        fits = false;
+      }
+    });
+    return fits;
   }
 
   #versionIn({ line }: Evaluation): ServiceVersion {
@@ -114,6 +140,7 @@ export class RealmService implements Service {
       load: this.#local(state.load.bind(state)),
       setFeatureLevel: (featureLevel, founding, continues, serviceLevel) => {
         this.levels = { featureLevel, serviceLevel };
+        this.#founding = founding;
         this.#run("local", () => setFeatureLevel?.(featureLevel, founding, continues, serviceLevel));
       },
       view: this.#local(present(state.view, "the state of a defined service")),

@@ -48,6 +48,9 @@ export class Realm implements ModuleRealm {
   readonly #builtInNames: ReadonlySet<PropertyKey>;
   readonly #addedGlobals = new WeakMap<ModuleInstances, PropertyDescriptorMap>();
   #entered: ModuleInstances | undefined;
+  #hasStreams = false;
+  /** How many calls of {@link run} are under way. */
+  #depth = 0;
 
   constructor(isTrial: boolean) {
     const { global } = this;
@@ -112,11 +115,30 @@ export class Realm implements ModuleRealm {
     const plain = name.replace(/^node:/, "");
     // With `createRequire`, a command can read files that are not among the program's modules.
     this.hasMachineModule ||= MACHINE_MODULES.has(plain) || plain === "module";
+    if (/^stream\b/.test(plain)) this.#takeTicks();
     return this.#node.get(name);
   }
 
+  /** Runs code of a program. Streams schedule their callbacks by the process's `nextTick`, and get the realm's. */
+  run<Result>(run: () => Result): Result {
+    const { nextTick } = process;
+    this.#depth += 1;
+    if (this.#hasStreams) this.#takeTicks();
+    try {
+      return run();
+    } finally {
+      this.#depth -= 1;
+      if (this.#hasStreams) process.nextTick = nextTick;
+    }
+  }
+
+  #takeTicks(): void {
+    this.#hasStreams = true;
+    if (this.#depth > 0) process.nextTick = this.inside.afterCall;
+  }
+
   runMicrotasks(): void {
-    EMPTY.runInContext(this.global);
+    this.run(() => EMPTY.runInContext(this.global));
   }
 
   /** Runs the callbacks that a service's function has left. They may change a variable before the next call. */

@@ -4,6 +4,7 @@ import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../guard/determinism-guard.ts";
 import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
+import { ownNodeClasses } from "./node-classes.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;
@@ -34,10 +35,16 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
   Object.assign(Error, { prepareStackTrace: undefined });
   Object.assign(process, { nextTick: afterCall });
   Object.assign(globalThis, { global: globalThis, queueMicrotask: afterCall, ...WITHOUT_COLLECTOR });
+  Object.defineProperty(globalThis, Symbol.toStringTag, { value: "global" });
   guardBuiltIns("realm");
   replaced.push(...listBuiltIns());
   installPortableBuiltIns();
   for (const name of [...ERRORS, ...RETURNED]) acceptInstances(globalThis[name], outer[name]);
+  const classes = ownNodeClasses(outer);
+  for (const [name, own] of Object.entries(classes)) {
+    acceptInstances(own, Reflect.get(outer, name));
+    if (!isTrial) freezeBuiltIns([own, Reflect.get(own, "prototype")]);
+  }
   printPlainly(outer);
   // The guard leads to objects of the process, which must stay as they are.
   const builtIns = [...new Set([...replaced, ...listBuiltIns()])].filter(
@@ -50,7 +57,12 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
   );
   // The replica then recognises what a service throws.
   for (const name of ERRORS) Object.setPrototypeOf(globalThis[name].prototype, outer[name].prototype);
-  if (isTrial) return watchChanges(builtIns);
+  Object.assign(globalThis, classes);
+  if (isTrial)
+    return watchChanges([
+      ...builtIns,
+      ...Object.values(classes).flatMap((each) => [each, Reflect.get(each, "prototype")]),
+    ]);
 
   freezeBuiltIns(builtIns, true);
   for (const [name, { writable }] of Object.entries(Object.getOwnPropertyDescriptors(globalThis)))
@@ -103,7 +115,8 @@ function fixClock(): void {
   Object.assign(globalThis, { Date: Fixed });
 }
 
-function afterCall(callback: Callback, ...args: unknown[]): void {
+/** Runs a callback when the running call has ended. */
+export function afterCall(callback: Callback, ...args: unknown[]): void {
   void Promise.resolve().then(() => callback(...args));
 }
 
@@ -131,9 +144,19 @@ const WITHOUT_COLLECTOR = {
 
 /** Node knows a plain object of another realm only by a `constructor` that is no accessor. */
 function printPlainly(outer: Global): void {
+  // Node finds a cycle only if an object has the same copy each time.
+  const copies = new WeakMap<object, object>();
   function value(this: object): object {
     if (Object.getPrototypeOf(this) !== Object.prototype) return this;
-    return Object.create(outer.Object.prototype, Object.getOwnPropertyDescriptors(this));
+    const copy = copies.get(this) ?? Object.create(outer.Object.prototype);
+    copies.set(this, copy);
+    for (const key of Reflect.ownKeys(copy)) Reflect.deleteProperty(copy, key);
+    for (const key of Reflect.ownKeys(this))
+      Object.defineProperty(copy, key, {
+        ...Reflect.getOwnPropertyDescriptor(this, key),
+        configurable: true,
+      });
+    return copy;
   }
   const key = Symbol.for("nodejs.util.inspect.custom");
   Object.defineProperty(Object.prototype, key, { value, writable: true, configurable: true });

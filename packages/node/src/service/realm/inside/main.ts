@@ -13,9 +13,9 @@ import { revertedDefinition } from "@destiny/core/service/versions/reverted-defi
 import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";
-import { prepareBuiltIns } from "./built-ins.ts";
+import { afterCall, prepareBuiltIns } from "./built-ins.ts";
 
-export { convertCollections, convertSnapshot, entryInspector, flawOfCommand, prepareBuiltIns };
+export { afterCall, convertCollections, convertSnapshot, entryInspector, flawOfCommand, prepareBuiltIns };
 
 /** After a failed match, `RegExp.$1` would show what an earlier call has matched, perhaps at this replica alone. */
 export function forgetLastMatch(): void {
