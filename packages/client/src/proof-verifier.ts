@@ -36,6 +36,9 @@ interface AskedProof extends EntryPlace {
   readonly answer: Promise<Uint8Array | null>;
 }
 
+/** What a client needs of a verifier. A simulation has its own. */
+export type ReplyVerifier = Pick<ProofVerifier, "prove" | "isRead">;
+
 /**
  * Verifies execution certificates and caches the proven statements. All requests of an entry share one
  * statement, so the clients of a process save work by sharing one verifier.

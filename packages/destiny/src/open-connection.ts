@@ -1,13 +1,10 @@
-import { Bundler } from "@destiny/client/calls/bundler";
-import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
-import { SessionGroup } from "@destiny/client/calls/session-group";
-import { type SessionSource, SpareSessions } from "@destiny/client/calls/spare-sessions";
+import { spreadWhenAdvised } from "@destiny/client/calls/session-group";
+import { spareSessionsOf } from "@destiny/client/calls/spare-sessions";
 import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
 import { Connection } from "./connection.ts";
@@ -49,11 +46,9 @@ export async function openConnection(
       ...(coordinator !== undefined && { coordinator }),
       ...(connectTimeoutMillis !== undefined && { connectMillis: connectTimeoutMillis }),
     });
-    const bundler = new Bundler(
-      options.ordered === false && coordinator === undefined ? new SessionGroup(client) : client,
-      { isOrdered: options.ordered !== false },
-    );
-    const sessions = new SpareSessions(bundler, sessionSourceOf(client));
+    client.calls.configure({ isOrdered: options.ordered !== false });
+    if (options.ordered === false && coordinator === undefined) spreadWhenAdvised(client);
+    const sessions = spareSessionsOf(client);
     return new Connection({
       id: toHex(client.id),
       events: {
@@ -84,18 +79,6 @@ export async function openConnection(
       throw new DestinyError("BAD_CONFIGURATION", error.message, { cause: error });
     throw toDestinyError(error);
   }
-}
-
-function sessionSourceOf(client: Client): SessionSource {
-  return {
-    coordinator: () => client.coordinator,
-    replicas: () => (rulesOf(client.cluster).clientSessions ? client.cluster.faults.n : 0),
-    open(coordinator) {
-      const spare = client.openSession(coordinator);
-      const bundler = new Bundler(spare);
-      return { execute: (...call) => bundler.execute(...call), close: () => void spare.close() };
-    },
-  };
 }
 
 /**

@@ -1,4 +1,3 @@
-import { Bundler } from "@destiny/client/calls/bundler";
 import { replyFromJson } from "@destiny/client/proofs/reply-json";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import type { TimeAnswer } from "@destiny/core/replica/execution/invocation/running-invocation";
@@ -9,6 +8,7 @@ import type { Service } from "@destiny/core/service/service";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { decodeOutcome, encodeOutcome, isStamped } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { Bundler } from "@destiny/testkit/client/bundler";
 import { expect, test } from "vitest";
 import { Connection } from "./connection.ts";
 import { defineService } from "./define-service.ts";

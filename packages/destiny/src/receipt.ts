@@ -1,4 +1,3 @@
-import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import {
   checkReceipt,
@@ -8,6 +7,7 @@ import {
   type VerifiedReceipt,
 } from "@destiny/client/proofs/receipt";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
+import type { ReceiptOption } from "@destiny/client/session/queue/receipt-option";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { routeOf } from "@destiny/core/service/versions/routes";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";

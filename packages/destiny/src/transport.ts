@@ -1,8 +1,8 @@
 import { resultOf } from "@destiny/client/calls/operation-result";
-import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
-import type { Sequencing } from "@destiny/client/calls/sequencing";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
+import type { ReceiptOption } from "@destiny/client/session/queue/receipt-option";
+import type { Sequencing } from "@destiny/client/session/queue/sequencing";
 import { type Answer, Call } from "./call.ts";
 import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";
 import { type Encoding, type Proof, proofOf } from "./proof.ts";

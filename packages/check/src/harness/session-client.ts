@@ -1,8 +1,9 @@
 import { createSigner } from "@destiny/client/calls/session-options";
+import { type Call, requestCall } from "@destiny/client/session/queue/call";
+import { CallQueue } from "@destiny/client/session/queue/call-queue";
 import { RequestSigner } from "@destiny/client/session/request-signer";
 import { Session } from "@destiny/client/session/session";
 import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
-import { Submission } from "@destiny/client/session/submission";
 import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -73,12 +74,10 @@ export interface SessionClientOptions {
   readonly connection: Connection;
   readonly session: Pick<
     SessionOptions,
-    "leavesSlow" | "followsAdvice" | "pipeline" | "queueMax" | "retryMicros" | "retryMaxMicros"
-  >;
+    "leavesSlow" | "followsAdvice" | "pipeline" | "retryMicros" | "retryMaxMicros"
+  > & { readonly queueMax: number };
   /** How long it takes to open a link, or to notice that it broke. */
   readonly linkMicros: Micros;
-  /** Whether the client closes spare links, and so gets a new greeting when it needs them again. */
-  readonly hangsUp?: boolean;
   readonly greeting: (cluster: ClientCluster, replica: ReplicaId, client: Digest) => Greeting;
 }
 
@@ -97,8 +96,8 @@ export class SessionClient {
   #closedConnections = 0;
   #signer: RequestSigner;
   #session: Session;
-  /** For each submission, the last of its messages that its call has recorded. */
-  readonly #unsettled = new Map<Submission, Uint8Array | null>();
+  /** By ticket: the call in the queue, and the last of its messages that was recorded. */
+  readonly #unsettled = new Map<number, { readonly queued: Call; recorded: Uint8Array | null }>();
   readonly #links = new Map<ReplicaId, "dialling" | "up" | "down">();
   #wakeAt: Micros = Number.POSITIVE_INFINITY;
 
@@ -107,7 +106,7 @@ export class SessionClient {
     this.#connection = options.connection;
     this.join(options.cluster);
     this.#signer = this.#createSigner();
-    this.#session = new Session(this.#sessionOptions(), this.#signer, this.#port());
+    this.#session = this.#createSession();
   }
 
   /** The key of the present connection. */
@@ -127,13 +126,8 @@ export class SessionClient {
     this.#closedConnections += 1;
     this.#connection = connection;
     this.#signer = this.#createSigner();
-    this.#session = new Session(this.#sessionOptions(), this.#signer, this.#port());
+    this.#session = this.#createSession();
     this.start();
-  }
-
-  /** The present session. Callers must not change it. */
-  get session(): Session {
-    return this.#session;
   }
 
   /** The newest epoch that the client knows of. */
@@ -176,8 +170,14 @@ export class SessionClient {
 
   /** Makes a call, which fails at the time `deadline`. */
   submit(operations: readonly Uint8Array[], deadline: Micros = Number.POSITIVE_INFINITY): ClientCall {
-    const submission = new Submission(this.calls.length, operations, deadline);
-    this.#unsettled.set(submission, null);
+    const ticket = this.calls.length;
+    const queued = requestCall(
+      operations,
+      deadline,
+      ({ reply }) => this.#settle(ticket, { ok: true, reply, at: this.#cluster.world.engine.now }),
+      (error) => this.#settle(ticket, { ok: false, error }),
+    );
+    this.#unsettled.set(ticket, { queued, recorded: null });
     this.#step((now) => {
       this.calls.push({
         operations,
@@ -189,9 +189,9 @@ export class SessionClient {
         failure: null,
         featureLevel: rulesOf(this.#cluster.parameters).level,
       });
-      this.#session.submit(submission, now);
+      this.#session.queue.addRequest(queued, now);
     });
-    const call = this.#callOf(submission.ticket);
+    const call = this.#callOf(ticket);
     for (const listener of this.listeners) listener.submitted(call);
     return call;
   }
@@ -208,6 +208,11 @@ export class SessionClient {
 
   get #cluster(): ClientCluster {
     return this.#place.cluster;
+  }
+
+  #createSession(): Session {
+    const queue = new CallQueue(this.#options.session.queueMax);
+    return new Session(this.#sessionOptions(), this.#signer, this.#port(), queue);
   }
 
   #createSigner(): RequestSigner {
@@ -274,10 +279,10 @@ export class SessionClient {
   /** Gives the session one event, and records what the session has signed. */
   #step(event: (now: Micros) => void): void {
     event(this.#cluster.world.engine.now);
-    for (const [submission, recorded] of this.#unsettled) {
-      const { message, ticket } = submission;
-      if (message === null || message === recorded) continue;
-      this.#unsettled.set(submission, message);
+    for (const [ticket, unsettled] of this.#unsettled) {
+      const message = unsettled.queued.submission?.message ?? null;
+      if (message === null || message === unsettled.recorded) continue;
+      unsettled.recorded = message;
       const content = decodeClientMessage(message, digestOf);
       if (content.type === "submit") this.#callOf(ticket).requests.push(content.request);
     }
@@ -290,7 +295,6 @@ export class SessionClient {
         this.#links.set(replica, "dialling");
         this.onReplicaChanged(replica);
       },
-      ...(this.#options.hangsUp && { hangUp: (replica: ReplicaId) => void this.#links.delete(replica) }),
       send: (to, bytes) => {
         const content = decodeClientMessage(bytes, digestOf);
         if (content.type === "submit")
@@ -308,7 +312,6 @@ export class SessionClient {
         const [cluster, session] = [this.#cluster, this.#session];
         engine.after(0, () => this.#verify(job, cluster, session));
       },
-      settle: (ticket, settlement) => this.#settle(ticket, settlement),
       drained: () => engine.after(0, () => this.#beginClientSession()),
       wake: (at) => this.#wake(at),
       report: () => {},
@@ -323,13 +326,12 @@ export class SessionClient {
   }
 
   #settle(ticket: number, settlement: Settlement): void {
-    for (const submission of this.#unsettled.keys())
-      if (submission.ticket === ticket) this.#unsettled.delete(submission);
+    this.#unsettled.delete(ticket);
     const call = this.#callOf(ticket);
     if (settlement.ok) {
       const { timestamp, outcomes, seq, entry } = settlement.reply;
       const results = outcomes.map(encodeOutcome);
-      call.answer = { at: this.#cluster.world.engine.now, position: { seq, entry }, results };
+      call.answer = { at: settlement.at, position: { seq, entry }, results };
       const span = { from: call.submittedAt, to: call.answer.at };
       this.#cluster.world.probe?.answered(this.#place.address, timestamp, span);
     } else {
@@ -355,7 +357,7 @@ export class SessionClient {
 }
 
 /** The reply as the client decodes it; null if a Byzantine replica made one that has no valid encoding. */
-function overTheWire(reply: Reply): Reply | null {
+export function overTheWire(reply: Reply): Reply | null {
   try {
     return decodeReplicaMessage(encodeReplicaMessage(reply)) as Reply;
   } catch {

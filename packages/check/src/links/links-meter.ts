@@ -103,7 +103,7 @@ export class LinksMeter {
       viewChanges: Math.max(
         ...statuses.map(({ instances }) => sum(instances.map((each) => each.viewChanges))),
       ),
-      clientsAt: replicas.map((self) => clients.filter(({ session }) => session.coordinator === self).length),
+      clientsAt: replicas.map((self) => clients.filter(({ coordinator }) => coordinator === self).length),
       behind: statuses.map(({ executed }) => newest - executed),
     };
   }

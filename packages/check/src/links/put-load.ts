@@ -1,4 +1,4 @@
-import type { Bundler } from "@destiny/client/calls/bundler";
+import type { Calls } from "@destiny/client/calls/calls";
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
 import type { Random } from "@destiny/core/kernel/random";
 import { asError } from "@destiny/core/kernel/thrown";
@@ -34,7 +34,7 @@ export class PutLoad {
   }
 
   /** Puts one value after the other, until {@link offer} is called. */
-  async loop(connection: Bundler, bytes: number): Promise<void> {
+  async loop(connection: Calls, bytes: number): Promise<void> {
     while (!this.#isOffering) {
       if (await this.#countedPut(connection, bytes)) continue;
       await new Promise<void>((resolve) => this.#timing.after(PAUSE_AFTER_ERROR_MILLIS, resolve));
@@ -42,7 +42,7 @@ export class PutLoad {
   }
 
   /** Begins puts by the clock, whatever becomes of earlier ones. */
-  offer(connections: readonly Bundler[], perSecond: number, bytes: number): void {
+  offer(connections: readonly Calls[], perSecond: number, bytes: number): void {
     this.#isOffering = true;
     for (const connection of connections) void this.#countedPut(connection, bytes);
     this.#timing.after((1_000 * connections.length) / perSecond, () =>
@@ -51,7 +51,7 @@ export class PutLoad {
   }
 
   /** Puts this many bytes at once. The result changes as the puts end. */
-  burst(connection: Bundler, bytes: number): Burst {
+  burst(connection: Calls, bytes: number): Burst {
     const began = this.#timing.runningMillis();
     const burst: Burst = { puts: Math.ceil(bytes / BURST_VALUE_BYTES), acknowledged: 0, failed: 0 };
     const end = (result: "acknowledged" | "failed"): void => {
@@ -68,7 +68,7 @@ export class PutLoad {
   }
 
   /** Returns whether the put was acknowledged. */
-  async #countedPut(connection: Bundler, bytes: number): Promise<boolean> {
+  async #countedPut(connection: Calls, bytes: number): Promise<boolean> {
     const timing = this.#timing;
     const began = timing.runningMillis();
     try {
@@ -82,7 +82,7 @@ export class PutLoad {
     }
   }
 
-  #put(connection: Bundler, key: string, bytes: number): Promise<unknown> {
+  #put(connection: Calls, key: string, bytes: number): Promise<unknown> {
     // Values differ, or a state transfer would find nothing to fetch.
     const value = new Uint8Array(bytes).fill(this.#random.below(256));
     const operation = encodeOperation(OperationKind.Command, encodePut(key, value));

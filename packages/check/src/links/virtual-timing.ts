@@ -35,7 +35,12 @@ export class VirtualTiming implements Timing {
     this.after(0, callback);
   }
 
-  /** Calls back later. Only such a callback may settle a promise. */
+  /** To be called by another event of the engine that may settle a promise. */
+  expectCallbacks(): void {
+    this.#mayHaveCallbacks = true;
+  }
+
+  /** Calls back later. The callback may settle a promise. */
   after(millis: number, callback: () => void): void {
     this.#engine.after(Math.ceil(millis * 1_000), () => {
       this.#mayHaveCallbacks = true;

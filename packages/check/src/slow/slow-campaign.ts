@@ -1,5 +1,6 @@
-import type { Bundler } from "@destiny/client/calls/bundler";
+import { spareSessionsOf } from "@destiny/client/calls/spare-sessions";
 import type { Micros } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { PutLoad } from "../links/put-load.ts";
@@ -66,13 +67,14 @@ async function run(
 
   world.start();
   cluster.run(SECOND);
-  const hold = (connection: Bundler): HeldLease =>
-    new HeldLease(cluster.withSpareSessions(connection, rtt * 1_000), timing);
-  const leases = [hold(cluster.connect(rtt * 1_000, faulty))];
+  const holdAtNewest = (): HeldLease =>
+    new HeldLease(spareSessionsOf(present(cluster.clients.at(-1), "a client")), timing);
+  cluster.connect(rtt * 1_000, faulty);
+  const leases = [holdAtNewest()];
   for (let client = 0; client < clients; client += 1) {
     const first = plan.coordinator ?? (faulty + n - 1 + client) % n;
     const connection = cluster.connect(rtt * 1_000, first, { followsAdvice: true });
-    if (client === 1) leases.push(hold(connection));
+    if (client === 1) leases.push(holdAtNewest());
     for (let call = 0; call < calls; call += 1) void load.loop(connection, bytes);
   }
   if (!plan.isFromStart) await timing.run(WARMUP * SECOND);

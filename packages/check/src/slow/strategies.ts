@@ -115,7 +115,11 @@ export function beginSlowFault(cluster: SlowCluster, plan: SlowPlan): void {
   if (linkFault)
     for (const to of victims) present(world.mesh, "a mesh").misuse({ from: faulty, to }, linkFault);
   if (ballast === undefined) return;
-  const loyal = cluster.connect(0, faulty, { leavesSlow: false, retryMicros: HOUR, retryMaxMicros: HOUR });
+  const loyal = cluster.connect(0, faulty, {
+    leavesSlow: false,
+    retryMillis: HOUR / 1_000,
+    retryMaxMillis: HOUR / 1_000,
+  });
   new PutLoad(cluster.timing, world.random.fork(BALLAST_STREAM)).offer(
     [loyal],
     ballast.perSecond,
@@ -126,10 +130,10 @@ export function beginSlowFault(cluster: SlowCluster, plan: SlowPlan): void {
 function sceneOf({ world, n, clients }: SlowCluster, plan: SlowPlan): Scene {
   const began = world.engine.now;
   // Later sessions of a slowed key are slowed too.
-  const slowedKeys = clients.filter((_, at) => !(plan.sparesClients && at % 2 === 1)).map(({ key }) => key);
+  const slowedKeys = clients.filter((_, at) => !(plan.sparesClients && at % 2 === 1)).map(({ id }) => id);
   const counts = new Map<number, number>();
   const isSlowedClient = (address: number): boolean =>
-    slowedKeys.some((key) => key === clients[address - n]?.key);
+    slowedKeys.some((key) => key === clients[address - n]?.id);
   return {
     ...{ plan, isSlowedClient, delay: plan.delayMillis * 1_000 },
     elapsed: () => world.engine.now - began,

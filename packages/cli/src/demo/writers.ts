@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises";
-import { Bundler } from "@destiny/client/calls/bundler";
+import type { Calls } from "@destiny/client/calls/calls";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { resultOf } from "@destiny/client/calls/operation-result";
@@ -79,8 +79,8 @@ export class Writers {
 
   /** Writes `count` keys from number `first` on. The clients take turns. */
   write(first: number, count: number, options: WriteOptions = {}): Promise<Drive> {
-    const put = (bundler: Bundler, key: number): Promise<Answer> =>
-      execute(bundler, OperationKind.Command, encodePut(keyName(key), encodeUtf8(textOf(key))));
+    const put = (calls: Calls, key: number): Promise<Answer> =>
+      execute(calls, OperationKind.Command, encodePut(keyName(key), encodeUtf8(textOf(key))));
     return this.#drive({ first, count, shift: 0, ...options }, put);
   }
 
@@ -88,8 +88,8 @@ export class Writers {
    * Reads keys back, each through a different client from the one that wrote it. Rejects if a value is wrong.
    */
   read(first: number, count: number): Promise<Drive> {
-    const get = async (bundler: Bundler, key: number): Promise<Answer> => {
-      const answer = await execute(bundler, OperationKind.Query, encodeGet(keyName(key)));
+    const get = async (calls: Calls, key: number): Promise<Answer> => {
+      const answer = await execute(calls, OperationKind.Query, encodeGet(keyName(key)));
       const value = decodeValue(answer.result);
       const found = value === undefined ? "nothing" : Buffer.from(value).toString("utf8");
       if (found !== textOf(key)) throw new Failure(`${keyName(key)} holds ${found}, not ${textOf(key)}`);
@@ -118,7 +118,7 @@ export class Writers {
 
   async #drive(
     plan: WriteOptions & { readonly first: number; readonly count: number; readonly shift: number },
-    call: (bundler: Bundler, key: number) => Promise<Answer>,
+    call: (calls: Calls, key: number) => Promise<Answer>,
   ): Promise<Drive> {
     const { first, count, shift, onAnswer, perSecond = Number.POSITIVE_INFINITY } = plan;
     const n = this.clients.length;
@@ -126,12 +126,12 @@ export class Writers {
     const certificates = new Set<string>();
     let proofs = 0;
     const startedAt = performance.now();
-    const lane = async (bundler: Bundler, index: number, from: number): Promise<void> => {
+    const lane = async (calls: Calls, index: number, from: number): Promise<void> => {
       // Each client has every nth key, and divides its keys among UNDER_WAY lanes that run concurrently.
       for (let key = from; key < first + count; key += n * UNDER_WAY) {
         await until(startedAt + ((key - first) / perSecond) * 1_000);
         const sentAt = performance.now();
-        const { reply } = await call(bundler, key);
+        const { reply } = await call(calls, key);
         latencies.push((performance.now() - sentAt) * 1000);
         if (reply.proof !== null) {
           proofs += 1;
@@ -141,9 +141,9 @@ export class Writers {
       }
     };
     const lanes = this.clients.flatMap((client, index) => {
-      const bundler = new Bundler(client);
+      const { calls } = client;
       return Array.from({ length: UNDER_WAY }, (_, each) => {
-        return lane(bundler, index, first + ((index + shift) % n) + each * n);
+        return lane(calls, index, first + ((index + shift) % n) + each * n);
       });
     });
     await Promise.all(lanes);
@@ -179,8 +179,8 @@ interface Answer {
   readonly reply: VerifiedReply;
 }
 
-async function execute(bundler: Bundler, kind: OperationKind, body: Uint8Array): Promise<Answer> {
+async function execute(calls: Calls, kind: OperationKind, body: Uint8Array): Promise<Answer> {
   const limits = { deadlineMillis: DEADLINE_MILLIS, resultBytesMax: RESULT_BYTES_MAX };
-  const { reply, position } = await bundler.execute(encodeOperation(kind, body), limits);
+  const { reply, position } = await calls.execute(encodeOperation(kind, body), limits);
   return { result: resultOf(reply.outcomes[position]), reply };
 }

@@ -1,11 +1,14 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import type { Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { OnEpoch } from "../epochs/on-epoch.ts";
 import type { LinkSource } from "../links/link-pool.ts";
 import type { OpenLocalLink } from "../links/local-links.ts";
-import type { ProofVerifier } from "../proof-verifier.ts";
+import type { ReplyVerifier } from "../proof-verifier.ts";
+import type { CallQueue } from "../session/queue/call-queue.ts";
 import type { FullOptions } from "./connect-options.ts";
+import type { Sources } from "./session-options.ts";
 
 /** The dependencies that `openClient` creates for a client. */
 export interface ClientParts {
@@ -16,7 +19,7 @@ export interface ClientParts {
   readonly hasNewKey: boolean;
   /** The replica at which the client session begins, if one was chosen. */
   readonly first: ReplicaId | undefined;
-  readonly proofs: ProofVerifier | null;
+  readonly proofs: ReplyVerifier | null;
   readonly pool: LinkSource;
   readonly openLocalLink?: OpenLocalLink | undefined;
   readonly onEpoch: OnEpoch | undefined;
@@ -31,6 +34,11 @@ export interface ClientParts {
   readonly furtherAt?: ReplicaId;
   /** Whether the client reserves timestamps at every feature level, and begins no client session. */
   readonly isSessionless?: boolean;
+  /** For a further session that takes another client's commands: the queue of that client. */
+  readonly queue?: CallQueue | undefined;
+  /** A simulation passes its own timers, clock and randomness. */
+  readonly timing?: Timing;
+  readonly sources?: Sources;
 }
 
 /** Follows the events of a client that concern its further sessions. */

@@ -4,7 +4,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ClientId } from "@destiny/core/wire/client-id";
 import { toDigest } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { runningMillis } from "@destiny/system/time/running-time";
+import { type Countdown, REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { RefusedError, RemovedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
@@ -18,23 +18,17 @@ import type { LocalLink } from "../links/local-links.ts";
 import { SharedLinks } from "../links/shared-links.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
+import { CallQueue } from "../session/queue/call-queue.ts";
 import { Session } from "../session/session.ts";
-import type { ProofJob, SessionPort, Settlement } from "../session/session-port.ts";
-import { Submission } from "../session/submission.ts";
+import type { ProofJob, SessionPort } from "../session/session-port.ts";
+import { Calls } from "./calls.ts";
 import { type ClientListener, type ClientParts, furtherParts } from "./client-parts.ts";
-import { checkMillis, type SubmitOptions } from "./connect-options.ts";
+import type { SubmitOptions } from "./connect-options.ts";
 import { keepNearest } from "./nearest.ts";
 import { Reachability } from "./reachability.ts";
 import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
 
 const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };
-
-/** The functions that settle a submission's promise, and that remove its abort listener. */
-interface PendingSubmission {
-  readonly resolve: (reply: VerifiedReply) => void;
-  readonly reject: (error: unknown) => void;
-  readonly release: () => void;
-}
 
 /**
  * A client of a cluster, created by `openClient`. Each submission executes at most once, and from feature
@@ -45,6 +39,9 @@ export class Client {
   /** The client's public key: its identity for the service, for access rules and in the cluster's list. */
   readonly id: Digest;
   readonly window: Session["window"];
+  /** Executes single operations, which share requests. */
+  readonly calls: Calls;
+  readonly timing: Timing;
   listener: ClientListener | undefined;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
@@ -60,22 +57,21 @@ export class Client {
   /** The key, from feature level 5 with the session of this connection. */
   #clientId: ClientId;
   readonly #links = new Map<ReplicaId, LocalLink>();
-  readonly #pending = new Map<number, PendingSubmission>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
   readonly #reachability = new Reachability();
   /** The handovers from the genesis, which {@link withLineage} fetches once in each epoch. */
   #lineage: Promise<Lineage | undefined> | undefined;
   #reader: CertifiedReader | undefined;
-  /** The number of submissions so far. Each submission is identified by its number, called its ticket. */
-  #ticketCount = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Pick<Countdown, "stop"> | undefined;
   #timerAt: Micros = Number.POSITIVE_INFINITY;
   #closing: Promise<void> | undefined;
   readonly #lifetime = new AbortController();
 
   /** Called only by `openClient`, which creates the parts. */
   constructor(parts: ClientParts) {
-    const { cluster, options, key, pool } = parts;
+    const { cluster, options, key, pool, timing = REAL_TIMING } = parts;
+    this.timing = timing;
+    this.calls = new Calls(parts.queue ?? new CallQueue(options.queueMax, timing), timing);
     this.id = toDigest(key.publicKey);
     this.#parts = parts;
     this.#pool = new SharedLinks(pool);
@@ -88,10 +84,10 @@ export class Client {
       this.#chosenCoordinator ??
       positionIn(this.#cluster, cluster, parts.first) ??
       this.id;
-    const signer = createSigner(parts, parts.isSessionless ? {} : this.#cluster, first);
+    const signer = createSigner(parts, parts.isSessionless ? {} : this.#cluster, first, parts.sources);
     this.#clientId = signer.client;
     const session = sessionOptionsOf(this.#cluster, options, first);
-    this.#session = new Session(session, signer, this.#createSessionPort());
+    this.#session = new Session(session, signer, this.#createSessionPort(), this.calls.queue);
     this.window = this.#session.window;
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => this.#leaveEpoch(),
@@ -117,7 +113,7 @@ export class Client {
   get reader(): CertifiedReader {
     const { cluster, key, proofs, pool } = this.#parts;
     this.#reader ??= new CertifiedReader({
-      ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool) },
+      ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool), timing: this.timing },
       ...{ proofs: proofs ?? undefined, first: this.coordinator ?? undefined, client: this.#clientId },
     });
     if (this.#lifetime.signal.aborted) void this.#reader.close();
@@ -131,10 +127,11 @@ export class Client {
 
   /**
    * Starts a further client session of this key at a coordinator. The caller closes it no later than this
-   * client.
+   * client. With `sharesQueue`, the session takes this client's commands while they are spread.
    */
-  openSession(first: ReplicaId): Client {
-    const client = new Client(furtherParts(this.#parts, first));
+  openSession(first: ReplicaId, { sharesQueue }: { sharesQueue?: boolean } = {}): Client {
+    const queue = sharesQueue ? this.calls.queue : undefined;
+    const client = new Client({ ...furtherParts(this.#parts, first), queue });
     client.start();
     return client;
   }
@@ -164,21 +161,16 @@ export class Client {
     options: SubmitOptions = {},
   ): Promise<VerifiedReply> {
     const { signal, deadlineMillis = this.#parts.options.deadlineMillis } = options;
-    return new Promise((resolve, reject) => {
+    try {
       checkOptionNames(options, SUBMIT_OPTION_NAMES);
-      const deadline = now() + checkMillis("deadlineMillis", deadlineMillis) * 1000;
-      signal?.throwIfAborted();
-      const { refusedBy } = this.#reachability;
-      if (refusedBy !== null) throw new RefusedError(RefusalCode.NotAdmitted, refusedBy);
-      this.#ticketCount += 1;
-      const ticket = this.#ticketCount;
-      const abort = (): void => this.#session.cancel(ticket, signal?.reason, now());
-      signal?.addEventListener("abort", abort, { once: true });
-      const release = (): void => signal?.removeEventListener("abort", abort);
-      this.#pending.set(ticket, { resolve, reject, release });
-      const list = operations instanceof Uint8Array ? [operations] : operations;
-      this.#session.submit(new Submission(ticket, list, deadline), now());
-    });
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.calls.submit(
+      operations instanceof Uint8Array ? [operations] : operations,
+      deadlineMillis,
+      signal,
+    );
   }
 
   /**
@@ -208,8 +200,8 @@ export class Client {
 
   /** Opens the first links. Called by `openClient`, and at the start of each later epoch. */
   start(): void {
-    this.#session.start(now());
-    if (this.#chosenCoordinator !== undefined) this.#session.prefer(this.#chosenCoordinator, now());
+    this.#session.start(this.#now());
+    if (this.#chosenCoordinator !== undefined) this.#session.prefer(this.#chosenCoordinator, this.#now());
   }
 
   /**
@@ -217,7 +209,11 @@ export class Client {
    * Client.start}.
    */
   reached(): Promise<void> {
-    return this.#reachability.wait(this.#parts.options.connectMillis, () => this.#pool.epochs?.trouble);
+    return this.#reachability.wait(
+      this.timing,
+      this.#parts.options.connectMillis,
+      () => this.#pool.epochs?.trouble,
+    );
   }
 
   /**
@@ -228,7 +224,7 @@ export class Client {
     if (this.#parts.options.coordinator !== "nearest") return;
     keepNearest(this, {
       key: this.#parts.key,
-      prefer: (replica) => this.#session.prefer(replica, now()),
+      prefer: (replica) => this.#session.prefer(replica, this.#now()),
       signal: this.#lifetime.signal,
       isPlaced: this.#parts.first !== undefined,
     });
@@ -239,6 +235,7 @@ export class Client {
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
     this.#reachability.reset();
+    this.calls.refusal = undefined;
     this.#misbehaviour.clear();
   }
 
@@ -260,7 +257,7 @@ export class Client {
     this.start();
     // Load the new epoch's public keys while the links connect. An error is ignored here, because the
     // verification of a proof meets the same error.
-    if (this.#pending.size > 0) this.#proofs.of(next.epoch ?? 0).catch(() => undefined);
+    if (!this.calls.queue.isEmpty) this.#proofs.of(next.epoch ?? 0).catch(() => undefined);
     notifyEpoch(onEpoch, next);
   }
 
@@ -271,7 +268,7 @@ export class Client {
   #beginClientSession(): void {
     if (this.#clientId !== this.id || this.#lifetime.signal.aborted) return;
     const first = this.#chosenCoordinator ?? this.coordinator ?? this.id;
-    const signer = createSigner(this.#parts, this.#cluster, first);
+    const signer = createSigner(this.#parts, this.#cluster, first, this.#parts.sources);
     this.#leaveEpoch();
     this.#clientId = signer.client;
     this.#reader?.reconnectAs(signer.client);
@@ -286,7 +283,7 @@ export class Client {
     this.#stopFollowing?.();
     void this.#reader?.close();
     this.#session.close();
-    clearTimeout(this.#timer);
+    this.#timer?.stop();
     for (const link of this.#links.values()) link.close();
     await Promise.all([this.#parts.release(), this.#proofs.close()]);
   }
@@ -298,7 +295,7 @@ export class Client {
       send: (replica, message) => this.#links.get(replica)?.send(message),
       trusts: (replica) => this.#links.get(replica)?.isTrusted === true,
       verify: (job) => void this.#verify(job),
-      settle: (ticket, settlement) => this.#settle(ticket, settlement),
+      addLineage: (reply) => this.#addLineage(reply),
       drained: () => queueMicrotask(() => this.#beginClientSession()),
       wake: (at) => this.#setSessionTimer(at),
       report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
@@ -325,30 +322,29 @@ export class Client {
       up: (replica, coordinator) => {
         this.#reachability.onUp(replica);
         this.#checkKeyRefused();
-        this.#session.linkUp(replica, coordinator, now());
+        this.#session.linkUp(replica, coordinator, this.#now());
         this.#reachability.checkReached(this.#cluster, this.#links.values());
       },
       notice: (replica, notice) => {
         if (notice.moveTo !== undefined && replica === this.coordinator)
           this.listener?.advised(this.#parts.options.followsAdvice ? notice.moveTo : replica);
-        this.#session.notice(replica, notice, now());
+        this.#session.notice(replica, notice, this.#now());
       },
       down: (replica, reason) => {
         this.#reachability.onDown(replica, reason);
-        this.#session.linkDown(replica, now());
+        this.#session.linkDown(replica, this.#now());
         this.#checkKeyRefused();
       },
-      message: (replica, reply) => this.#session.receive(replica, reply, now()),
+      message: (replica, reply) => this.#session.receive(replica, reply, this.#now()),
     };
   }
 
   /** Rejects {@link Client.reached} and all submissions when f + 1 replicas refuse the client's key. */
   #checkKeyRefused(): void {
     const refusing = this.#reachability.checkRefused(this.#cluster);
-    if (refusing === null) return;
-    this.#session.rejectAll((isSent) =>
-      isSent ? new RemovedError() : new RefusedError(RefusalCode.NotAdmitted, refusing),
-    );
+    const refusal = refusing === null ? undefined : () => new RefusedError(RefusalCode.NotAdmitted, refusing);
+    this.calls.refusal = refusal;
+    if (refusal !== undefined) this.#session.rejectAll((isSent) => (isSent ? new RemovedError() : refusal()));
   }
 
   async #verify(job: ProofJob): Promise<void> {
@@ -363,34 +359,28 @@ export class Client {
     // If the epoch has changed, the sender's id may now belong to another replica, which must not be blamed
     // for the invalid proof.
     if (aggregate === null && session !== this.#session) return this.#session.verificationFailed(job);
-    this.#session.verified(job, aggregate, now());
+    this.#session.verified(job, aggregate, this.#now());
   }
 
-  #settle(ticket: number, settlement: Settlement): void {
-    const pending = this.#pending.get(ticket);
-    if (pending === undefined) return;
-    this.#pending.delete(ticket);
-    pending.release();
-    if (!settlement.ok) return pending.reject(settlement.error);
-    const { reply } = settlement;
+  #addLineage(reply: VerifiedReply): VerifiedReply {
     const epochs = this.#pool.epochs && reply.proof && lineageOf(this.#pool.epochs.chain);
-    pending.resolve(epochs ? { ...reply, epochs } : reply);
+    return epochs ? { ...reply, epochs } : reply;
   }
 
   /** Sets the session's timer. A timer that is due earlier is kept, because early ticks are harmless. */
   #setSessionTimer(at: Micros): void {
     if (this.#timerAt <= at) return;
-    clearTimeout(this.#timer);
+    this.#timer?.stop();
     this.#timerAt = at;
-    const millis = Math.max(0, Math.ceil((at - now()) / 1000));
-    this.#timer = setTimeout(() => {
+    const millis = Math.max(0, Math.ceil((at - this.#now()) / 1000));
+    this.#timer = new this.timing.Countdown(millis, () => {
       this.#timerAt = Number.POSITIVE_INFINITY;
-      this.#session.tick(now());
-    }, millis);
+      this.#session.tick(this.#now());
+    });
   }
-}
 
-/** The clock for deadlines and retries. It counts only the time in which this process runs. */
-function now(): Micros {
-  return runningMillis() * 1000;
+  /** The clock for deadlines and retries. It counts only the time in which this process runs. */
+  #now(): Micros {
+    return this.timing.runningMillis() * 1000;
+  }
 }

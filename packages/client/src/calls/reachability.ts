@@ -1,5 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { Countdown } from "@destiny/system/time/running-time";
+import type { Timing } from "@destiny/system/time/running-time";
 import { ConnectError, UnlistedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { UNLISTED_REASON } from "../links/connection-limits.ts";
@@ -14,9 +14,9 @@ export class Reachability {
   #onReached: ((error?: Error) => void) | undefined;
 
   /** Resolves once enough links are up. After `millis`, rejects with the links' errors and `trouble`. */
-  wait(millis: number, trouble: () => string | undefined): Promise<void> {
+  wait(timing: Timing, millis: number, trouble: () => string | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
-      const late = new Countdown(millis, () => reject(new ConnectError(this.#describe(trouble()))));
+      const late = new timing.Countdown(millis, () => reject(new ConnectError(this.#describe(trouble()))));
       this.#onReached = (error) => {
         late.stop();
         if (error === undefined) resolve();

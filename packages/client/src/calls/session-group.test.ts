@@ -6,9 +6,11 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { ProofVerifier } from "../proof-verifier.ts";
 import { withDefaults } from "./connect-options.ts";
 import { openClient } from "./open-client.ts";
-import { SessionGroup } from "./session-group.ts";
+import { spreadWhenAdvised } from "./session-group.ts";
 
 const scripted = new ScriptedCluster(3);
+/** Three such results fit in one reply, so 18 calls make six requests. */
+const THIRD = { deadlineMillis: 20_000, resultBytesMax: 800_000 };
 const PATIENT = { timeout: 20_000 };
 
 async function begin(featureLevel = 5) {
@@ -30,10 +32,10 @@ async function begin(featureLevel = 5) {
   const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
   const client = await openClient({ cluster, proofs, coordinator: 0, retryMillis: 8_000 });
   onTestFinished(() => client.close());
-  const group = new SessionGroup(client);
+  spreadWhenAdvised(client);
   const submitSix = async (): Promise<number[]> => {
     counts.fill(0);
-    await Promise.all(Array.from({ length: 6 }, () => group.submit(Uint8Array.of(1))));
+    await Promise.all(Array.from({ length: 18 }, () => client.calls.execute(Uint8Array.of(1), THIRD)));
     return counts;
   };
   return { fakes, client, identities, submitSix };

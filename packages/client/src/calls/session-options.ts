@@ -32,14 +32,13 @@ export function sessionOptionsOf(
     leavesSlow: options.leavesSlow,
     followsAdvice: options.followsAdvice,
     pipeline: Math.min(options.pipeline, pipeline),
-    queueMax: options.queueMax,
     retryMicros: options.retryMillis * 1000,
     retryMaxMicros: options.retryMaxMillis * 1000,
   };
 }
 
 /** The wall clock in milliseconds, and the randomness, of a connection. A simulation has its own. */
-interface Sources {
+export interface Sources {
   readonly clock?: () => number;
   readonly randomBytes: (length: number) => Uint8Array;
 }

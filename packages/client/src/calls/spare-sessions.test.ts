@@ -1,7 +1,7 @@
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { expect, test } from "vitest";
 import type { Executed } from "../proofs/verified-reply.ts";
-import type { ExecuteOptions } from "./bundler.ts";
+import type { ExecuteOptions } from "./calls.ts";
 import { SpareSessions } from "./spare-sessions.ts";
 
 const MAIN = -1;

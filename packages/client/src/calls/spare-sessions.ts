@@ -1,18 +1,20 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import type { Executed } from "../proofs/verified-reply.ts";
-import type { Bundler, ExecuteOptions } from "./bundler.ts";
+import type { Calls, ExecuteOptions } from "./calls.ts";
+import type { Client } from "./client.ts";
 
 /** A call without a reply goes to a further coordinator after each of these times. */
 const REPEAT_MILLIS = [2_000, 3_000, 4_000];
 
 /** A further client session of the connection's key. */
-export interface SpareSession extends Pick<Bundler, "execute"> {
+interface SpareSession extends Pick<Calls, "execute"> {
   close(): void;
 }
 
 /** Where a connection can open further sessions. */
-export interface SessionSource {
+interface SessionSource {
   coordinator(): ReplicaId | null;
   /** The number of replicas, or 0 if the cluster has no client sessions. */
   replicas(): number;
@@ -24,20 +26,20 @@ export interface SessionSource {
  * depends neither on one replica nor on the long requests before that renewal (docs/adr/slow-replicas.md).
  */
 export class SpareSessions {
-  readonly #main: Pick<Bundler, "execute">;
+  readonly #main: Pick<Calls, "execute">;
   readonly #source: SessionSource;
   readonly #timing: Timing;
   /** By coordinator, the least recently used first. */
   readonly #spares = new Map<ReplicaId, SpareSession>();
   #isClosed = false;
 
-  constructor(main: Pick<Bundler, "execute">, source: SessionSource, timing: Timing = REAL_TIMING) {
+  constructor(main: Pick<Calls, "execute">, source: SessionSource, timing: Timing = REAL_TIMING) {
     this.#main = main;
     this.#source = source;
     this.#timing = timing;
   }
 
-  /** Like `Bundler.execute`. The first reply counts, and only the main session can reject the call. */
+  /** Like `Calls.execute`. The first reply counts, and only the main session can reject the call. */
   execute(operation: Uint8Array, options: ExecuteOptions): Promise<Executed> {
     const first = this.#main.execute(operation, options);
     const mayRepeat = options.sequencing?.mayRepeat;
@@ -86,4 +88,17 @@ export class SpareSessions {
     }
     return spare;
   }
+}
+
+/** Executes calls through this client, and repeats late ones in further sessions of its key. */
+export function spareSessionsOf(client: Client): SpareSessions {
+  const source: SessionSource = {
+    coordinator: () => client.coordinator,
+    replicas: () => (rulesOf(client.cluster).clientSessions ? client.cluster.faults.n : 0),
+    open(coordinator) {
+      const spare = client.openSession(coordinator);
+      return { execute: (...call) => spare.calls.execute(...call), close: () => void spare.close() };
+    },
+  };
+  return new SpareSessions(client.calls, source, client.timing);
 }

@@ -2,7 +2,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import type { ProvenReply } from "@destiny/core/wire/reply";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { type OpenProofVerifier, openProofVerifier, type ProofVerifier } from "../proof-verifier.ts";
+import { type OpenProofVerifier, openProofVerifier, type ReplyVerifier } from "../proof-verifier.ts";
 import { mayVouch, type Voucher, vouchersOf } from "./vouching.ts";
 
 interface SharedVerifier {
@@ -18,14 +18,14 @@ const sharedVerifiers = new Map<string, SharedVerifier>();
 
 /** One client's proof verifiers, one for the keys of each epoch. Each verifier is opened on first use. */
 export class EpochVerifiers {
-  readonly #verifiersByEpoch = new Map<number, Promise<ProofVerifier | null>>();
+  readonly #verifiersByEpoch = new Map<number, Promise<ReplyVerifier | null>>();
   readonly #sharedKeys: string[] = [];
   #cluster: ClusterDescription;
   #vouchers: readonly Voucher[];
   #isClosed = false;
 
   /** `given` is an optional verifier for the epoch `first`. The caller closes that verifier. */
-  constructor(first: ClusterDescription, given?: ProofVerifier | null) {
+  constructor(first: ClusterDescription, given?: ReplyVerifier | null) {
     this.#cluster = first;
     this.#vouchers = vouchersOf(first);
     if (given !== undefined && given !== null)
@@ -39,7 +39,7 @@ export class EpochVerifiers {
   }
 
   /** The verifier of an epoch; null if its replies are plain or the epoch is unknown. */
-  of(epoch: number): Promise<ProofVerifier | null> {
+  of(epoch: number): Promise<ReplyVerifier | null> {
     const verifier = this.#verifiersByEpoch.get(epoch) ?? this.#open(epoch);
     this.#verifiersByEpoch.set(epoch, verifier);
     return verifier;
@@ -84,7 +84,7 @@ export class EpochVerifiers {
     return this.#vouchers[this.#vouchers.length - 1 - ((this.#cluster.epoch ?? 0) - epoch)];
   }
 
-  async #open(epoch: number): Promise<ProofVerifier | null> {
+  async #open(epoch: number): Promise<ReplyVerifier | null> {
     const replyScheme = this.#voucherOf(epoch)?.replyScheme;
     if (replyScheme === undefined || this.#isClosed) return null;
     const name = `${this.#cluster.cluster}${JSON.stringify(replyScheme)}`;

@@ -92,13 +92,15 @@ export class SharedPages {
     after: number,
     waiter: Waiter<EventPage>,
   ): () => void {
-    const within = reader.cluster;
+    const { cluster: within, timing } = reader;
     const fetch = async (signal: AbortSignal): Promise<EventPage> => {
       const before = this.#cache.find((kept) => kept.filter === filter.name && kept.page.last === after);
       const early =
-        before === undefined || isLarge(before.page) ? 0 : before.askedAt + PACE_MILLIS - performance.now();
-      if (early > 0) await new Promise<void>((resolve) => setTimeout(resolve, early));
-      const askedAt = performance.now();
+        before === undefined || isLarge(before.page)
+          ? 0
+          : before.askedAt + PACE_MILLIS - timing.runningMillis();
+      if (early > 0) await new Promise<void>((resolve) => new timing.Countdown(early, resolve));
+      const askedAt = timing.runningMillis();
       const page = await readEventPage(
         reader,
         { filter, after, audience: filter.audience },

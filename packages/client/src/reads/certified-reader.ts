@@ -5,7 +5,7 @@ import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads
 import { QUESTION_BYTES_MAX } from "@destiny/core/wire/read-messages";
 import { toDigest, unlessMalformed } from "@destiny/core/wire/reader";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { runningMillis } from "@destiny/system/time/running-time";
+import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { ClosedError, ReadRefusedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
@@ -13,7 +13,7 @@ import { findVoucher, followLineage, type Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
 import { drawClientId } from "../links/draw-session.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
-import { type ProofVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
+import { type ProofVerifier, type ReplyVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
 import { ReadLinks } from "./read-links.ts";
 import { RunningRead } from "./running-read.ts";
 
@@ -39,7 +39,9 @@ export interface CertifiedReaderOptions {
    */
   readonly links?: LinkSource | undefined;
   /** A verifier for certificates, which the caller closes. If absent, the reader opens its own verifier. */
-  readonly proofs?: ProofVerifier | undefined;
+  readonly proofs?: ReplyVerifier | undefined;
+  /** A simulation passes its own clock and timers. */
+  readonly timing?: Timing;
   /** Whether `links` lead through gateways. */
   readonly isRelayed?: boolean | undefined;
   /** The replica that is asked first; a random one by default. */
@@ -96,6 +98,7 @@ interface PendingRead {
  */
 export class CertifiedReader {
   readonly isRelayed: boolean;
+  readonly timing: Timing;
   /** The public key that signs the requests. */
   readonly key: Digest;
   readonly #links: ReadLinks;
@@ -118,13 +121,18 @@ export class CertifiedReader {
     first,
     onEpoch,
     isRelayed = false,
+    timing = REAL_TIMING,
   }: CertifiedReaderOptions) {
     this.isRelayed = isRelayed;
+    this.timing = timing;
     const signer = key ?? openEd25519().keyFromSeed(seed ?? randomBytes(32));
     this.key = toDigest(signer.publicKey);
     const pool: LinkSource = links ?? new LinkPool(cluster);
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
-    this.#links = new ReadLinks(cluster, signer, pool, client ?? drawClientId(this.#cluster, this.key));
+    this.#links = new ReadLinks(
+      { preamble: cluster, key: signer, pool, timing },
+      client ?? drawClientId(this.#cluster, this.key),
+    );
     this.#proofs = new EpochVerifiers(cluster, proofs);
     this.#proofs.enter(this.#cluster);
     this.#firstReplica = first ?? randomInt(this.#cluster.faults.n);
@@ -187,6 +195,7 @@ export class CertifiedReader {
         if (within !== undefined && within !== this.#cluster) return fail(new EpochEndedError());
         running = new RunningRead({
           faults: this.cluster.faults,
+          timing: this.timing,
           first: position,
           skips,
           onRefusal,
@@ -235,7 +244,7 @@ export class CertifiedReader {
   }
 
   #chooseFirstReplica(): ReplicaId {
-    const now = runningMillis();
+    const now = this.timing.runningMillis();
     if (now >= this.#rotateAt) this.#firstReplica = (this.#firstReplica + 1) % this.cluster.faults.n;
     if (now >= this.#rotateAt || !Number.isFinite(this.#rotateAt)) this.#rotateAt = now + ROTATION_MILLIS;
     return this.#firstReplica;

@@ -5,6 +5,7 @@ import { subjectOf } from "@destiny/core/wire/read-messages";
 import { type Preamble, readRequestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import type { Countdown, Timing } from "@destiny/system/time/running-time";
 import { UNLISTED_REASON } from "../links/connection-limits.ts";
 import { hellosOf } from "../links/hellos.ts";
 import type { Link, LinkSource } from "../links/link-pool.ts";
@@ -26,6 +27,13 @@ export interface Poll {
   readonly done: (outcome: ReadReply["outcome"]) => void;
 }
 
+interface ReadLinkParts {
+  readonly preamble: Preamble;
+  readonly key: Ed25519Key;
+  readonly pool: LinkSource;
+  readonly timing: Timing;
+}
+
 /**
  * Signs one client's read requests, sends them to replicas, and matches the replies to the requests. Opens
  * links when they are needed.
@@ -41,9 +49,11 @@ export class ReadLinks {
   readonly #polls = new Map<number, Poll>();
   readonly #unsentIds = new Set<number>();
   #nextId = 0;
-  #idleTimer: NodeJS.Timeout | undefined;
+  readonly #timing: Timing;
+  #idleTimer: Pick<Countdown, "stop"> | undefined;
 
-  constructor(preamble: Preamble, key: Ed25519Key, pool: LinkSource, client: ClientId) {
+  constructor({ preamble, key, pool, timing }: ReadLinkParts, client: ClientId) {
+    this.#timing = timing;
     this.#preamble = preamble;
     this.#key = key;
     this.#client = client;
@@ -75,7 +85,7 @@ export class ReadLinks {
   /** Closes all links. A later poll opens them again, under the id `client`. */
   close(client: ClientId = this.#client): void {
     this.#client = client;
-    clearTimeout(this.#idleTimer);
+    this.#idleTimer?.stop();
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
     this.#linkErrors.clear();
@@ -123,8 +133,8 @@ export class ReadLinks {
   #forgetPoll(id: number): void {
     this.#unsentIds.delete(id);
     if (!this.#polls.delete(id) || this.#polls.size > 0) return;
-    clearTimeout(this.#idleTimer);
-    this.#idleTimer = setTimeout(() => this.#polls.size === 0 && this.close(), IDLE_MILLIS).unref();
+    this.#idleTimer?.stop();
+    this.#idleTimer = new this.#timing.Countdown(IDLE_MILLIS, () => this.#polls.size === 0 && this.close());
   }
 }
 

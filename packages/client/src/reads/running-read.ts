@@ -1,6 +1,7 @@
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { type CertifiedRead, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
+import type { Countdown, Timing } from "@destiny/system/time/running-time";
 import { ReadRefusedError } from "../client-errors.ts";
 
 /**
@@ -22,6 +23,7 @@ const PERMANENT_REFUSALS: readonly number[] = [
 
 export interface RunningReadOptions {
   readonly faults: FaultModel;
+  readonly timing: Timing;
   readonly first: ReplicaId;
   readonly skips?: ((replica: ReplicaId) => boolean) | undefined;
   /** Asks one replica, and returns the function that cancels the request. */
@@ -50,7 +52,7 @@ export class RunningRead {
   readonly #askedInPeriod = new Set<ReplicaId>();
   /** The replicas whose latest reply was a permanent refusal, each with that refusal. */
   readonly #refusals = new Map<ReplicaId, number>();
-  readonly #timer: NodeJS.Timeout;
+  #timer: Pick<Countdown, "stop">;
   #nextReplica: ReplicaId;
   /** The number of replicas to ask at the same time. Grows by one in each period, up to f + 1. */
   #parallelMax = 1;
@@ -59,19 +61,24 @@ export class RunningRead {
   constructor(options: RunningReadOptions) {
     this.#options = options;
     this.#nextReplica = options.first;
-    this.#timer = setInterval(() => this.#onPeriod(), WIDEN_MILLIS);
+    this.#timer = this.#beginPeriod();
     this.#askReplicas();
   }
 
   /** Ends the read without a call of `resolve` or `reject`. */
   stop(): void {
     this.#isStopped = true;
-    clearInterval(this.#timer);
+    this.#timer.stop();
     for (const { cancel } of this.#openRequests.values()) cancel();
     this.#openRequests.clear();
   }
 
+  #beginPeriod(): Pick<Countdown, "stop"> {
+    return new this.#options.timing.Countdown(WIDEN_MILLIS, () => this.#onPeriod());
+  }
+
   #onPeriod(): void {
+    this.#timer = this.#beginPeriod();
     this.#askedInPeriod.clear();
     this.#parallelMax = Math.min(this.#parallelMax + 1, this.#options.faults.oneCorrect);
     for (const [replica, asked] of this.#openRequests) {

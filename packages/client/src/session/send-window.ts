@@ -7,7 +7,7 @@ import type { QueueReport } from "@destiny/core/wire/client-link";
  */
 const QUEUE_MICROS: Micros = 700_000;
 /** Smaller bundles would spend too much on signatures and proofs. */
-const BUNDLE_BYTES_MIN = 32_768;
+export const BUNDLE_BYTES_MIN = 32_768;
 /** The window falls below this size only while the coordinator reports a long queue. */
 const WINDOW_BYTES_MIN = 4 * BUNDLE_BYTES_MIN;
 /** The window grows to at most this multiple of the bytes that the cluster has just served. */

@@ -7,7 +7,7 @@ import type { Submission } from "./submission.ts";
 
 /** How a submission ended. */
 export type Settlement =
-  | { readonly ok: true; readonly reply: VerifiedReply }
+  | { readonly ok: true; readonly reply: VerifiedReply; readonly at: Micros }
   | { readonly ok: false; readonly error: unknown };
 
 /** A reply proof to verify. The driver passes the job back to {@link Session.verified} with the result. */
@@ -34,8 +34,8 @@ export interface SessionPort {
   trusts?(replica: ReplicaId): boolean;
   /** Starts verification of the job's certificate, off the event loop. */
   verify(job: ProofJob): void;
-  /** Reports the outcome of a submission. Called exactly once for every ticket. */
-  settle(ticket: number, settlement: Settlement): void;
+  /** Adds the handovers with which others can verify the reply's proof. */
+  addLineage?(reply: VerifiedReply): VerifiedReply;
   /** Calls {@link Session.tick} at this time or soon after. Only the latest call counts. */
   wake(at: Micros): void;
   /**
@@ -79,8 +79,6 @@ export interface SessionOptions {
    * number of replies that replicas keep for a client.
    */
   readonly pipeline: number;
-  /** Maximum number of submissions that wait for room in the pipeline; at least one. */
-  readonly queueMax: number;
   /** How long to wait for a reply before the first retry (`Tc` in the specification dqbft.md, 4.1). */
   readonly retryMicros: Micros;
   /** Longest wait between two retry steps. */

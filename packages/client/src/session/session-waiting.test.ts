@@ -4,7 +4,7 @@ import type { Request } from "@destiny/core/wire/request";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 import { OverloadedError } from "../client-errors.ts";
-import { Backlog } from "./backlog.ts";
+import { Backlog } from "./queue/backlog.ts";
 
 const IDLE = { wait: 0, batchBytes: 0, isProgressing: false };
 const WORKING = { ...IDLE, isProgressing: true };

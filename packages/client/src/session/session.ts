@@ -17,6 +17,7 @@ import { Coordination } from "./coordination.ts";
 import { CoordinatorChoice } from "./coordinator-choice.ts";
 import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
+import type { CallQueue } from "./queue/call-queue.ts";
 import { Refusals } from "./refusals.ts";
 import { RequestSender } from "./request-sender.ts";
 import type { RequestSigner } from "./request-signer.ts";
@@ -24,8 +25,8 @@ import { Retries } from "./retries.ts";
 import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
 import type { SendWindow } from "./send-window.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
-import type { Submission } from "./submission.ts";
-import { SHORT_BYTES_MAX, Submissions } from "./submissions.ts";
+import { SHORT_BYTES_MAX, type Submission } from "./submission.ts";
+import { Submissions } from "./submissions.ts";
 import { UploadPermit } from "./upload-permit.ts";
 import { Witnesses } from "./witnesses.ts";
 
@@ -34,7 +35,7 @@ const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another k
 /**
  * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
  * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
- * `submit` queues a submission, `#advance` signs it and sends it to the coordinator, and `tick` retries by
+ * `advance` takes a bundle from the queue, signs it and sends it to the coordinator, and `tick` retries by
  * way of {@link Retries}. `receive` passes a reply with a certificate to the port for verification, and
  * `verified` then settles the submission. A reply is accepted only with a valid certificate, from f + 1
  * replicas that agree, or from a replica that the port trusts.
@@ -42,6 +43,7 @@ const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another k
 export class Session {
   /** The limits on the bytes in flight and on a bundle. The sessions of later epochs have the same object. */
   readonly window: SendWindow;
+  readonly queue: CallQueue;
   readonly #options: SessionOptions;
   readonly #port: SessionPort;
   readonly #signer: RequestSigner;
@@ -66,12 +68,15 @@ export class Session {
   #nextCoordinator: ReplicaId | null = null;
   #closed = false;
 
-  constructor(options: SessionOptions, signer: RequestSigner, port: SessionPort, carried?: Submissions) {
+  /** `from` is the client's queue, or the session whose submissions this one continues. */
+  constructor(options: SessionOptions, signer: RequestSigner, port: SessionPort, from: CallQueue | Session) {
     this.#options = options;
     this.#port = port;
     this.#signer = signer;
     this.#links = new Links(options.faults.n, port);
-    this.#submissions = carried?.enter(options) ?? new Submissions(options, port);
+    this.queue = from instanceof Session ? from.queue : from;
+    this.#submissions =
+      from instanceof Session ? from.#submissions.enter(options, this) : new Submissions(options, from, this);
     this.window = this.#submissions.window;
     this.#coordination = new Coordination(options.faults);
     this.#retrySchedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
@@ -92,7 +97,7 @@ export class Session {
       retries: this.#retries,
       pastTimestamps: this.#pastTimestamps,
     });
-    const hasShortCall = (): boolean => this.#submissions.all().some(({ bytes }) => bytes <= SHORT_BYTES_MAX);
+    const hasShortCall = (): boolean => this.#submissions.hasShortCall;
     const choice = { ...options, seed, hasShortCall, window: this.window };
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
   }
@@ -110,7 +115,7 @@ export class Session {
     if (this.#options.plainReplies) this.#links.dialAll();
     else this.#links.dial(this.#options.firstReplica);
     this.#dialAllAt = now + this.#options.retryMicros;
-    this.#advance(now);
+    this.advance(now);
   }
 
   /**
@@ -121,34 +126,30 @@ export class Session {
   follow(options: SessionOptions, signer: RequestSigner = this.#signer): Session {
     this.#closed = true;
     if (signer !== this.#signer) this.#submissions.dropReservation();
-    return new Session(options, signer, this.#port, this.#submissions);
+    return new Session(options, signer, this.#port, this);
   }
 
   /** Asks to move to this coordinator, if the protocol allows that. Requests in flight are still answered. */
   prefer(replica: ReplicaId, now: Micros): void {
     if (this.#closed) return;
     this.#coordinatorChoice.prefer(replica);
-    this.#advance(now);
+    this.advance(now);
   }
 
-  /** Queues a submission. {@link SessionPort.settle} reports the outcome, possibly during this call. */
-  submit(submission: Submission, now: Micros): void {
-    if (this.#closed) return this.#submissions.refuse(submission, new ClosedError("the client is closed"));
-    this.#submissions.enqueue(submission, now);
-    this.#advance(now);
+  get isLinked(): boolean {
+    return this.coordinator !== null && this.#links.isUp(this.coordinator);
   }
 
-  /** Rejects a submission with `reason`. Does nothing if the submission has already settled. */
-  cancel(ticket: number, reason: unknown, now: Micros): void {
-    const submission = this.#submissions.byTicket(ticket);
-    if (submission === undefined) return;
-    this.#submissions.abandon(submission, reason);
-    this.#advance(now);
+  describeLinks(): string {
+    const up = this.#links.up();
+    const where = up.length === 0 ? "no replica is reachable" : `linked to ${up.join(", ")}`;
+    return `coordinator ${this.coordinator ?? "unknown"}; ${where}`;
   }
 
   /** Rejects all pending submissions with {@link ClosedError}. */
   close(): void {
     this.#closed = true;
+    this.queue.detach(this.#submissions);
     this.rejectAll(() => new ClosedError("the client was closed"));
   }
 
@@ -165,7 +166,7 @@ export class Session {
     const moved = this.#onHint(replica, coordinator, now);
     const serves = replica === this.coordinator && !moved;
     if (serves || this.#retrySchedule.step >= RetryStep.Broadcast) this.#sender.sendAllTo(replica);
-    this.#advance(now);
+    this.advance(now);
   }
 
   /**
@@ -183,7 +184,7 @@ export class Session {
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
     if (latest >= this.#signer.timestamps.upcoming) this.#links.dialAll();
-    this.#advance(now);
+    this.advance(now);
     this.#permit.returnUnused();
   }
 
@@ -201,7 +202,7 @@ export class Session {
     this.#links.set(replica, "down");
     if (this.coordinator === null) this.#links.dialAll();
     this.#sender.onLinkDown(replica);
-    this.#advance(now);
+    this.advance(now);
   }
 
   /** Handles a reply or a refusal from a replica. */
@@ -212,7 +213,7 @@ export class Session {
     if (reply.client !== this.#signer.client) this.#port.report(replica, Misbehaviour.NotForUs);
     // A reply to a settled submission is not misbehaviour, because several replicas may answer.
     else if (submission !== undefined) this.#onReply(replica, reply, submission, now);
-    this.#advance(now);
+    this.advance(now);
   }
 
   /** Handles the result of {@link SessionPort.verify}: a certificate that proves the root, or null. */
@@ -224,7 +225,7 @@ export class Session {
     if (this.#submissions.byTimestamp(reply.timestamp) !== submission) return;
     const { index, count, path } = reply;
     this.#acceptReply(submission, reply, { root, aggregate, index, count, path }, now);
-    this.#advance(now);
+    this.advance(now);
   }
 
   /**
@@ -238,7 +239,7 @@ export class Session {
   /** Handles the timer requested by {@link SessionPort.wake}. Early or extra calls are harmless. */
   tick(now: Micros): void {
     if (this.#closed) return;
-    this.#submissions.expire(now, this.#links.up(), this.coordinator);
+    this.queue.expire(this.#submissions, now);
     if (now >= this.#dialAllAt) {
       this.#dialAllAt = Number.POSITIVE_INFINITY;
       this.#links.dialAll();
@@ -247,7 +248,7 @@ export class Session {
     this.#retries.tick(now);
     if (former !== null && former !== this.coordinator) this.#coordinatorChoice.onLeft(former, true, now);
     this.#permit.tick(now);
-    this.#advance(now);
+    this.advance(now);
   }
 
   #onReply(replica: ReplicaId, reply: Reply, submission: Submission, now: Micros): void {
@@ -313,7 +314,8 @@ export class Session {
         now,
       );
     this.#signer.timestamps.accepted();
-    this.#submissions.accept(submission, toVerifiedReply(reply, proof), now);
+    const verified = toVerifiedReply(reply, proof);
+    this.#submissions.accept(submission, this.#port.addLineage?.(verified) ?? verified, now);
   }
 
   /**
@@ -346,7 +348,8 @@ export class Session {
   }
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
-  #advance(now: Micros): void {
+  advance(now: Micros): void {
+    if (this.#closed) return;
     this.#refusals.leapOver(this.#submissions.resolveSkipped());
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
@@ -363,9 +366,13 @@ export class Session {
     this.#retrySchedule.run(this.#submissions.underWay, now);
     const { coordinator } = this.#coordination;
     if (coordinator !== null && this.#links.isDown(coordinator)) this.#retries.onUnreachable(now);
-    const { deadline } = this.#submissions;
+    this.#setTimer(signs, now);
+  }
+
+  #setTimer(signs: Micros, now: Micros): void {
+    const { expireAt } = this.queue;
     const trimAt = this.#links.trim(this.#onlyLink(now), now);
-    const at = Math.min(deadline, this.#retrySchedule.at, this.#busyPause.until, this.#dialAllAt, trimAt);
+    const at = Math.min(expireAt, this.#retrySchedule.at, this.#busyPause.until, this.#dialAllAt, trimAt);
     const next = Math.min(at, this.#permit.at, this.#coordinatorChoice.overdueAt, signs > now ? signs : at);
     if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
   }

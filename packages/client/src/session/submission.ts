@@ -6,12 +6,17 @@ import type { PlainReply, ProvenReply, RefusalCode } from "@destiny/core/wire/re
 import type { Request } from "@destiny/core/wire/request";
 
 /**
+ * A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs
+ * no room in the window.
+ */
+export const SHORT_BYTES_MAX = 1_024;
+
+/**
  * The state of one pending submission: its operations, the signed request that currently carries them, and
  * the replicas' responses to that request.
  */
 export class Submission {
-  readonly ticket: number;
-  /** Whether this is a claim of a `Reservation`, which has a negative ticket and no caller. */
+  /** Whether this is a claim of a `Reservation`, which has no caller. */
   readonly isClaim: boolean;
   readonly operations: readonly Uint8Array[];
   readonly deadline: Micros;
@@ -29,7 +34,7 @@ export class Submission {
   isDisputed = false;
   /** Index of the request among all requests that this client has signed. Not valid before signing. */
   place = 0;
-  /** The signed request, encoded as a message; null while the submission waits for room in the pipeline. */
+  /** The signed request, encoded as a message; null until the submission is signed. */
   message: Uint8Array | null = null;
   timestamp = 0;
   /** The digest of the signed request. */
@@ -60,9 +65,8 @@ export class Submission {
   /** The sender of each admitted proof. */
   #provers: ReplicaId[] = [];
 
-  constructor(ticket: number, operations: readonly Uint8Array[], deadline: Micros) {
-    this.ticket = ticket;
-    this.isClaim = ticket < 0;
+  constructor(operations: readonly Uint8Array[], deadline: Micros, isClaim = false) {
+    this.isClaim = isClaim;
     this.operations = operations;
     this.deadline = deadline;
     for (const operation of operations) this.bytes += operation.length;

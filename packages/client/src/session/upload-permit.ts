@@ -1,8 +1,8 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
-import { lateError } from "./backlog.ts";
 import type { Coordination } from "./coordination.ts";
 import type { Links } from "./links.ts";
+import { lateError } from "./queue/backlog.ts";
 import type { RequestSender } from "./request-sender.ts";
 import type { SessionOptions } from "./session-port.ts";
 import type { Submission } from "./submission.ts";

@@ -1,4 +1,4 @@
-import type { Sequencing } from "@destiny/client/calls/sequencing";
+import type { Sequencing } from "@destiny/client/session/queue/sequencing";
 import { bytesOf, deletionOf, rangeOf, transactionOf } from "@destiny/client/store/parse-transaction";
 import {
   encodeRequest,

@@ -1,4 +1,3 @@
-import type { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import { toReceipt } from "@destiny/client/proofs/receipt";
 import { present } from "@destiny/core/kernel/invariant";
@@ -9,15 +8,15 @@ import { toHex } from "@destiny/core/wire/hex";
 import { HttpError } from "../http/http-error.ts";
 import type { GatewayBackend } from "./backend.ts";
 
-/** `GatewayBackend.executeForReceipt` for a gateway that submits through this client and its bundler. */
-export function receiptIssuer(client: Client, bundler: Bundler): GatewayBackend["executeForReceipt"] {
+/** `GatewayBackend.executeForReceipt` for a gateway that submits through this client. */
+export function receiptIssuer(client: Client): GatewayBackend["executeForReceipt"] {
   return async (operation, deadlineMillis) => {
     if (client.cluster.replyScheme.kind === "plain") {
       const message = "This cluster was created with --replies plain, so it issues no receipts.";
       throw new HttpError(501, "unsupported", `${message} Nothing has executed.`);
     }
     const receipt = { isWanted: true, refusal: undefined, isSent: false };
-    const { reply } = await bundler.execute(operation, { deadlineMillis, receipt });
+    const { reply } = await client.calls.execute(operation, { deadlineMillis, receipt });
     const outcome = present(reply.outcomes[0], "an outcome");
     const { seq, entry } = outcome.first ?? reply;
     if (isKeyRefusal(outcome)) return { outcome, seq, entry };

@@ -4,6 +4,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+import { Bundler } from "@destiny/testkit/client/bundler";
 import { expect, test } from "vitest";
 import { VerifiedReads } from "./verified-reads.ts";
 
@@ -26,7 +27,10 @@ async function read(
     });
     return { client: "", timestamp: 1, seq: 1, entry: 0, outcomes, proof: null };
   };
-  const reads = new VerifiedReads({ submit }, "c".repeat(32), { rules: rulesOf, isStore: () => false });
+  const reads = new VerifiedReads(new Bundler({ submit }), "c".repeat(32), {
+    rules: rulesOf,
+    isStore: () => false,
+  });
   const replies = Array.from({ length: count }, () => reads.read(Uint8Array.of(OperationKind.Query), 10_000));
   return { outcomes: (await Promise.all(replies)).map(({ outcome }) => outcome), requests };
 }
@@ -56,7 +60,7 @@ function echoing(featureLevel: number, answer: (count: number) => unknown = () =
     return { client: "", timestamp: 1, seq: 1, entry: 0, outcomes, proof: null };
   };
   const rules = () => rulesOf({ featureLevel });
-  const reads = new VerifiedReads({ submit }, "c".repeat(32), { rules, isStore: () => true });
+  const reads = new VerifiedReads(new Bundler({ submit }), "c".repeat(32), { rules, isStore: () => true });
   const by =
     (method: "read" | "readLarge") =>
     async (body: number): Promise<unknown> => {

@@ -1,30 +1,22 @@
-import { Bundler, type BundlerOptions } from "@destiny/client/calls/bundler";
-import type { Client } from "@destiny/client/calls/client";
+import type { Calls, ExecuteOptions } from "@destiny/client/calls/calls";
 import { SupersededError } from "@destiny/client/client-errors";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
+import type { Pack } from "@destiny/client/session/queue/call";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Rules } from "@destiny/core/kernel/rules";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { OutcomeCode } from "@destiny/core/wire/reply";
+import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import type { GatewayReply, Reads } from "./backend.ts";
 import { WriteTokens } from "./write-tokens.ts";
-
-/** The smallest estimate of a result's size. About a thousand such results fit into a reply. */
-const ESTIMATE_BYTES_MIN = 2_048;
-/** Each smaller result lowers the estimate by this factor. */
-const ESTIMATE_DECAY = 0.99;
 
 /** Longer queries are not compared with each other. */
 const SHARED_BYTES_MAX = 4_096;
 
-/** The large reads in flight. The replicas execute one while the gateway verifies the other. */
-const LARGE_READS_MAX = 2;
-
-type Submitter = Pick<Client, "submit">;
-
-interface VerifiedReadsOptions extends BundlerOptions {
+interface VerifiedReadsOptions {
+  readonly timing?: Timing;
   readonly rules: () => Rules;
   /** Whether the service is the key-value store. Equal queries of another service may draw different ids. */
   readonly isStore: () => boolean;
@@ -44,87 +36,71 @@ export function replyOf({ reply, position }: Executed): GatewayReply {
  */
 export class VerifiedReads implements Reads {
   readonly tokens: WriteTokens;
-  readonly #bundler: Bundler;
-  /**
-   * Repeats a read whose reply was lost. Replicas keep these results, so that a coordinator cannot withhold
-   * them again.
-   */
-  readonly #keeping: Bundler;
-  /** Each sends one large read at a time. Other reads do not wait in these queues. */
-  readonly #large: readonly Bundler[];
-  #largeReads = 0;
-  #estimate = ESTIMATE_BYTES_MIN;
+  readonly #calls: Pick<Calls, "execute">;
+  readonly #pack: Pack;
+  readonly #timing: Timing;
 
-  constructor(client: Submitter, cluster: Digest, options: VerifiedReadsOptions) {
+  constructor(calls: Pick<Calls, "execute">, cluster: Digest, options: VerifiedReadsOptions) {
     this.tokens = new WriteTokens(cluster);
-    this.#bundler = new Bundler(readerOf(client, options), options);
-    this.#keeping = new Bundler(client, options);
-    this.#large = Array.from(
-      { length: LARGE_READS_MAX },
-      () => new Bundler(readerOf(client, options), options),
-    );
+    this.#calls = calls;
+    this.#pack = (queries) => packReads(queries, options);
+    this.#timing = options.timing ?? REAL_TIMING;
   }
 
   read(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply> {
-    const deadline = performance.now() + deadlineMillis;
-    const repeat = (bundler: Bundler): Promise<GatewayReply> =>
-      bundler.execute(operation, { deadlineMillis: deadline - performance.now() }).then(replyOf);
-    const recover = (error: unknown): Promise<GatewayReply> =>
-      error instanceof SupersededError ? repeat(this.#keeping) : Promise.reject(error);
-    return this.#bundler
-      .execute(operation, { deadlineMillis, resultBytesMax: this.#estimate })
-      .then((executed) => {
-        const reply = replyOf(executed);
-        const { outcome } = reply;
-        if (!outcome.ok)
-          return outcome.code === OutcomeCode.ResultTooLarge ? repeat(this.#bundler).catch(recover) : reply;
-        const decayed = Math.floor(this.#estimate * ESTIMATE_DECAY);
-        const bundledBytes = Math.min(outcome.result.length, LIMITS.resultBytesMax);
-        this.#estimate = Math.max(ESTIMATE_BYTES_MIN, bundledBytes, decayed);
-        return reply;
-      }, recover);
+    return this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack });
   }
 
   readLarge(operation: Uint8Array, deadlineMillis: number, isUrgent = false): Promise<GatewayReply> {
-    const deadline = performance.now() + deadlineMillis;
-    const send = (bundler: Bundler): Promise<Executed> =>
-      bundler.execute(operation, {
-        deadlineMillis: deadline - performance.now(),
-        resultBytesMax: LIMITS.largeBytesMax,
-        sequencing: { isUrgent },
-      });
-    this.#largeReads += 1;
-    return send(this.#large[this.#largeReads % LARGE_READS_MAX] as Bundler)
-      .catch((error: unknown) =>
-        error instanceof SupersededError ? send(this.#keeping) : Promise.reject(error),
-      )
-      .then(replyOf);
+    const large = { resultBytesMax: LIMITS.largeBytesMax, sequencing: { isUrgent } };
+    return this.#read(operation, { ...large, deadlineMillis, lane: "largeReads", pack: this.#pack });
   }
 
   alsoAsBarrier<Reply>(reply: Promise<Reply>): Promise<Reply> {
     return reply;
   }
+
+  #read(operation: Uint8Array, options: ExecuteOptions): Promise<GatewayReply> {
+    const { resultBytesMax, sequencing } = options;
+    const deadline = this.#timing.runningMillis() + options.deadlineMillis;
+    const left = (): number => deadline - this.#timing.runningMillis();
+    return this.#calls.execute(operation, options).then(
+      (executed) => {
+        const reply = replyOf(executed);
+        const { outcome } = reply;
+        if (outcome.ok || outcome.code !== OutcomeCode.ResultTooLarge || resultBytesMax !== undefined)
+          return reply;
+        return this.#read(operation, {
+          ...options,
+          deadlineMillis: left(),
+          resultBytesMax: LIMITS.resultBytesMax,
+        });
+      },
+      (error: unknown) => {
+        if (!(error instanceof SupersededError)) throw error;
+        // The reply was lost. Replicas keep the result of an ordinary query, so a coordinator cannot withhold it again.
+        return this.#calls
+          .execute(operation, { deadlineMillis: left(), resultBytesMax, sequencing })
+          .then(replyOf);
+      },
+    );
+  }
 }
 
-/**
- * Submits queries so that replicas keep no results. Equal queries of the store in one request are sent once.
- */
-function readerOf(client: Submitter, { rules, isStore }: VerifiedReadsOptions): Submitter {
-  return {
-    async submit(queries, options) {
-      const kind = rules().unkeptReads ? OperationKind.Read : OperationKind.Query;
-      const sharedBytesMax = isStore() ? SHARED_BYTES_MAX : 0;
-      const sent: Uint8Array[] = [];
-      const known = new Map<string | number, number>();
-      const positions = (queries instanceof Uint8Array ? [queries] : queries).map((query, index) => {
-        const name = query.length > sharedBytesMax ? index : Reflect.apply(String.fromCharCode, null, query);
-        const position = known.get(name) ?? sent.push(encodeOperation(kind, query.subarray(1))) - 1;
-        known.set(name, position);
-        return position;
-      });
-      const reply = await client.submit(sent, options);
-      const { outcomes } = reply;
-      return { ...reply, outcomes: positions.map((position) => present(outcomes[position], "an outcome")) };
-    },
-  };
+/** Encodes queries so that replicas keep no results. Equal queries of the store are sent once. */
+function packReads(
+  queries: readonly Uint8Array[],
+  { rules, isStore }: VerifiedReadsOptions,
+): ReturnType<Pack> {
+  const kind = rules().unkeptReads ? OperationKind.Read : OperationKind.Query;
+  const sharedBytesMax = isStore() ? SHARED_BYTES_MAX : 0;
+  const operations: Uint8Array[] = [];
+  const known = new Map<string | number, number>();
+  const positions = queries.map((query, index) => {
+    const name = query.length > sharedBytesMax ? index : Reflect.apply(String.fromCharCode, null, query);
+    const position = known.get(name) ?? operations.push(encodeOperation(kind, query.subarray(1))) - 1;
+    known.set(name, position);
+    return position;
+  });
+  return { operations, positions };
 }

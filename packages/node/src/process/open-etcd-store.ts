@@ -1,4 +1,3 @@
-import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { rulesOf } from "@destiny/core/kernel/rules";
@@ -24,15 +23,13 @@ export async function withEtcdStore<Result>(
 async function openEtcdStore(client: Client, deadlineMillis: number): Promise<EtcdStore> {
   const facts = await askFacts(client, undefined, AbortSignal.timeout(deadlineMillis));
   const { cluster } = client.cluster;
-  const bundler = new Bundler(client);
   return new EtcdStore({
     deadlineMillis,
     rules: () => rulesOf(client.cluster),
     backend: {
       execute: (operation, millis, _, resultBytesMax) =>
-        bundler.execute(operation, { deadlineMillis: millis, resultBytesMax }).then(replyOf),
-      reads: new VerifiedReads(client, cluster, {
-        waitMillisMax: deadlineMillis,
+        client.calls.execute(operation, { deadlineMillis: millis, resultBytesMax }).then(replyOf),
+      reads: new VerifiedReads(client.calls, cluster, {
         rules: () => rulesOf(client.cluster),
         isStore: () => facts.kind === "store",
       }),

@@ -1,9 +1,8 @@
 import { join } from "node:path";
-import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
-import { SessionGroup } from "@destiny/client/calls/session-group";
+import { spreadWhenAdvised } from "@destiny/client/calls/session-group";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import type { OpenLocalLink } from "@destiny/client/links/local-links";
@@ -64,7 +63,7 @@ interface Submitter {
 }
 
 /**
- * A replica's HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client
+ * A replica's HTTP gateway. The gateway submits commands through an ordinary client
  * with its own key, so it retries requests, changes coordinators and follows epochs like any other client.
  * That client reaches its own replica within the process.
  */
@@ -176,7 +175,8 @@ function createBackend(
   const { replica, services, live, own, log } = parts;
   const { limits, genesis } = replica.configuration;
   const waitMillisMax = limits.httpDeadlineMillis / 4;
-  const bundler = new Bundler(new SessionGroup(client), { waitMillisMax });
+  const calls = client.calls.configure({ waitMillisMax });
+  spreadWhenAdvised(client);
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
   const reads = new GatewayReads({
     ...{ caller: client.id, cluster: client.cluster.cluster, deadlineMillis: limits.httpDeadlineMillis },
@@ -190,7 +190,7 @@ function createBackend(
     reads,
     execute: async (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) => {
       const received = wallClock();
-      const executed = await bundler.execute(operation, {
+      const executed = await calls.execute(operation, {
         deadlineMillis,
         resultBytesMax,
         sequencing: { isUrgent },
@@ -201,7 +201,7 @@ function createBackend(
       return answer;
     },
     prove: (key) => replica.prove(provableKey(replica.configuration, key)),
-    executeForReceipt: sessionlessIssuer(client, bundler, waitMillisMax),
+    executeForReceipt: sessionlessIssuer(client, waitMillisMax),
     epochs: replica.epochs,
     service: factsInForce(services, genesis, client.id),
     events: gatewayEvents(

@@ -1,8 +1,7 @@
-import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
-import { SessionGroup } from "@destiny/client/calls/session-group";
+import { spreadWhenAdvised } from "@destiny/client/calls/session-group";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { GatewayBackend, RouteContext } from "@destiny/gateway/backend/backend";
@@ -210,21 +209,19 @@ export class StandaloneGateway {
   }: StandaloneOptions): GatewayBackend {
     const client = this.#client;
     const { cluster } = client.cluster;
-    const queueing = { waitMillisMax: deadlineMillis / 4, hasRemoteCallers: true };
-    const isPinned = coordinator !== "nearest";
-    const bundler = new Bundler(isPinned ? client : new SessionGroup(client), queueing);
+    const calls = client.calls.configure({ waitMillisMax: deadlineMillis / 4, hasRemoteCallers: true });
+    if (coordinator === "nearest") spreadWhenAdvised(client);
     const warn = (message: string): void => logger.warn(message);
     return {
       isStandalone: true,
       token,
       tls,
       execute: (operation, millis, isUrgent = false, resultBytesMax = undefined) =>
-        bundler
+        calls
           .execute(operation, { deadlineMillis: millis, resultBytesMax, sequencing: { isUrgent } })
           .then(replyOf),
-      executeForReceipt: receiptIssuer(client, bundler),
-      reads: new VerifiedReads(client, cluster, {
-        ...queueing,
+      executeForReceipt: receiptIssuer(client),
+      reads: new VerifiedReads(calls, cluster, {
         rules: () => rulesOf(client.cluster),
         isStore: () => this.#watch.facts?.kind === "store",
       }),

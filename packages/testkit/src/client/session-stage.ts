@@ -1,7 +1,8 @@
+import { type Call, requestCall } from "@destiny/client/session/queue/call";
+import { CallQueue } from "@destiny/client/session/queue/call-queue";
 import { RequestSigner, type Separation } from "@destiny/client/session/request-signer";
 import { Session } from "@destiny/client/session/session";
 import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
-import { Submission } from "@destiny/client/session/submission";
 import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -23,7 +24,11 @@ export interface Sent {
 /**
  * `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again.
  */
-type StageOptions = Partial<SessionOptions> & Separation & { readonly hangsUp?: boolean };
+type StageOptions = Partial<SessionOptions> &
+  Separation & { readonly hangsUp?: boolean; readonly queueMax?: number };
+
+/** A session whose calls a test cancels by their tickets. */
+type StagedSession = Session & { cancel(ticket: number, reason: unknown, now: Micros): void };
 
 const SEED = new Uint8Array(32).fill(7);
 const MILLI: Micros = 1000;
@@ -31,7 +36,7 @@ const MILLI: Micros = 1000;
 /** A client's session with everything around it played by the test: links, time, replicas. */
 export class SessionStage {
   readonly cluster: ScriptedCluster;
-  session: Session;
+  session: StagedSession;
   readonly dialled: ReplicaId[] = [];
   readonly hungUp: ReplicaId[] = [];
   /** What was sent since {@link takeSent}. */
@@ -42,7 +47,8 @@ export class SessionStage {
   now: Micros = 1_000_000;
   #wakeAt: Micros = Number.POSITIVE_INFINITY;
   #jobs: ProofJob[] = [];
-  #tickets = 0;
+  /** The call with ticket 1 is the first. */
+  readonly #calls: Call[] = [];
   readonly #options: SessionOptions;
 
   constructor(n: number, options: StageOptions = {}, wallMillis: () => number = () => 1000) {
@@ -56,15 +62,17 @@ export class SessionStage {
       firstReplica: 0,
       leavesSlow: true,
       pipeline: 8,
-      queueMax: 4,
       retryMicros: 1000 * MILLI,
       retryMaxMicros: 8000 * MILLI,
     };
     this.#options = { ...full, ...options };
-    this.session = new Session(this.#options, signer, {
+    const port: SessionPort = {
       ...this.#port(),
       hangUp: options.hangsUp === true ? (replica) => void this.hungUp.push(replica) : undefined,
-    });
+    };
+    this.session = this.#staged(
+      new Session(this.#options, signer, port, new CallQueue(options.queueMax ?? 4)),
+    );
   }
 
   /** Starts, with links to all and the given coordinator. */
@@ -77,7 +85,7 @@ export class SessionStage {
   /** Enters a later epoch, in which no link is up yet. */
   follow(options: Partial<SessionOptions>): void {
     this.dialled.length = 0;
-    this.session = this.session.follow({ ...this.#options, ...options });
+    this.session = this.#staged(this.session.follow({ ...this.#options, ...options }));
     this.session.start(this.now);
   }
 
@@ -100,10 +108,19 @@ export class SessionStage {
   }
 
   submitAll(operations: readonly Uint8Array[], deadlineMillis = 600_000): number {
-    this.#tickets += 1;
+    const ticket = this.#calls.length + 1;
     const deadline = this.now + deadlineMillis * MILLI;
-    this.session.submit(new Submission(this.#tickets, operations, deadline), this.now);
-    return this.#tickets;
+    const settle = (settlement: Settlement): void =>
+      void this.settled.set(ticket, [...(this.settled.get(ticket) ?? []), settlement]);
+    const call = requestCall(
+      operations,
+      deadline,
+      ({ reply }) => settle({ ok: true, reply, at: this.now }),
+      (error) => settle({ ok: false, error }),
+    );
+    this.#calls.push(call);
+    this.session.queue.addRequest(call, this.now);
+    return ticket;
   }
 
   /** A reply comes, and its proof is looked at at once. */
@@ -178,13 +195,17 @@ export class SessionStage {
     return outcome?.ok === false ? outcome.error : undefined;
   }
 
+  #staged(session: Session): StagedSession {
+    const cancel: StagedSession["cancel"] = (ticket, reason, now) =>
+      session.queue.cancel(this.#calls.slice(ticket - 1, ticket), reason, now);
+    return Object.assign(session, { cancel });
+  }
+
   #port(): SessionPort {
     return {
       dial: (replica) => void this.dialled.push(replica),
       send: (to, bytes) => void this.sent.push({ to, message: decodeClientMessage(bytes, digestOf) }),
       verify: (job) => void this.#jobs.push(job),
-      settle: (ticket, settlement) =>
-        void this.settled.set(ticket, [...(this.settled.get(ticket) ?? []), settlement]),
       wake: (at) => {
         this.#wakeAt = at;
       },

@@ -32,7 +32,7 @@ export class Claims {
     if (!hasCall && this.#unanswered.size > 0) this.drop();
     if (hasCall && !this.#queue.isUnderWay() && !reservation.hasTimestamp(now))
       for (const operations of reservation.claim(now))
-        this.#unanswered.add(new Submission(-1, operations, Number.POSITIVE_INFINITY));
+        this.#unanswered.add(new Submission(operations, Number.POSITIVE_INFINITY, true));
     return this.#unanswered.size > 0 ? this.#unanswered : undefined;
   }
 

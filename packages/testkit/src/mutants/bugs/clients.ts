@@ -64,6 +64,14 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace: "newest >= 0 ?",
     test: [ORDER_TEST, "lost messages"],
   },
+  "client-bundles-out-of-order": {
+    title: "puts a connection's calls into a request in reverse order",
+    source: "docs/adr/waiting-clients.md",
+    file: "packages/client/src/session/queue/next-bundle.ts",
+    find: "bundle.push(each);",
+    replace: "bundle.unshift(each);",
+    test: ["packages/check/src/links/call-order.test.ts", "execute in their order"],
+  },
   "client-moves-without-requests": {
     title: "moves to another coordinator and sends it only new requests, which overtake those in flight",
     source: "docs/clients.md",

@@ -26,7 +26,7 @@ export function returningBytesOf(operations: number, bytes: number): number {
 }
 
 /**
- * Decides when a bundler sends its queued operations. A request costs a signature and usually a slot, however
+ * Decides when a lane sends its queued operations. A request costs a signature and usually a slot, however
  * few operations it has. So operations wait while a request is in flight, and the callers that a reply has
  * answered get the time to add their next operations. A single caller never waits.
  */

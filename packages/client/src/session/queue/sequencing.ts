@@ -1,5 +1,5 @@
 /**
- * How the operations of one call depart from the plain queue of a bundler. All attempts of a call pass the
+ * How the operations of one call depart from the order of their lane. All attempts of a call pass the
  * same object.
  */
 export interface Sequencing {

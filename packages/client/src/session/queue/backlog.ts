@@ -1,8 +1,8 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import { OverloadedError } from "../client-errors.ts";
+import { OverloadedError } from "../../client-errors.ts";
 
 /**
- * The most bytes that wait in one queue of a client: 512 MiB. It is reached only while nothing is known of
+ * The most bytes that wait in one lane of a client: 512 MiB. It is reached only while nothing is known of
  * the cluster's rate.
  */
 const BACKLOG_BYTES_MAX = 536_870_912;

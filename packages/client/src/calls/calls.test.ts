@@ -2,11 +2,11 @@ import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
 import { ownRequestRefusal } from "@destiny/core/service/key-value/refusal";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+import { Bundler } from "@destiny/testkit/client/bundler";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
-import { HOLD_MILLIS } from "./bundle-pacer.ts";
-import { Bundler } from "./bundler.ts";
+import { HOLD_MILLIS } from "../session/queue/bundle-pacer.ts";
 
 const COMMAND = Uint8Array.of(0);
 const QUERY = Uint8Array.of(1);
@@ -171,22 +171,20 @@ test("a slow reply holds the next request back only briefly, and an urgent one n
   expect(client.calls).toHaveLength(3);
 });
 
-test("one timer watches all deadlines, and stops with the last operation", async () => {
+test("the session's one timer watches all deadlines", async () => {
   stopClock();
   const client = fakeClient();
   const bundler = await warmBundler(client);
   const expired: number[] = [];
   for (const deadlineMillis of [3_000, 1_000, 2_000, 1_000])
     bundler.execute(COMMAND, { deadlineMillis }).catch(() => expired.push(deadlineMillis));
+  await turn();
   expect(vi.getTimerCount()).toBe(1);
   for (const expected of [[], [1_000, 1_000], [1_000, 1_000, 2_000]]) {
     vi.advanceTimersByTime(900);
     await turn();
     expect(expired).toEqual(expected);
   }
-  client.calls[0]?.answer();
-  await turn();
-  expect(vi.getTimerCount()).toBe(0);
 });
 
 test("a bundle never outgrows a request", async () => {

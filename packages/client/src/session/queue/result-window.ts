@@ -2,14 +2,11 @@ import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-rep
 import { decodeRequest, onlyReads } from "@destiny/core/service/key-value/requests";
 import { OperationKind } from "@destiny/core/service/operation";
 import { unlessMalformed } from "@destiny/core/wire/reader";
+import type { Outcome } from "@destiny/core/wire/reply";
+import type { OperationCall } from "./call.ts";
+import type { PackedCalls } from "./next-bundle.ts";
 
-/** An operation, and the maximum size of its result in bytes. */
-export interface SizedOperation {
-  readonly operation: Uint8Array;
-  resultBytes: number;
-}
-
-export function isQuery({ operation }: SizedOperation): boolean {
+export function isQuery({ operation }: OperationCall): boolean {
   return operation[0] === OperationKind.Query;
 }
 
@@ -17,7 +14,7 @@ export function isQuery({ operation }: SizedOperation): boolean {
  * Whether an operation of the store changes no key. A connection's first reads are commands, because they may
  * build the index.
  */
-export function isStoreRead(each: SizedOperation): boolean {
+export function isStoreRead(each: OperationCall): boolean {
   if (isQuery(each)) return true;
   return unlessMalformed(() => onlyReads(decodeRequest(each.operation.subarray(1)))) === true;
 }
@@ -37,20 +34,21 @@ export function exceedsKeptBytes(resultBytes: number): boolean {
  * is the largest recent result of the same kind, query or command.
  */
 export class ResultWindow {
-  /**
-   * The largest recent result of queries (key true) and of commands (key false). Without an entry, the
-   * maximum size is assumed.
-   */
-  readonly #largestResultBytes = new Map<boolean, number>();
+  /** The largest recent results of queries and of commands. Without one, the maximum size is assumed. */
+  queryBytes: number | undefined;
+  #commandBytes: number | undefined;
 
   /** Whether replicas are expected to keep the results of all these bundles at once. */
-  fits(bundles: Iterable<readonly SizedOperation[]>): boolean {
+  fits(bundles: Iterable<readonly OperationCall[]>): boolean {
     let bytes = 0;
     for (const bundle of bundles) {
       for (const each of bundle) {
         // Only an operation whose result is known to be large has such a maximum.
         if (each.resultBytes > CLIENT_BYTES_MAX) return false;
-        bytes += Math.min(each.resultBytes, this.#largestResultBytes.get(isQuery(each)) ?? each.resultBytes);
+        bytes += Math.min(
+          each.resultBytes,
+          (isQuery(each) ? this.queryBytes : this.#commandBytes) ?? each.resultBytes,
+        );
       }
     }
     return !exceedsKeptBytes(bytes);
@@ -60,21 +58,25 @@ export class ResultWindow {
    * Records the sizes of a bundle's results. A larger result raises the estimate at once; otherwise the
    * estimate falls by at most half for each bundle.
    */
-  observe(bundle: readonly SizedOperation[], sizes: readonly number[]): void {
-    const seen = new Map<boolean, number>();
-    for (const [position, each] of bundle.entries()) {
-      seen.set(isQuery(each), Math.max(seen.get(isQuery(each)) ?? 0, sizes[position] ?? 0));
+  observe({ calls, positions }: PackedCalls, outcomes: readonly Outcome[]): void {
+    let [query, command] = [-1, -1];
+    for (const [index, call] of calls.entries()) {
+      const outcome = outcomes[positions?.[index] ?? index];
+      const bytes = outcome?.ok ? outcome.result.length : 0;
+      if (isQuery(call)) query = Math.max(query, bytes);
+      else command = Math.max(command, bytes);
     }
-    for (const [kind, bytes] of seen) {
-      this.#largestResultBytes.set(
-        kind,
-        Math.max(bytes, Math.floor((this.#largestResultBytes.get(kind) ?? 0) / 2)),
-      );
-    }
+    if (query >= 0) this.queryBytes = nextEstimate(query, this.queryBytes);
+    if (command >= 0) this.#commandBytes = nextEstimate(command, this.#commandBytes);
   }
 
   /** Discards the estimates. Called when a reply was lost, which shows that the estimates were too low. */
   reset(): void {
-    this.#largestResultBytes.clear();
+    this.queryBytes = undefined;
+    this.#commandBytes = undefined;
   }
+}
+
+function nextEstimate(seen: number, before = 0): number {
+  return Math.max(seen, Math.floor(before / 2));
 }
