@@ -35,6 +35,10 @@ export class VirtualTiming implements Timing {
     this.after(0, callback);
   }
 
+  inBackground(millis: number, callback: () => void): { stop(): void } {
+    return new this.Countdown(millis, callback);
+  }
+
   /** To be called by another event of the engine that may settle a promise. */
   expectCallbacks(): void {
     this.#mayHaveCallbacks = true;

@@ -37,7 +37,7 @@ class SessionGroup implements ClientListener {
     if (!rulesOf(cluster).clientSessions) return;
     this.#gathering.onAdvice(timing.runningMillis() * 1000);
     this.#takers.isSpread = true;
-    this.#timer ??= new timing.Countdown(REVIEW_MILLIS, () => this.#review());
+    this.#timer ??= timing.inBackground(REVIEW_MILLIS, () => this.#review());
     const { n } = cluster.faults;
     for (let step = this.#others.length + 1; step < Math.min(n, SESSIONS_MAX); step += 1) {
       const other = this.#client.openSession((coordinator + step) % n, { sharesQueue: true });
@@ -57,7 +57,7 @@ class SessionGroup implements ClientListener {
   #review(): void {
     const [takers, { timing }] = [this.#takers, this.#client];
     const now = timing.runningMillis() * 1000;
-    this.#timer = new timing.Countdown(REVIEW_MILLIS, () => this.#review());
+    this.#timer = timing.inBackground(REVIEW_MILLIS, () => this.#review());
     if (takers.isSpread) takers.isSpread = !this.#gathering.check(takers.takenBytes, now);
     else if (takers.all.slice(1).every((each) => each.bytesInFlight + each.unsignedCount === 0))
       this.closing();

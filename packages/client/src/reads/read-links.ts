@@ -134,7 +134,7 @@ export class ReadLinks {
     this.#unsentIds.delete(id);
     if (!this.#polls.delete(id) || this.#polls.size > 0) return;
     this.#idleTimer?.stop();
-    this.#idleTimer = new this.#timing.Countdown(IDLE_MILLIS, () => this.#polls.size === 0 && this.close());
+    this.#idleTimer = this.#timing.inBackground(IDLE_MILLIS, () => this.#polls.size === 0 && this.close());
   }
 }
 

@@ -63,11 +63,18 @@ export function atEndOfTurn(callback: () => void): void {
   setImmediate(callback);
 }
 
+/** Calls back after this much real time, to clean up. The timer does not keep the process alive. */
+function inBackground(millis: number, callback: () => void): Pick<Countdown, "stop"> {
+  const timer = setTimeout(callback, millis).unref();
+  return { stop: () => clearTimeout(timer) };
+}
+
 /** The clock and the timers of this file, for code that a simulation also runs in virtual time. */
 export interface Timing {
   runningMillis(): number;
   atEndOfTurn(callback: () => void): void;
+  inBackground(millis: number, callback: () => void): Pick<Countdown, "stop">;
   readonly Countdown: new (millis: number, callback: () => void) => Pick<Countdown, "stop">;
 }
 
-export const REAL_TIMING: Timing = { runningMillis, atEndOfTurn, Countdown };
+export const REAL_TIMING: Timing = { runningMillis, atEndOfTurn, inBackground, Countdown };

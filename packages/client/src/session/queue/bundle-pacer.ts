@@ -31,7 +31,7 @@ export function returningBytesOf(operations: number, bytes: number): number {
  * answered get the time to add their next operations. A single caller never waits.
  */
 export class BundlePacer {
-  readonly #timing: Timing;
+  readonly #timing: Omit<Timing, "inBackground">;
   readonly #send: () => void;
   /** Whether a microtask or a coming turn of the event loop will send. */
   #isScheduled = false;
@@ -41,7 +41,7 @@ export class BundlePacer {
   #awaitedBytes = 0;
   #returnWait: Pick<Countdown, "stop"> | undefined;
 
-  constructor(timing: Timing, send: () => void) {
+  constructor(timing: Omit<Timing, "inBackground">, send: () => void) {
     this.#timing = timing;
     this.#send = send;
   }

@@ -24,5 +24,7 @@ export function atEndOfTurn(callback: () => void): void {
   queueMicrotask(callback);
 }
 
+const inBackground = (millis: number, callback: () => void): Countdown => new Countdown(millis, callback);
+
 /** The clock and the timers of the page. */
-export const REAL_TIMING: object = { runningMillis, atEndOfTurn, Countdown };
+export const REAL_TIMING: object = { runningMillis, atEndOfTurn, inBackground, Countdown };
