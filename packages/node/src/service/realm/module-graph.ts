@@ -3,6 +3,7 @@ import { createRequire, isBuiltin } from "node:module";
 import { pathToFileURL } from "node:url";
 import { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
+import { OWN_FILE } from "../guard/call-sites.ts";
 import { isEsModule, sourceOf } from "../loading/import-copy.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
@@ -11,6 +12,8 @@ import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
 export interface CompiledModule {
   readonly script: Script;
   readonly es?: EsModule;
+  /** For the program's own CommonJS: the script in strict mode, where a change to a frozen value throws. */
+  readonly strictScript?: () => Script;
 }
 
 /** Where an imported value is: the index of a getter in an ES module, a member of another module, or with null the namespace. */
@@ -133,5 +136,15 @@ function compile(module: ProgramModule): CompiledModule {
   }
   const body = path.endsWith(".json") ? `module.exports = JSON.parse(${JSON.stringify(text)});` : text;
   const source = `(function (exports, require, module, __filename, __dirname) {\n${body}\n})`;
-  return { script: new Script(source, { filename: path, lineOffset: -1 }) };
+  const options = { filename: path, lineOffset: -1 };
+  let strict: Script | undefined;
+  const strictScript = (): Script => {
+    try {
+      strict ??= new Script(`"use strict"; ${source}`, options);
+      return strict;
+    } catch (error) {
+      throw new SyntaxError(`${path} is not valid in strict mode: ${(error as Error).message}`);
+    }
+  };
+  return { script: new Script(source, options), ...(OWN_FILE.test(path) && { strictScript }) };
 }

@@ -37,6 +37,7 @@ export class StillWaiting extends Error {}
 export class ModuleInstances {
   readonly #graph: ModuleGraph;
   readonly #realm: ModuleRealm;
+  readonly #isStrict: boolean;
   readonly #linked = new Map<string, Linked>();
   readonly #commonJs = new Map<string, { exports: Exports }>();
   readonly #namespaces = new Map<string, Exports>();
@@ -47,7 +48,8 @@ export class ModuleInstances {
   /** Node copies the named exports of a CommonJS module when an ES module first imports that module. */
   readonly #copied = new Map<string, PropertyDescriptorMap>();
 
-  constructor(graph: ModuleGraph, realm: ModuleRealm) {
+  constructor(graph: ModuleGraph, realm: ModuleRealm, isStrict = false) {
+    this.#isStrict = isStrict;
     this.#graph = graph;
     this.#realm = realm;
   }
@@ -200,7 +202,8 @@ export class ModuleInstances {
     this.#commonJs.set(id, module);
     const { require } = Object.assign(module, { require: this.requireAt(id) });
     try {
-      this.#realm.functionOf(compiled.script).call(exports, exports, require, module, id, module.path);
+      const script = (this.#isStrict && compiled.strictScript?.()) || compiled.script;
+      this.#realm.functionOf(script).call(exports, exports, require, module, id, module.path);
     } catch (error) {
       this.#commonJs.delete(id);
       throw error;

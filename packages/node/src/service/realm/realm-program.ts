@@ -63,7 +63,7 @@ export class RealmProgram {
   }
 
   #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
-    const instances = new ModuleInstances(this.#graph, realm);
+    const instances = new ModuleInstances(this.#graph, realm, rules.isStrict);
     const loading: Loading = { ...rules, readings: this.#readings, defined: [] };
     const load = (): unknown => {
       try {
