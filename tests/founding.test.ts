@@ -10,8 +10,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect, defineService } from "destiny";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";
 import { run } from "./support/shell.ts";
 import { until } from "./support/until.ts";
@@ -48,6 +51,7 @@ beforeAll(async () => {
   const page = readFileSync(join(ROOT, "docs/quick-start.md"), "utf8");
   for (const [, source = "", name = ""] of page.matchAll(/```ts\n(\/\/ (\w+\.ts).*?)```/gs))
     writeFileSync(at(name), source);
+  writeFileSync(at("edited.ts"), readFileSync(at("ledger.ts"), "utf8").replace("too low", "low"));
   const made = await Promise.all(["alice.key", "bob.key"].map((name) => destiny("key", "new", at(name))));
   writeFileSync(at("clients.txt"), made.map(({ stdout }) => stdout).join(""));
   alice = made[0]?.stdout.trim() ?? "";
@@ -106,8 +110,7 @@ test("only the owner spends, only whole positive amounts, and only listed client
   expect((await started.interrupt()).stderr).not.toContain("no checkpoint covers");
 });
 
-test("a founder whose program differs can neither accept the genesis nor start", async () => {
-  writeFileSync(at("edited.ts"), readFileSync(at("ledger.ts"), "utf8").replace("too low", "low"));
+test("a founder whose program differs can neither accept the genesis nor start, except after --no-pin-program", async () => {
   const cards: string[] = [];
   for (const name of ["founder", "second", "third"]) {
     await destiny("keys", "--dir", at(name), "--host", "127.0.0.1", "--founding");
@@ -125,4 +128,47 @@ test("a founder whose program differs can neither accept the genesis nor start",
     code: 0,
   });
   expect(await destiny("start", ...folderWith("edited.ts"))).toMatchObject(refusal);
+
+  const open = await destiny(
+    "assemble",
+    ...cards,
+    ...terms.with(1, at("open")),
+    "--no-pin-program",
+    "--json",
+  );
+  expect(JSON.parse(open.stdout).programDigest).toBeNull();
+  const second = ["--config", at("second"), "--program", at("edited.ts")];
+  expect(await destiny("accept", at("open/genesis.json"), ...second)).toMatchObject({ code: 0 });
+});
+
+test("init --pin-program needs a program, and keeps a replica from starting with another", async () => {
+  const init = ["init", "--replicas", "3", "--dir", at("pinned"), "--pin-program"];
+  expect(await destiny(...init)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("needs a program"),
+  });
+  const { stdout } = await destiny(...init, "--program", at("ledger.ts"), "--with", at("balances.json"));
+  const digest = digestOfProgram(at("ledger.ts"));
+  expect(stdout).toContain(`only with the program that has the digest ${digest}`);
+  expect(
+    await destiny("start", "--config", at("pinned/replica-0"), "--program", at("edited.ts")),
+  ).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`the program with the digest ${digest}`),
+  });
+});
+
+test.runIf(IS_FULL_RUN)("a pinned program in CommonJS starts although it holds a lock file", async () => {
+  writeFileSync(
+    at("locking.cjs"),
+    `const fs = require("node:fs");
+    fs.writeFileSync(__filename + ".lock", "", { flag: "wx" });
+    process.on("exit", () => fs.rmSync(__filename + ".lock"));
+    module.exports = require("destiny").defineService({ name: "locking", initial: () => ({}), commands: { run() {} } });`,
+  );
+  await destiny("init", "-n", "3", "--dir", at("locking"), "--program", at("locking.cjs"), "--pin-program");
+  const local = new LocalCluster(at("locking"));
+  onTestFinished(() => local.stop());
+  expect(local.genesis.programDigest).toBeDefined();
+  await local.startReplica(0);
 });

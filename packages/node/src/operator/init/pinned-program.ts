@@ -19,6 +19,7 @@ export function checkPinnedProgram({ programDigest, parameters }: Genesis, progr
   if (digest === programDigest) return;
   throw new ConfigurationError(
     `the genesis names the program with the digest ${programDigest}, and ${program} has ${digest ?? "none"}: ` +
-      "get the same files and packages as the other founders, or have the genesis assembled again",
+      "get the same files and packages as the other founders, or have the genesis assembled again. " +
+      "A program that differs between platforms needs destiny assemble --no-pin-program",
   );
 }
