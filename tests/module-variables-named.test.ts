@@ -17,6 +17,7 @@ import {
   defineLater,
   plain,
   plainNext,
+  rates,
   released,
   seen,
 } from "./support/variables-service.ts";
@@ -69,6 +70,50 @@ test("a service shares the test's variables under earlier rules, if the test def
   expect(() => testService(defineLater(), { realm: true })).toThrow(
     "not defined at the top level of a module",
   );
+});
+
+function spyOnWarnings(): () => unknown[] {
+  const spy = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => spy.mockRestore());
+  return () => spy.mock.calls.map(([message]) => message);
+}
+
+test("under earlier rules, a dependence is one warning, and the results stay", async () => {
+  const warnings = spyOnWarnings();
+  const quiet = testService(released, { realm: false }).client("alice");
+  await quiet.returns();
+  const last = await quiet.returns();
+  const alice = testService(released).client("alice");
+  for (const root of [3, 3]) await alice.cached(root);
+  expect(warnings()).toEqual([]);
+  for (const more of [1, 2, 3]) expect(await alice.returns()).toBe(last + more);
+  expect(warnings()).toEqual([expect.stringContaining("the command returns depends on a module's variable")]);
+});
+
+test("neither a table that initial fills nor a test's change to a module counts as a dependence", async () => {
+  const warnings = spyOnWarnings();
+  expect(await testService(rates, { realm: true }).client("alice").tax()).toBe(19);
+  const alice = testService(rates).client("alice");
+  for (const calls of [1, 2]) {
+    seen.calls = calls;
+    expect(await alice.tax()).toBe(19 + calls);
+  }
+  expect(warnings()).toEqual([]);
+});
+
+test("without rules, NODE_ENV is production with a warning, and a value that the user has set fails the call", async () => {
+  const warnings = spyOnWarnings();
+  onTestFinished(() => void vi.unstubAllEnvs());
+  for (const realm of [true, undefined]) {
+    const alice = testService(rates, { realm }).client("alice");
+    for (const value of ["production", "test", undefined]) {
+      vi.stubEnv("NODE_ENV", value);
+      expect(await alice.mode()).toBe("production");
+    }
+    vi.stubEnv("NODE_ENV", "staging");
+    await expect(alice.mode()).rejects.toThrow('but "staging" on this machine');
+  }
+  expect(warnings()).toEqual([expect.stringContaining('but "test" on this machine')]);
 });
 
 test("a plain state is checked after an upgrade, and a custom state has the test's classes", async () => {

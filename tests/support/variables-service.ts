@@ -70,3 +70,13 @@ export const custom = defineService({
   restore: (bytes) => new Set(bytes),
   commands: { add: (state, value: number) => state.add(value).size },
 });
+
+const table = { tax: 0 };
+export const rates = defineService({
+  name: "rates",
+  initial() {
+    table.tax = 19;
+    return {};
+  },
+  commands: { tax: () => table.tax + seen.calls, mode: () => process.env["NODE_ENV"] ?? null },
+});

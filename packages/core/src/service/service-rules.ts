@@ -22,8 +22,10 @@ const FIRST_SET = {
   movingBounds: "unnamed",
   /** An object of a plain state inherits a member only for code that spells the member's name. */
   spelledMembers: "unnamed",
+  /** The user is told if the program's own files find another `NODE_ENV` than the machine's. */
+  reportedNodeEnv: "unnamed",
   /** `NODE_ENV` throws in the program's own files, like every other variable. */
-  guardedNodeEnv: "unnamed",
+  guardedNodeEnv: "0.6",
   /** Nothing is guessed about the service's code: a call has one run, and no test for a field hides a member. */
   noGuesses: "0.6",
   /** The service must run in the realm, and its modules may not use the machine while they load. */

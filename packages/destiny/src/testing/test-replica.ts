@@ -35,6 +35,7 @@ import { setFunctionObserver } from "@destiny/node/service/output/function-obser
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
 import { CallUpgrade } from "@destiny/node/service/upgrades/call-upgrade";
 import { DataCheck, needsFitData } from "@destiny/node/service/upgrades/data-check";
+import { onOtherNodeEnv } from "./test-warnings.ts";
 import { TestedVersion } from "./tested-version.ts";
 import { unguardConsole } from "./unguarded-console.ts";
 
@@ -221,7 +222,7 @@ export class TestReplica {
       const removePortableBuiltIns = installPortableBuiltIns();
       const wasPortable = setPortable(true);
       const { rules, allow = [] } = this.#service;
-      const restoreGuard = guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, rules), { allow });
+      const restoreGuard = guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, rules), { allow, onOtherNodeEnv });
       const observer = setFunctionObserver((_, error) => {
         this.#thrown = error;
       });

@@ -2,7 +2,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { withDetails } from "@destiny/core/service/failure-details";
 import { failureText } from "@destiny/core/service/failure-text";
 import type { Invocation } from "@destiny/core/service/invocation";
-import type { Service } from "@destiny/core/service/service";
+import type { PagedState, Service } from "@destiny/core/service/service";
 import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
@@ -61,6 +61,7 @@ interface Recording {
  */
 export class DependenceCheck {
   readonly #service: RealmService;
+  readonly #outside: PagedState | undefined;
   #copy: Service | undefined;
   /**
    * An evaluation that has repeated all calls since its first. It shows what a command leaves for a query, which the
@@ -69,7 +70,9 @@ export class DependenceCheck {
   #used: Evaluation | undefined;
   #checkpoints = 0;
 
-  constructor(service: RealmService) {
+  /** `outside` is the state of real runs outside the realm. Those may use mocks, so only their repetitions are compared. */
+  constructor(service: RealmService, outside?: PagedState) {
+    this.#outside = outside;
     this.#service = service;
   }
 
@@ -80,7 +83,8 @@ export class DependenceCheck {
 
   /** Returns or throws what the real run does. */
   run(call: CheckedCall): Uint8Array {
-    const { state, checkpoints } = this.#service;
+    const { checkpoints } = this.#service;
+    const state = this.#outside ?? this.#service.state;
     // Reading an outdated entry may write it, so a harmless cache would change the stored data.
     const isConverting = state.background?.isPending() === true;
     if (isConverting || checkpoints !== this.#checkpoints) this.skip();
@@ -103,8 +107,9 @@ export class DependenceCheck {
   }
 
   #compare(recording: Recording, real: Effects): void {
-    const others = this.#used === undefined ? [real] : [real, this.#repeat(recording, this.#used)];
-    const evaluation = this.#evaluate();
+    const others = this.#outside === undefined ? [real] : [];
+    if (this.#used !== undefined) others.push(this.#repeat(recording, this.#used));
+    const evaluation = this.#service.evaluate();
     const fresh = this.#repeat(recording, evaluation);
     this.#used ??= evaluation;
     for (const [part, difference] of Object.entries(DIFFERENCES) as [keyof Effects, string][]) {
@@ -134,15 +139,13 @@ export class DependenceCheck {
 
   /** The evaluation is used for nothing else, because `initial` runs in it. */
   #createCopy(): Service {
-    const copy = present(this.#evaluate().line[this.#service.version.place], "the running version").create();
+    const copy = present(
+      this.#service.evaluate().line[this.#service.version.place],
+      "the running version",
+    ).create();
     const { featureLevel = 1, serviceLevel } = this.#service.levels;
     copy.state.setFeatureLevel?.(featureLevel, undefined, true, serviceLevel);
     return copy;
-  }
-
-  #evaluate(): Evaluation {
-    const { program, rules } = this.#service.version;
-    return program.evaluate(rules);
   }
 }
 

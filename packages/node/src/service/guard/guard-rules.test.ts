@@ -2,11 +2,13 @@ import { runInThisContext } from "node:vm";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { defineService } from "@destiny/core/service/define-service";
 import type { RulesName, ServiceLevels } from "@destiny/core/service/service-rules";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { guardService } from "../running/guard-service.ts";
 import { removeDeterminismGuard } from "./determinism-guard.ts";
 
 afterAll(removeDeterminismGuard);
+
+const logged: string[] = [];
 
 type Use = (table: object, key: string) => unknown;
 type Setting = ServiceLevels & { readonly rules?: RulesName };
@@ -24,7 +26,9 @@ function outcomes(uses: readonly Use[], { rules, ...levels }: Setting, key = "")
       initial: () => ({ table: {} }),
       commands: { run: ({ table }, text: string) => use(table, decodeURIComponent(text)) },
     });
-    const service = guardService(defined.create(), { featureLevel: 6, ...levels }, () => undefined);
+    const service = guardService(defined.create(), { featureLevel: 6, ...levels }, (_, text) =>
+      logged.push(text),
+    );
     try {
       return decodeJson(service.apply(defined.command("run", key)));
     } catch (error) {
@@ -69,14 +73,26 @@ test("a test for the field constructor finds none if the service names no rules"
   expect(outcomes(FIELD_TESTS, { rules: "0.6" })).toEqual([false, false, false]);
 });
 
-test.each<Setting>([{}, { rules: "0.6" }])(
-  "with %j, NODE_ENV throws, and a package finds production",
-  (setting) => {
-    const read = (file: string) => outcomes(compiled(["process.env.NODE_ENV"], file), setting)[0];
-    expect(read("/app/service.js")).toContain("process.env.NODE_ENV cannot be used");
-    expect(read("/app/node_modules/any/index.js")).toBe("production");
-  },
-);
+const OWN_READ = compiled(["process.env.NODE_ENV && process.env.NODE_ENV"]);
+const PACKAGE_READ = compiled(["process.env.NODE_ENV"], "/app/node_modules/any/index.js");
+
+test("with the rules 0.6, NODE_ENV throws, and a package finds production", () => {
+  expect(outcomes(OWN_READ, { rules: "0.6" })[0]).toContain("process.env.NODE_ENV cannot be used");
+  expect(outcomes(PACKAGE_READ, { rules: "0.6" })).toEqual(["production"]);
+});
+
+test.each([
+  ["production", []],
+  ["staging", ['but "staging" on this machine']],
+  [undefined, ["but not set on this machine"]],
+])("without rules, a replica with NODE_ENV %s gives production, and warns %j", (value, warnings) => {
+  vi.stubEnv("NODE_ENV", value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  logged.length = 0;
+  expect(outcomes([...OWN_READ, ...PACKAGE_READ], {})).toEqual(["production", "production"]);
+  expect(outcomes(OWN_READ, { rules: "0.5" })).toEqual(["production"]);
+  expect(logged).toEqual(warnings.map((text) => expect.stringContaining(text)));
+});
 
 const CHANGED_BY_RELEASES = compiled([
   ...["typeof table[key]", "typeof table.valueOf", "process.env.NODE_ENV", "process.env.PATH"],

@@ -3,15 +3,20 @@ import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-gu
 import { setViolationPolicy, type ViolationPolicy } from "./violations.ts";
 
 /** What the guard needs besides a version's rules. `onUse` is told of the uses that those rules do not refuse. */
-export type GuardOptions = Partial<Pick<ResourcePolicy, "allow" | "onUse">> &
+export type GuardOptions = Partial<Pick<ResourcePolicy, "allow" | "onUse" | "onOtherNodeEnv">> &
   Omit<ViolationPolicy, "isStrict">;
 
 /** Makes the guard follow the rules of a version. Returns the function that undoes this. */
 export function guardBy(
-  { guardedResources, guardedNodeEnv, caughtViolations }: ServiceRules,
-  { allow = [], onUse = () => undefined, onCaught, runner }: GuardOptions,
+  { guardedResources, guardedNodeEnv, reportedNodeEnv, caughtViolations }: ServiceRules,
+  { allow = [], onUse = () => undefined, onOtherNodeEnv, onCaught, runner }: GuardOptions,
 ): () => void {
-  const resources = setResourcePolicy({ allow, onUse: guardedResources ? refuseUse : onUse, guardedNodeEnv });
+  const resources = setResourcePolicy({
+    allow,
+    onUse: guardedResources ? refuseUse : onUse,
+    guardedNodeEnv,
+    onOtherNodeEnv: reportedNodeEnv ? onOtherNodeEnv : undefined,
+  });
   const violations = setViolationPolicy({
     isStrict: caughtViolations,
     onCaught,

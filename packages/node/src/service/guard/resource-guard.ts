@@ -12,7 +12,7 @@ import v8 from "node:v8";
 import workerThreads from "node:worker_threads";
 import type { Callee } from "@destiny/core/service/function-guard";
 import type { Resource } from "@destiny/core/service/resources";
-import { currentScope } from "../built-ins/command-scope.ts";
+import { currentScope, inScope } from "../built-ins/command-scope.ts";
 import { isCalledFrom, OWN_FILE } from "./call-sites.ts";
 import { violation, withoutNoting } from "./violations.ts";
 
@@ -23,6 +23,8 @@ export interface ResourcePolicy {
   readonly onUse: (resource: Resource, name: string) => void;
   /** Whether the service has the rule of this name. */
   readonly guardedNodeEnv?: boolean;
+  /** Is told the machine's `NODE_ENV` when the program's own files get "production" in its place. */
+  readonly onOtherNodeEnv?: ((value: string | undefined) => void) | undefined;
 }
 
 type Assign = (owner: object, name: string, value: unknown) => void;
@@ -171,6 +173,13 @@ function isHarmless(name: string, first: unknown): boolean {
 export function fixedNodeEnv(trap: Callee): string | undefined {
   if (!isRestricted("environment") || policy.onUse !== refuseUse) return undefined;
   if (policy.guardedNodeEnv === true && isCalledFrom(OWN_FILE, trap)) checkVariable("NODE_ENV", trap);
+  const { onOtherNodeEnv } = policy;
+  if (onOtherNodeEnv !== undefined && isCalledFrom(OWN_FILE, trap)) {
+    inScope("replica", () => {
+      const value = process.env["NODE_ENV"];
+      if (value !== "production") onOtherNodeEnv(value);
+    });
+  }
   // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
   return "production";
 }

@@ -82,7 +82,7 @@ export class RealmService implements Service {
   }
 
   #run<Result>(role: Role, run: () => Result): Result {
-    this.#evaluations[role] ??= this.#evaluate();
+    this.#evaluations[role] ??= this.evaluate();
     const evaluation = this.#evaluations[role];
     evaluation.enter();
     if (evaluation !== this.#used) this.#versionIn(evaluation).lendFunctions?.(this.#inner);
@@ -94,12 +94,13 @@ export class RealmService implements Service {
     }
   }
 
-  #evaluate(): Evaluation {
+  /** New modules, as they are after a checkpoint. */
+  evaluate(): Evaluation {
     try {
       const evaluation = this.#version.program.evaluate(this.#version.rules);
       if (!this.#repeatsInitial || this.#repeatInitial(evaluation)) return evaluation;
       this.#founding = undefined;
-      return this.#evaluate();
+      return this.evaluate();
     } catch (error) {
       // Any other error would become the outcome of a command at this replica alone.
       throw new DamagedStateError(`the service's modules cannot be loaded again: ${describeError(error)}`);

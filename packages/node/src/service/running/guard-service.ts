@@ -10,6 +10,7 @@ import { inScope } from "../built-ins/command-scope.ts";
 import { noteRefusedChange } from "../built-ins/refused-changes.ts";
 import { type GuardOptions, guardBy } from "../guard/guard-rules.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
+import { nodeEnvWarner } from "../guard/other-node-env.ts";
 import { framesOf } from "../output/error-description.ts";
 import { BACKGROUND_STEP, observed } from "../output/function-observer.ts";
 import { surviveLateErrors } from "../output/late-errors.ts";
@@ -42,7 +43,8 @@ export function guardService(
   const isGuarded = useFeatureLevel({ featureLevel, serviceLevel }, named);
   if (isInRealm !== true) shareBuiltIns();
   const rules = rulesInForce({ featureLevel, serviceLevel }, named);
-  const twice = { allow, ...listeners, runner: SECOND_RUN };
+  const onOtherNodeEnv = nodeEnvWarner((message) => log("warn", message, {}));
+  const twice = { allow, onOtherNodeEnv, ...listeners, runner: SECOND_RUN };
   // Outside the realm, the caches of modules differ between replicas under all rules.
   guardBy(rules, rules.noGuesses && isInRealm === true ? { ...twice, runner: undefined } : twice);
   const scope = isGuarded ? "guarded service" : "unguarded service";
