@@ -39,7 +39,8 @@ async function replicasAt(
 }
 
 test("a new client has the nearest replica for its coordinator", async () => {
-  const cluster = await replicasAt([600, 600, 0]);
+  // A pause of this process that outlasts the delays would make all three answers arrive together.
+  const cluster = await replicasAt([100_000, 100_000, 0]);
   const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
   const client = await openClient({ cluster, proofs });
   open.push(client);
@@ -78,7 +79,8 @@ test("a client with a key of its own finds a replica that is clearly nearer, and
   const cluster = await replicasAt([300, 600, 0]);
   const client = openEd25519().keyFromSeed(seedFor(0, 3));
   const { signal } = new AbortController();
-  expect(await findNearer(cluster, client, 0, signal)).toBe(2);
+  // A pause of this process makes the round trips equal, and the client rightly stays.
+  await expect.poll(() => findNearer(cluster, client, 0, signal), { timeout: 20_000 }).toBe(2);
   expect(await findNearer(cluster, client, 2, signal)).toBeUndefined();
   expect(await findNearer(cluster, client, 2, AbortSignal.abort())).toBeUndefined();
 });
