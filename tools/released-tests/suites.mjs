@@ -26,7 +26,7 @@ export const COMPARED = new RegExp(
 
 /** Matches the other files that are taken from the release: its example programs, and the helpers and data of its tests. */
 export const SUPPORT =
-  /^(examples|tests\/support|tests\/recorded)\/(?!.*\.test\.ts$)|^tests\/package\.json$|\/test-certificates\.ts$/;
+  /^(examples|tests\/support|tests\/recorded)\/(?!.*\.test\.ts$)|^tests\/package\.json$|^benchmarks\/peers\/etcd-cluster\.ts$|\/test-certificates\.ts$/;
 
 /** Matches the test files that `tests/released/VERSION-tests.tar.xz` holds for CI. */
 export const RECORDED =
