@@ -94,7 +94,7 @@ test("both kinds of gateway demand the token, and give receipts also for refused
     const call = (key: string) => post(`${url}/receipts/call/add`, args, { "Idempotency-Key": key });
     const [accepted, refused] = [await call("one"), await call("two")];
     const verify = ({ body }: typeof accepted) => verifyReceipt(body, cluster.local.directory);
-    expect(await verify(await call("one"))).toEqual(await verify(accepted));
+    expect([await call("one"), await call("two")]).toEqual([accepted, refused]);
     const reused = await post(`${url}/receipts/call/add`, {}, { "Idempotency-Key": "one" });
     expect(reused.body).toMatchObject({ error: { code: "idempotency-key-reused" } });
     expect(await verify(accepted)).toMatchObject({ name: "add", args, outcome: { ok: true } });

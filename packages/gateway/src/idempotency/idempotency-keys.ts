@@ -4,6 +4,7 @@ import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { type Answer, errorAnswer } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
 import { type KeyOwner, noteOwner } from "./identities.ts";
+import { IssuedReceipts } from "./issued-receipts.ts";
 import { asRepeated, type Run } from "./keyed-commands.ts";
 import { readKeyedRequest } from "./keyed-request.ts";
 import { JournalKeys, type JournalLimits } from "./released/journal-keys.ts";
@@ -39,6 +40,7 @@ export class IdempotencyKeys {
   /** The journals of all owners, by path. From feature level 5 on they are only read. */
   readonly #journals: Map<string, JournalKeys>;
   readonly #ownJournal: JournalKeys;
+  readonly #receipts = new IssuedReceipts();
   #warnedAt = Number.NEGATIVE_INFINITY;
 
   /** `before` is what this process has used under its previous signing key. */
@@ -75,7 +77,8 @@ export class IdempotencyKeys {
     const options = { owner, former: this.#former, keepMillis, now, onFull: this.#onFull };
     const commands = new ReplicatedCommands(keyed, { ...options, hasPositions: rules().keyedPositions });
     try {
-      const answer = await run(commands);
+      const fresh = await run(commands);
+      const answer = commands.isForReceipt ? this.#receipts.firstOf(keyed, fresh) : fresh;
       return commands.isRepeat ? asRepeated(answer) : answer;
     } catch (error) {
       if (!(commands.isRepeat && error instanceof HttpError && error.status !== 504)) throw error;

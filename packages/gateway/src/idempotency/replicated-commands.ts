@@ -35,6 +35,8 @@ export interface ReplicatedOptions {
 export class ReplicatedCommands implements KeyedCommands {
   /** Whether the last outcome was that of an earlier request. */
   isRepeat = false;
+  /** Whether a command was submitted for a receipt. */
+  isForReceipt = false;
   readonly #request: KeyedRequest;
   readonly #options: ReplicatedOptions;
   #step = 0;
@@ -55,6 +57,7 @@ export class ReplicatedCommands implements KeyedCommands {
     if (this.#lastBody !== undefined && !sameBytes(body, this.#lastBody)) this.#step += 1;
     this.#lastBody = body;
     this.isRepeat = false;
+    this.isForReceipt = isForReceipt;
     const end = performance.now() + deadlineMillis;
     let [now, left] = [this.#options.now(), Math.ceil(deadlineMillis)];
     for (let attempt = 0; attempt < ATTEMPTS_MAX && left > 0; attempt += 1) {
