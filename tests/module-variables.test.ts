@@ -1,13 +1,15 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Random } from "@destiny/core/kernel/random";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { describeFirstProgram } from "@destiny/node/operator/local/describe-program";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, onTestFinished, test } from "vitest";
-import { FUNCTION_COUNT, rememberingService } from "./support/remembering-service.ts";
+import { destiny } from "./support/command.ts";
+import { cachingService, FUNCTION_COUNT, rememberingService } from "./support/remembering-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const PERIOD = 8;
@@ -64,5 +66,48 @@ test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
     await cluster.converged(6 * PERIOD);
     expect(await (await fetch(`${gatewayOf(2)}/metrics`)).text()).toMatch(/state_transfers_total\S* [1-9]/);
     expect(cluster.log(0)).not.toContain("outside its realm");
+  },
+);
+
+test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
+  "replicas agree on a program outside the realm that caches reads, in a raised or a new cluster: seed %i",
+  async (seed) => {
+    const random = new Random(seed);
+    const module = writeProgram(cachingService(seed));
+    const described = await describeFirstProgram(module, undefined, []);
+    expect(described.isOutsideRealm).toBe(true);
+    const isRaised = seed % 2 === 1;
+    // As if the program had got its port after the founding.
+    const isEdited = seed === 6;
+    const parameters = { checkpointPeriod: PERIOD, ...(isRaised && { featureLevel: 5 }) };
+    const cluster = await TestCluster.start({
+      replicas: 3,
+      parameters,
+      module,
+      ...described,
+      isOutsideRealm: !isEdited,
+    });
+    onTestFinished(() => cluster.close());
+    const { local } = cluster;
+    if (isRaised || isEdited)
+      expect(await destiny("upgrade", "--dir", dirname(local.replicaDirectory(0)))).toMatchObject({
+        code: 0,
+      });
+    const client = await cluster.client({ coordinator: 0 });
+    for (let zone = 0; zone < 2 * PERIOD; zone += 1) {
+      const url = `http://127.0.0.1:${local.genesis.replicas[random.below(3)]?.http?.port}/call/price?consistency=local`;
+      expect((await fetch(url, { method: "POST", body: String(zone) })).status).toBe(200);
+      for (const ordered of [zone, random.below(zone + 1)]) {
+        const { outcomes } = await client.submit(
+          encodeOperation(OperationKind.Command, encodeJson(["order", ordered])),
+        );
+        expect(outcomes).toMatchObject([{ ok: true }]);
+      }
+      if (zone !== PERIOD) continue;
+      await local.kill(2);
+      await local.startReplica(2);
+    }
+    await cluster.converged(4 * PERIOD);
+    expect(cluster.log(0)).toContain("outside its realm, so a result");
   },
 );

@@ -58,3 +58,43 @@ export function rememberingService(random: Random, hasCollections: boolean): Rec
       });`,
   };
 }
+
+/** What keeps a program outside the realm: code at the top level, members of the definition, or the last line. */
+const EFFECTS: readonly { top?: string; members?: string; end?: string }[] = [
+  { top: 'import http from "node:http"; http.createServer().listen(0, "127.0.0.1").unref();' },
+  {
+    top: "setInterval(() => cache.clear(), 700).unref();",
+    end: 'await import("node:os"); await serve(service);',
+  },
+  { top: "BigInt.prototype.toJSON = function () { return String(this); };" },
+  { members: 'allow: ["files"], rules: "0.6",' },
+  { end: "await serve(service.create());" },
+];
+
+/** A service outside the realm whose cache saves more work than an identity has in one round. No result depends on the cache. */
+export function cachingService(seed: number): Record<string, string> {
+  const {
+    top = "",
+    members = "",
+    end = "export default service;",
+  } = EFFECTS[(seed - 1) % EFFECTS.length] ?? {};
+  return {
+    "service.mjs": `import { collection, defineService, serve } from "destiny";
+      const cache = new Map();
+      ${top}
+      function price({ tariffs }, zone) {
+        if (!cache.has(zone)) cache.set(zone, [...tariffs.entries()].length + zone);
+        return cache.get(zone);
+      }
+      const service = defineService({
+        name: "caching", ${members}
+        collections: { tariffs: collection(), orders: collection() },
+        initial({ tariffs }) {
+          for (let item = 0; item < 100; item++) tariffs.set(String(item), "t".repeat(10_000));
+        },
+        commands: { order: (state, zone) => void state.orders.set(String(state.orders.size), price(state, zone)) },
+        queries: { price },
+      });
+      ${end}`,
+  };
+}

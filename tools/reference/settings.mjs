@@ -93,6 +93,7 @@ function defaultOf(value, format) {
 function allowedBy(schema, format) {
   if (schema.const !== undefined) return code(schema.const);
   if (schema.enum !== undefined) return schema.enum.map(code).join(", ");
+  if (schema.type === "boolean") return "`true`, `false`";
   if (schema.type === "integer") return `${format(schema.minimum)} to ${format(schema.maximum)}`;
   if (schema.type === "array") return `a list of up to ${count(schema.maxItems)}`;
   return schema.type === "string" ? "text" : "see below";

@@ -143,6 +143,11 @@ export interface Parameters {
    */
   readonly serviceLevel?: number | undefined;
   /**
+   * Whether accesses to collections count as no work. Founding and upgrades set it for a version that runs
+   * outside its realm, where a cache lets each replica skip other accesses.
+   */
+  readonly uncountedCollections?: boolean | undefined;
+  /**
    * How clients are answered: by one reply with a proof, or by f + 1 equal replies. New clusters get
    * `proven`. If absent, clients are answered as in the protocol's paper.
    */

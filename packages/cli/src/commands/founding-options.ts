@@ -4,7 +4,7 @@ import { readFoundingFile } from "@destiny/node/genesis/founding-data";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readClientsFile, readNamedClients } from "@destiny/node/operator/init/clients-file";
 import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
-import { describeProgram } from "@destiny/node/operator/local/describe-program";
+import { describeFirstProgram } from "@destiny/node/operator/local/describe-program";
 import { Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
@@ -63,15 +63,15 @@ export function clientsPlan({
  */
 export async function foundingPlan(
   options: FoundingOptions,
-): Promise<Pick<ClusterPlan, "service" | "founding" | "admission" | "clientNames">> {
+): Promise<Pick<ClusterPlan, "service" | "isOutsideRealm" | "founding" | "admission" | "clientNames">> {
   const { program, with: file } = options;
   if (file !== undefined && program === undefined) {
     throw new UsageError("--with passes data to a service of your own: name the service with --program FILE");
   }
   const founding = file === undefined ? undefined : readFoundingFile(file);
   const clients = clientsPlan(options);
-  const service = program === undefined ? undefined : await describeProgram(program, founding);
-  return { service, founding, ...clients };
+  const described = program === undefined ? undefined : await describeFirstProgram(program, founding);
+  return { ...described, founding, ...clients };
 }
 
 /** Throws if the options ask for other founding data or other clients than an existing cluster has. */

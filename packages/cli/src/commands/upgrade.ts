@@ -1,7 +1,7 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
 import { parametersOf } from "@destiny/node/genesis/genesis";
-import { reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
+import { isReportedOutside, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
 import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
@@ -40,12 +40,16 @@ export function upgradeCommand(): Command {
   return withDraftOptions(command)
     .addHelpText("after", EXAMPLES)
     .action((options: UpgradeOptions) =>
-      runChange(options, async (survey) => ({
-        type: "upgrade",
-        service: await serviceOf(survey, options),
-        ...digestsOf(survey, options),
-        featureLevel: options.features,
-      })),
+      runChange(options, async (survey) => {
+        const service = await serviceOf(survey, options);
+        return {
+          type: "upgrade",
+          service,
+          ...digestsOf(survey, options),
+          featureLevel: options.features,
+          isOutsideRealm: isReportedOutside(survey, service?.version),
+        };
+      }),
     );
 }
 

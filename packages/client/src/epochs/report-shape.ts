@@ -48,6 +48,7 @@ const report = objectOf({
   services: listOf(objectOf({ name: sentence, version: sentence })),
   programDigest: optionalDigest,
   loadedDigest: optionalDigest,
+  outsideRealm: (value) => (value === undefined ? value : listOf(sentence)(value)),
   signers: listOf(
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),

@@ -4,6 +4,8 @@
  */
 export interface WorkMeter {
   units: number;
+  /** The parameter `uncountedCollections`. */
+  readonly skipsCollections?: boolean;
 }
 
 /**

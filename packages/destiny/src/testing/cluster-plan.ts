@@ -7,7 +7,7 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
 import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
-import { describeProgram } from "@destiny/node/operator/local/describe-program";
+import { describeFirstProgram } from "@destiny/node/operator/local/describe-program";
 import { DestinyError } from "../errors.ts";
 import type { ClusterOptions } from "./cluster-types.ts";
 import { testId, testNames } from "./test-keys.ts";
@@ -47,7 +47,7 @@ export async function planOf(options: ClusterOptions): Promise<Omit<ClusterPlan,
 
 async function serviceOf(
   options: ClusterOptions,
-): Promise<Pick<ClusterPlan, "service" | "program" | "founding">> {
+): Promise<Pick<ClusterPlan, "service" | "program" | "isOutsideRealm" | "founding">> {
   if (options.program === undefined) {
     if (options.with === undefined) return { service: KEY_VALUE };
     throw mistake("the option with passes data to a service of your own: name its file as program");
@@ -62,7 +62,7 @@ async function serviceOf(
     founding = JSON.parse(JSON.stringify(options.with)) as Json;
   }
   // Like the replicas, that process does not get the test runner's options of Node.
-  return { program, founding, service: await describeProgram(program, founding, []) };
+  return { program, founding, ...(await describeFirstProgram(program, founding, [])) };
 }
 
 async function protocolOf(given: string | URL): Promise<string> {

@@ -7,3 +7,6 @@ export const FOUNDING_ON_STDIN = "founding-on-stdin";
  * cluster.
  */
 export const CONTINUES_STATE = "continues-state";
+
+/** The message that precedes the id of a service which runs outside its realm. */
+export const OUTSIDE_REALM = "outside the realm";

@@ -13,13 +13,14 @@ import { checkAndRecordService } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import type { ProgramCode } from "../service/approval/approved-code.ts";
-import { inspectProgram } from "../service/approval/program-files.ts";
+import { inspectProgram, modulesOf } from "../service/approval/program-files.ts";
 import { EditedPrograms, type EditQuestion } from "../service/edits/edited-programs.ts";
 import { checkNoOpenEdit } from "../service/edits/edits-file.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
+import { noteModules, whyOutside } from "../service/realm/placement.ts";
 import { hardenWhenShared, shareBuiltIns, useFeatureLevel } from "../service/running/guard-process.ts";
 import { guardService } from "../service/running/guard-service.ts";
-import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "./describe-flags.ts";
+import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN, OUTSIDE_REALM } from "./describe-flags.ts";
 import { endProcess } from "./end-process.ts";
 import { tellParent } from "./parent-channel.ts";
 import { restartWith } from "./restart.ts";
@@ -166,12 +167,16 @@ async function inspect(file: string, program: Program): Promise<ProgramCode | un
  * founding data throws a `ConfigurationError`.
  */
 async function sendServiceId(program: Program): Promise<never> {
+  const continues = process.argv.includes(`--${CONTINUES_STATE}`);
+  if (!continues && program !== STORE_PROGRAM) {
+    noteModules(program, modulesOf(present(process.argv[1], "the program's file")));
+    if (whyOutside(program) !== undefined) process.send?.(OUTSIDE_REALM);
+  }
   hardenWhenShared();
   if (program !== STORE_PROGRAM) shareBuiltIns();
   const service = newestOf(program);
   const isGiven = process.argv.includes(`--${FOUNDING_ON_STDIN}`);
   const founding = isGiven ? ((await json(process.stdin)) as Json) : undefined;
-  const continues = process.argv.includes(`--${CONTINUES_STATE}`);
   guardService(service, { featureLevel: NEWEST_FEATURE_LEVEL, founding, continues }, () => undefined);
   return new Promise(() => {
     const end = (): never => process.exit(0);

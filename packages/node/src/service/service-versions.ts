@@ -32,7 +32,7 @@ import { RealmService } from "./realm/realm-service.ts";
 import { ResourceUses } from "./released/resource-uses.ts";
 import { guardForGenesis } from "./running/guard-service.ts";
 import { lastingState } from "./running/lasting-state.ts";
-import { createPlaced, evaluatedAnew, flawOfPlace } from "./running/placed-service.ts";
+import { createPlaced, evaluatedAnew, flawOfPlace, versionsOutside } from "./running/placed-service.ts";
 import { CallUpgrade } from "./upgrades/call-upgrade.ts";
 import { DataCheck, needsFitData, type TriedChange } from "./upgrades/data-check.ts";
 
@@ -63,6 +63,7 @@ interface OpenEpoch {
   readonly genesis: Genesis;
   /** The index of the service's version among the program's versions. */
   readonly place: number;
+  readonly version: Program;
   readonly convertible: Convertible;
   readonly service: Service;
   /** The service's own state, without the replica's wrappers. */
@@ -125,6 +126,12 @@ export class ServiceVersions {
     return { programDigest: code?.sourceDigest, loadedDigest: loaded instanceof Error ? undefined : loaded };
   }
 
+  /** As `MachineReport.outsideRealm`. */
+  get outsideRealm(): string[] {
+    const open = this.#runningEpoch;
+    return open ? versionsOutside([open.version, ...this.#line.slice(open.place + 1)], open.genesis) : [];
+  }
+
   /** Why the last conversion in this epoch has failed; null if none has. */
   get failure(): string | null {
     return this.#conversionFailure;
@@ -142,7 +149,8 @@ export class ServiceVersions {
     const place = this.#versionIndexOf(genesis);
     if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
     const line = this.#line.slice(place);
-    const made = createPlaced(this.#approved?.open(genesis) ?? line[0] ?? this.#program, genesis, log);
+    const version = this.#approved?.open(genesis) ?? line[0] ?? this.#program;
+    const made = createPlaced(version, genesis, log);
     applyAccessRules(made, genesis);
     const convertible = new Convertible(
       this.#sharedState ? withState(made, this.#sharedState) : made,
@@ -165,7 +173,7 @@ export class ServiceVersions {
       const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
       service = this.#indexes?.wrap(service, mayRefuse) ?? service;
     }
-    this.#runningEpoch = { genesis, place, convertible, service, state: made.state, uses };
+    this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses };
     this.#conversionFailure = null;
     this.#lastTrial = null;
     this.dataCheck.end();

@@ -155,7 +155,8 @@ export class CollectionsState<State> implements HeldState<State> {
       this.#storage.catalog.load();
       this.#catalogGeneration = generation;
     }
-    this.#storage.changes.work = invocation?.work ?? { units: 0 };
+    const work = invocation?.work;
+    this.#storage.changes.work = work === undefined || work.skipsCollections ? { units: 0 } : work;
   }
 
   #view(): StateView {

@@ -5,7 +5,7 @@ import { describeDifference } from "./difference.ts";
 import { draftNext } from "./draft.ts";
 import { checkProposal, checkReachable, propose, proposeCancellation } from "./plan.ts";
 import { digestOfProposal } from "./proposal.ts";
-import { reportedProgramOf } from "./reported-program.ts";
+import { isReportedOutside, reportedProgramOf } from "./reported-program.ts";
 import { seatsOf } from "./seats.ts";
 import { withUsableStandbyKeys } from "./standby-keys.ts";
 import { upgraded } from "./upgraded.ts";
@@ -85,4 +85,19 @@ test("at feature level 3 an upgrade names no digest and says so, unless it raise
   expect(plain).not.toHaveProperty("programDigest");
   expect(describeDifference(old, { ...proposal, next: plain }).join()).toContain("names no digest");
   expect(upgraded(old, { service: second, programDigest: A, featureLevel: 4 }).programDigest).toBe(A);
+});
+
+test("one member neither ends nor resumes the counting of collections", () => {
+  const uncounted = upgraded(current, { isOutsideRealm: true });
+  const after = (from: typeof current, reports: string[][], service?: typeof second) => {
+    const programs = reports.map((outsideRealm) => ({ services: [second], outsideRealm }));
+    const isOutsideRealm = isReportedOutside({ current: from, programs }, service?.version);
+    return upgraded(from, { service, isOutsideRealm }).parameters.uncountedCollections;
+  };
+  expect(after(current, [["1"], [], []])).toBeUndefined();
+  expect(after(current, [["1"], ["1"]])).toBe(true);
+  expect(after(uncounted, [["1"], [], []])).toBe(true);
+  expect(after(uncounted, [[], []])).toBe(true);
+  expect(after(uncounted, [[], [], []])).toBeUndefined();
+  expect(after(uncounted, [["1", "2"], ["1"]], second)).toBeUndefined();
 });

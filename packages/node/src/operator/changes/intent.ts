@@ -38,6 +38,8 @@ export type Intent =
        */
       readonly sourceDigest?: string | undefined;
       readonly featureLevel?: number | undefined;
+      /** Whether the replicas run this version outside its realm. If absent, as for the present version. */
+      readonly isOutsideRealm?: boolean | undefined;
     };
 
 /** The addresses of a replica or of a card, without its other fields. */

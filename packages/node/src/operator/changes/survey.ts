@@ -52,7 +52,10 @@ export interface Survey extends Basis {
   /** The addresses of epoch 0 that differ among the files. */
   readonly addressConflicts?: readonly AddressConflict[];
   /** The programs of the members that answer. */
-  readonly programs?: readonly Pick<MachineReport, "services" | "programDigest" | "loadedDigest">[];
+  readonly programs?: readonly Pick<
+    MachineReport,
+    "services" | "programDigest" | "loadedDigest" | "outsideRealm"
+  >[];
 }
 
 /**

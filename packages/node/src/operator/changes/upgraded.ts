@@ -4,15 +4,14 @@ import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { ServiceId } from "@destiny/core/service/service";
 import { isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-
-/** The lowest feature level that a later epoch can have. */
-const EPOCHS_LEVEL = 3;
+import { EPOCHS_LEVEL, keptServiceLevel } from "../../genesis/service-level.ts";
 
 interface Upgrade {
   readonly service?: ServiceId | undefined;
   readonly programDigest?: string | undefined;
   readonly sourceDigest?: string | undefined;
   readonly featureLevel?: number | undefined;
+  readonly isOutsideRealm?: boolean | undefined;
 }
 
 /**
@@ -30,7 +29,8 @@ export function needsUpgrade(genesis: Genesis): boolean {
  */
 export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
   const { service } = wanted;
-  const { serviceLevel: _level, ...before } = parametersOf(current);
+  const { serviceLevel: _level, uncountedCollections, ...before } = parametersOf(current);
+  const { isOutsideRealm = uncountedCollections } = wanted;
   const lowest = Math.max(before.featureLevel, EPOCHS_LEVEL);
   const { featureLevel = service === undefined ? NEWEST_FEATURE_LEVEL : lowest } = wanted;
   if (featureLevel > NEWEST_FEATURE_LEVEL) {
@@ -57,6 +57,7 @@ export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
     parameters: {
       ...before,
       ...keptRules(current, wanted, featureLevel),
+      ...(isOutsideRealm && rulesOf({ featureLevel }).serviceRealm && { uncountedCollections: true }),
       featureLevel,
       treeFrom: 0,
       replies: before.replies ?? "proven",
@@ -71,10 +72,7 @@ function keptRules(current: Genesis, { service }: Upgrade, featureLevel: number)
   const stays = running === undefined || isSameService(running, service ?? running);
   if (!stays || isSameService(running ?? null, KEY_VALUE) || !rulesOf({ featureLevel }).versionRules)
     return {};
-  const before = parametersOf(current);
-  const serviceLevel = rulesOf(before).versionRules
-    ? before.serviceLevel
-    : Math.max(before.featureLevel, EPOCHS_LEVEL);
+  const serviceLevel = keptServiceLevel(current);
   return serviceLevel === undefined ? {} : { serviceLevel };
 }
 

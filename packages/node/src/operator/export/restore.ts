@@ -172,7 +172,14 @@ function excludedAfter({ admission, replicas }: Genesis): string[] | undefined {
 export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
   const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance, serviceLevel } =
     parametersOf(old);
-  const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance, serviceLevel });
+  const { uncountedCollections } = old.parameters;
+  const optional = Object.entries({
+    eventsKept,
+    eventBytesKept,
+    clockTolerance,
+    serviceLevel,
+    uncountedCollections,
+  });
   return {
     ...{ pipeline, clientsMax, treeFrom: 0, featureLevel: isStore ? NEWEST_FEATURE_LEVEL : featureLevel },
     ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),

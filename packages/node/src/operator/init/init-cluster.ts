@@ -61,6 +61,8 @@ export interface ClusterPlan {
    * store.
    */
   readonly program?: string | undefined;
+  /** Whether `program` runs outside its realm, as `describeFirstProgram` tells. */
+  readonly isOutsideRealm?: boolean | undefined;
   /** Whether the genesis names the digest of `program`, so that no replica starts with other code. */
   readonly pinProgram?: boolean | undefined;
   /** The value that the service's function `initial` gets. The genesis holds this value. */
@@ -118,6 +120,7 @@ export type ClusterTerms = Pick<
   | "name"
   | "service"
   | "program"
+  | "isOutsideRealm"
   | "pinProgram"
   | "founding"
   | "admission"
@@ -168,7 +171,7 @@ async function dealKeysAndAddresses(
   log: (line: string) => void,
 ): Promise<DealtKeysAndAddresses> {
   const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
-  const parameters = newParameters(protocol, n, plan.parameters);
+  const parameters = newParameters(protocol, n, plan.parameters, plan.isOutsideRealm);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
   const addresses = await planAddresses({
     hosts,
@@ -208,11 +211,18 @@ async function dealKeysAndAddresses(
  * The parameters of a new cluster: the defaults for its size, and the chosen ones. Throws
  * `ConfigurationError` if these do not go together.
  */
-export function newParameters(protocol: string, n: number, chosen?: Partial<Parameters>): Parameters {
+export function newParameters(
+  protocol: string,
+  n: number,
+  chosen?: Partial<Parameters>,
+  isOutsideRealm = false,
+): Parameters {
   const parameters = withReplies(newClusterParameters(n, chosen));
   faultsOf(protocol, n, parameters.slowReplicas);
   checkParametersFit(parameters);
-  return parameters;
+  return isOutsideRealm && rulesOf(parameters).serviceRealm
+    ? { uncountedCollections: true, ...parameters }
+    : parameters;
 }
 
 /**

@@ -5,7 +5,12 @@ import { text } from "node:stream/consumers";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
-import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../../process/describe-flags.ts";
+import {
+  CONTINUES_STATE,
+  DESCRIBE_SERVICE,
+  FOUNDING_ON_STDIN,
+  OUTSIDE_REALM,
+} from "../../process/describe-flags.ts";
 import { entryPath } from "../../process/launch.ts";
 import { reportText } from "../../service/output/service-report.ts";
 import { formatReport } from "./service-reports.ts";
@@ -15,7 +20,25 @@ import { formatReport } from "./service-reports.ts";
  * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}, also if the service
  * cannot begin with the founding data. The child gets `execArgv`, or else this process's options of Node.
  */
-export function describeProgram(file: string, founding?: Json, execArgv?: string[]): Promise<ServiceId> {
+export async function describeProgram(
+  file: string,
+  founding?: Json,
+  execArgv?: string[],
+): Promise<ServiceId> {
+  return (await describeFirstProgram(file, founding, execArgv)).service;
+}
+
+interface DescribedProgram {
+  readonly service: ServiceId;
+  readonly isOutsideRealm: boolean;
+}
+
+/** Like {@link describeProgram}, with all that the plan of a new cluster takes from the program. */
+export function describeFirstProgram(
+  file: string,
+  founding?: Json,
+  execArgv?: string[],
+): Promise<DescribedProgram> {
   return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding, execArgv);
 }
 
@@ -23,8 +46,8 @@ export function describeProgram(file: string, founding?: Json, execArgv?: string
  * Like {@link describeProgram}, for a cluster that has data already. The founding data is not checked,
  * because only the service's first version must accept it.
  */
-export function describeLaterProgram(file: string): Promise<ServiceId> {
-  return askProgram(file, [`--${CONTINUES_STATE}`]);
+export async function describeLaterProgram(file: string): Promise<ServiceId> {
+  return (await askProgram(file, [`--${CONTINUES_STATE}`])).service;
 }
 
 async function askProgram(
@@ -32,7 +55,7 @@ async function askProgram(
   flags: readonly string[],
   founding?: Json,
   execArgv?: string[],
-): Promise<ServiceId> {
+): Promise<DescribedProgram> {
   const path = resolve(file);
   const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags], {
     stdio: [founding === undefined ? "ignore" : "pipe", "pipe", "pipe", "ipc"],
@@ -42,15 +65,17 @@ async function askProgram(
   // reason on its standard error.
   child.stdin?.on("error", () => undefined).end(JSON.stringify(founding));
   let reportedId: ServiceId | null = null;
-  child.on("message", (message: ServiceId | null) => {
-    reportedId = message;
+  let isOutsideRealm = false;
+  child.on("message", (message: ServiceId | typeof OUTSIDE_REALM | null) => {
+    if (message === OUTSIDE_REALM) isOutsideRealm = true;
+    else reportedId = message;
   });
   const [output, errorOutput, [code]] = await Promise.all([
     child.stdout === null ? "" : text(child.stdout),
     child.stderr === null ? "" : text(child.stderr),
     once(child, "exit"),
   ]);
-  if (reportedId !== null) return reportedId;
+  if (reportedId !== null) return { service: reportedId, isOutsideRealm };
   if (code === 0) {
     throw new ConfigurationError(
       `the service of ${path} does not say what it is: make it with defineService, or give it an id`,

@@ -45,11 +45,14 @@ class ProgramTraces {
     if (this.#run() instanceof Error) throw this.#run();
   };
 
-  readonly modules: ModuleSource = () => {
-    const listed = this.listed();
-    if (listed instanceof Error) throw listed;
-    return listed.modules;
-  };
+  readonly modules: ModuleSource = Object.assign(
+    () => {
+      const listed = this.listed();
+      if (listed instanceof Error) throw listed;
+      return listed.modules;
+    },
+    { needsRun: () => this.#trace === undefined && this.#readIfComplete() === undefined },
+  );
 
   /** Runs the program in a child process, once. */
   #run(): Trace {

@@ -1,7 +1,7 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins as in the released versions.
 
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
-import { rulesInForce, type ServiceRules } from "@destiny/core/service/service-rules";
+import { rulesInForce, type ServiceLevels, type ServiceRules } from "@destiny/core/service/service-rules";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, isSameService, type Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
@@ -11,7 +11,11 @@ import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
 import type { RealmVersion } from "./realm-service.ts";
 
 /** Gives the same list at each call. Throws if the modules are not known. */
-export type ModuleSource = () => readonly ProgramModule[];
+export interface ModuleSource {
+  (): readonly ProgramModule[];
+  /** Whether the next call would run the program in another process. */
+  readonly needsRun?: () => boolean;
+}
 
 interface Compiled {
   readonly program: RealmProgram;
@@ -34,14 +38,37 @@ export function noteModules(program: Program, source: ModuleSource): void {
  */
 export function inRealm(version: ServiceVersion, epoch: Genesis): RealmVersion | string | undefined {
   const source = sources.get(version);
-  return source && rulesOf(parametersOf(epoch)).serviceRealm ? place(source, version, epoch) : undefined;
+  return source && rulesOf(parametersOf(epoch)).serviceRealm
+    ? place(source, version, parametersOf(epoch))
+    : undefined;
+}
+
+/**
+ * Why a result of `defineService`, or its instance, runs outside the realm on this machine at the newest feature
+ * level. The answer may differ between machines, so execution must not depend on it.
+ */
+export function whyOutside(version: Program, serviceLevel?: number): string | undefined {
+  if (isInstance(version))
+    return (
+      version.state.view && "the program gives an instance: pass the definition itself, without create()"
+    );
+  const source = sources.get(version);
+  const placed = source && place(source, version, { featureLevel: NEWEST_FEATURE_LEVEL, serviceLevel });
+  return typeof placed === "string" ? placed : undefined;
+}
+
+/** As {@link whyOutside} for a replica that serves, and so cannot wait for a run of the program. True if only such a run would tell. */
+export function mayRunOutside(version: Program, serviceLevel?: number): boolean {
+  if (!isInstance(version) && sources.get(version)?.needsRun?.()) return true;
+  return whyOutside(version, serviceLevel) !== undefined;
 }
 
 /** Whether all versions of a program run in the realm, so that the process needs no guard. */
 export function fitsRealm(source: ModuleSource, epoch: Genesis): boolean {
   const found = rulesOf(parametersOf(epoch)).serviceRealm ? compile(source) : "";
   return (
-    typeof found !== "string" && found.line.every((each) => typeof place(source, each, epoch) !== "string")
+    typeof found !== "string" &&
+    found.line.every((each) => typeof place(source, each, parametersOf(epoch)) !== "string")
   );
 }
 
@@ -58,13 +85,18 @@ export function placeTested(source: ModuleSource, version: ServiceVersion): Real
 }
 
 /** The rules of a version in an epoch, or in a new cluster. */
-function rulesFor({ rules }: ServiceVersion, epoch: Genesis | undefined): ServiceRules {
-  return rulesInForce(epoch ? parametersOf(epoch) : { featureLevel: NEWEST_FEATURE_LEVEL }, rules);
+function rulesFor(
+  { rules }: ServiceVersion,
+  levels: ServiceLevels = { featureLevel: NEWEST_FEATURE_LEVEL },
+): ServiceRules {
+  return rulesInForce(levels, rules);
 }
 
 /** Whether a version's rules forbid it to run outside the realm. */
 export function needsRealm(version: ServiceVersion, epoch?: Genesis): boolean {
-  return rulesFor(version, epoch).strictLoading && lastingResourceOf(version) === undefined;
+  return (
+    rulesFor(version, epoch && parametersOf(epoch)).strictLoading && lastingResourceOf(version) === undefined
+  );
 }
 
 /** Each evaluation would leave its files, processes or sockets open. */
@@ -72,7 +104,7 @@ function lastingResourceOf({ allow }: ServiceVersion): string | undefined {
   return allow?.find((resource) => resource !== "environment");
 }
 
-function place(source: ModuleSource, version: ServiceVersion, epoch?: Genesis): RealmVersion | string {
+function place(source: ModuleSource, version: ServiceVersion, levels?: ServiceLevels): RealmVersion | string {
   const allowed = lastingResourceOf(version);
   if (allowed !== undefined) return `its definition allows ${allowed}`;
   const found = compile(source);
@@ -80,7 +112,7 @@ function place(source: ModuleSource, version: ServiceVersion, epoch?: Genesis): 
   const place = found.line.findIndex((each) => isSameService(each, version));
   if (place < 0) return "it defines other versions each time that it loads";
   const { program } = found;
-  const { guardedResources, strictLoading } = rulesFor(version, epoch);
+  const { guardedResources, strictLoading } = rulesFor(version, levels);
   if (!guardedResources && program.hasMachineModule)
     return "it imports a module of Node that reaches the machine, which its rules let commands use";
   if (!strictLoading) return { program, place, rules: LENIENT };

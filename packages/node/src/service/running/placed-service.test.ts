@@ -1,12 +1,12 @@
 import { defineService } from "@destiny/core/service/define-service";
 import type { Service } from "@destiny/core/service/service";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { removeDeterminismGuard } from "../guard/determinism-guard.ts";
 import { noteModules } from "../realm/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
 import { ServiceVersions } from "../service-versions.ts";
-import { createPlaced } from "./placed-service.ts";
+import { createPlaced, versionsOutside } from "./placed-service.ts";
 
 afterAll(removeDeterminismGuard);
 
@@ -47,4 +47,22 @@ test.each([
   const refusal = `cannot run under the rules "0.6", because a module uses ${cause} while it loads`;
   expect(versions.readiness(epochWith())).toContain(refusal);
   expect(() => versions.open(epochWith())).toThrow(refusal);
+});
+
+test("a definition that is given as an instance gets a warning", () => {
+  const warn = vi.fn();
+  createPlaced(versionOf("", { rules: "0.6" }).create(), epochWith(), warn);
+  expect(warn).toHaveBeenCalledWith("warn", expect.stringMatching(/outside its realm.*destiny upgrade/), {
+    why: expect.stringContaining("without create()"),
+  });
+});
+
+test("a replica foresees the place under the rules that a raise keeps, and runs no program for that", () => {
+  const version = versionOf(FILES, {});
+  const outsideAfter = (featureLevel: number) =>
+    versionsOutside([version], { parameters: { featureLevel } } as Genesis);
+  expect([4, 5].map(outsideAfter)).toEqual([["1"], []]);
+  const run = vi.fn();
+  noteModules(version, Object.assign(run, { needsRun: () => true }));
+  expect([outsideAfter(5), run.mock.calls]).toEqual([["1"], []]);
 });

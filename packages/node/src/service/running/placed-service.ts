@@ -1,13 +1,15 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { keptServiceLevel } from "../../genesis/service-level.ts";
 import type { HostLog } from "../../observability/host-log.ts";
-import { inRealm, needsRealm } from "../realm/placement.ts";
+import { inRealm, mayRunOutside, needsRealm, whyOutside } from "../realm/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
 import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
 
@@ -19,12 +21,26 @@ export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Se
   if (flaw !== null) throw new ConfigurationError(flaw);
   const placed = isInstance(version) ? undefined : inRealm(version, epoch);
   if (typeof placed === "object") return new RealmService(placed);
-  if (placed !== undefined)
-    log("warn", "the service runs outside its realm, so a module's variable can make replicas disagree", {
-      why: placed,
-    });
+  warnOfPlace(version, epoch, log);
   shareBuiltIns();
   return newestOf(version);
+}
+
+function warnOfPlace(version: Program, epoch: Genesis, log: HostLog): void {
+  const parameters = parametersOf(epoch);
+  const why = rulesOf(parameters).serviceRealm ? whyOutside(version, parameters.serviceLevel) : undefined;
+  if (why === undefined) return;
+  const risk = parameters.uncountedCollections
+    ? "a result that depends on a module's variable can make replicas disagree"
+    : "a module's variable can make replicas disagree: if most replicas log this, run destiny upgrade to make caches of collections safe";
+  log("warn", `the service runs outside its realm, so ${risk}`, { why });
+}
+
+/** Which of an epoch's version and the later ones would run outside the realm after an upgrade. */
+export function versionsOutside([running, ...later]: readonly Program[], epoch: Genesis): string[] {
+  const outside = later.filter((each) => mayRunOutside(each));
+  if (running && mayRunOutside(running, keptServiceLevel(epoch))) outside.push(running);
+  return outside.flatMap((each) => (isInstance(each) ? each.id : each)?.version ?? []);
 }
 
 /** Why a version whose rules need the realm cannot run there; null if it can, or need not. */

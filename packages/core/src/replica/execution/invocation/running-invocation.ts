@@ -1,5 +1,6 @@
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../../kernel/ids.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
+import type { Parameters } from "../../../parameters.ts";
 import { checkReaders, NO_READERS } from "../../../service/event-readers.ts";
 import {
   type Invocation,
@@ -62,8 +63,8 @@ export interface InvocationOptions {
   readonly schedule?: ScheduleSink | undefined;
   /** Absent below feature level 5. */
   readonly quota?: StateQuota | undefined;
-  /** The cluster's feature level; level 1 if absent. */
-  readonly parameters?: { readonly featureLevel?: number | undefined };
+  /** Feature level 1 if absent. */
+  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
 }
 
 const ID_PREFIX = encodeUtf8("destiny operation id");
@@ -77,7 +78,7 @@ const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
  * and computes ids and seeds only on demand.
  */
 export class RunningInvocation implements Invocation {
-  readonly work: WorkMeter = { units: 0 };
+  readonly work: WorkMeter;
   isBundled = false;
   readonly #options: InvocationOptions;
   readonly #eventsBytesMax: number;
@@ -93,6 +94,7 @@ export class RunningInvocation implements Invocation {
   constructor(options: InvocationOptions, eventsBytesMax: number = INVOCATION_LIMITS.eventsBytesMax) {
     this.#eventsBytesMax = eventsBytesMax;
     this.#options = options;
+    this.work = { units: 0, skipsCollections: options.parameters?.uncountedCollections === true };
   }
 
   get caller(): Digest {
