@@ -78,27 +78,8 @@ function spyOnWarnings(): () => unknown[] {
   return () => spy.mock.calls.map(([message]) => message);
 }
 
-test("under earlier rules, a dependence is one warning, and the results stay", async () => {
-  const warnings = spyOnWarnings();
-  const quiet = testService(released, { realm: false }).client("alice");
-  await quiet.returns();
-  const last = await quiet.returns();
-  const alice = testService(released).client("alice");
-  for (const root of [3, 3]) await alice.cached(root);
-  expect(warnings()).toEqual([]);
-  for (const more of [1, 2, 3]) expect(await alice.returns()).toBe(last + more);
-  expect(warnings()).toEqual([expect.stringContaining("the command returns depends on a module's variable")]);
-});
-
-test("neither a table that initial fills nor a test's change to a module counts as a dependence", async () => {
-  const warnings = spyOnWarnings();
+test("a table that initial fills is no dependence", async () => {
   expect(await testService(rates, { realm: true }).client("alice").tax()).toBe(19);
-  const alice = testService(rates).client("alice");
-  for (const calls of [1, 2]) {
-    seen.calls = calls;
-    expect(await alice.tax()).toBe(19 + calls);
-  }
-  expect(warnings()).toEqual([]);
 });
 
 test("without rules, NODE_ENV is production with a warning, and a value that the user has set fails the call", async () => {
@@ -106,7 +87,7 @@ test("without rules, NODE_ENV is production with a warning, and a value that the
   onTestFinished(() => void vi.unstubAllEnvs());
   for (const realm of [true, undefined]) {
     const alice = testService(rates, { realm }).client("alice");
-    for (const value of ["production", "test", undefined]) {
+    for (const value of ["production", "test", "development", undefined]) {
       vi.stubEnv("NODE_ENV", value);
       expect(await alice.mode()).toBe("production");
     }

@@ -9,7 +9,6 @@ import { fileOf } from "./service-file.ts";
 /** A trace costs a process, so all tests share its result. */
 const traces = new Map<string, ProgramModule[]>();
 const places = new WeakMap<ServiceVersion, RealmVersion | string>();
-const quietPlaces = new WeakMap<ServiceVersion, RealmVersion | string>();
 
 /**
  * The counterpart in the realm of a service that a test has imported; undefined if the test's own object is to run.
@@ -18,7 +17,7 @@ const quietPlaces = new WeakMap<ServiceVersion, RealmVersion | string>();
 export function placeForTest(version: ServiceVersion, realm: boolean | undefined): RealmVersion | undefined {
   // Tests of earlier rules may rely on spies and mocks, which do not reach the realm.
   if (!(realm ?? (needsRealm(version) && fileOf(version) !== undefined))) return undefined;
-  const place = places.get(version) ?? placeTested(() => modulesOf(version, "run"), version);
+  const place = places.get(version) ?? placeTested(() => modulesOf(version), version);
   places.set(version, place);
   if (typeof place !== "string") return place;
   throw new ConfigurationError(
@@ -27,18 +26,11 @@ export function placeForTest(version: ServiceVersion, realm: boolean | undefined
   );
 }
 
-/** As {@link placeForTest}, but runs none of the service's code outside the realm, and never throws. */
-export function placeQuietly(version: ServiceVersion): RealmVersion | undefined {
-  const place = quietPlaces.get(version) ?? placeTested(() => modulesOf(version, "read"), version);
-  quietPlaces.set(version, place);
-  return typeof place === "string" ? undefined : place;
-}
-
-function modulesOf(version: ServiceVersion, mode: "run" | "read"): ProgramModule[] {
+function modulesOf(version: ServiceVersion): ProgramModule[] {
   const file = fileOf(version);
   if (file === undefined)
     throw new Error("it is not defined at the top level of a module that the test imports");
-  const modules = traces.get(`${mode} ${file}`) ?? traceProgram(file, { mode });
-  traces.set(`${mode} ${file}`, modules);
+  const modules = traces.get(file) ?? traceProgram(file);
+  traces.set(file, modules);
   return modules;
 }

@@ -35,7 +35,7 @@ import { setFunctionObserver } from "@destiny/node/service/output/function-obser
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
 import { CallUpgrade } from "@destiny/node/service/upgrades/call-upgrade";
 import { DataCheck, needsFitData } from "@destiny/node/service/upgrades/data-check";
-import { onOtherNodeEnv } from "./test-warnings.ts";
+import { onOtherNodeEnv } from "./test-node-env.ts";
 import { TestedVersion } from "./tested-version.ts";
 import { unguardConsole } from "./unguarded-console.ts";
 

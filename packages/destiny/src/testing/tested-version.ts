@@ -2,23 +2,26 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
-import { type CheckedCall, DependenceCheck } from "@destiny/node/dependence/dependence-check";
+import {
+  type CheckedCall,
+  DEPENDENCE_ADVICE,
+  DependenceCheck,
+} from "@destiny/node/dependence/dependence-check";
 import { saveState } from "@destiny/node/dependence/saved-state";
 import { withDeterminismGuard } from "@destiny/node/service/guard/determinism-guard";
 import { functionNameOf } from "@destiny/node/service/output/function-name";
 import { RealmService } from "@destiny/node/service/realm/realm-service";
-import { DependenceWarning, describeDependence, type TestedCall } from "./dependence-warning.ts";
 import { placeForTest } from "./test-realm.ts";
 
 /** So many first calls of each function are checked, and then one in so many. */
 const CHECKED_CALLS = 50;
+const SHOWN_LENGTH_MAX = 200;
 
 /** One version of a service under test: in the realm, or as the test has imported it. */
 export class TestedVersion {
   readonly service: Service;
   readonly #imported: ServiceVersion;
   readonly #check: DependenceCheck | undefined;
-  readonly #warning: DependenceWarning | undefined;
   readonly #calls = new Map<string | null, number>();
   #readable: PagedState | undefined;
   #dependence: string | undefined;
@@ -30,8 +33,6 @@ export class TestedVersion {
     this.#imported = imported;
     this.service = inRealm ?? imported.create();
     this.#check = inRealm && new DependenceCheck(inRealm);
-    this.#warning =
-      inRealm || realm === false ? undefined : new DependenceWarning(imported, this.service.state);
   }
 
   /** This version and the earlier ones, for an upgrade. */
@@ -54,16 +55,20 @@ export class TestedVersion {
   }
 
   /** Runs a call, and notes for {@link refuseDependence} whether that call depends on a module's variable. */
-  run(call: TestedCall): Uint8Array {
-    if (this.#check === undefined) return this.#warning?.run(call) ?? call.run(call.invocation);
+  run(call: Omit<CheckedCall, "onDependence">): Uint8Array {
+    if (this.#check === undefined) return call.run(call.invocation);
     // All calls of a test are ordered, so the real run has seen every earlier call.
     this.#check.skip();
     const name = functionNameOf(call.body);
     const count = (this.#calls.get(name) ?? 0) + 1;
     this.#calls.set(name, count);
     if (count > CHECKED_CALLS && count % CHECKED_CALLS !== 0) return call.run(call.invocation);
-    const onDependence: CheckedCall["onDependence"] = (dependence) => {
-      this.#dependence = describeDependence(call, dependence);
+    const onDependence: CheckedCall["onDependence"] = ({ difference, results }) => {
+      const [used, fresh] = results.map((text) => text.slice(0, SHOWN_LENGTH_MAX));
+      this.#dependence =
+        `the ${call.method === "apply" ? "command" : "query"} ${name} depends on a module's variable. ` +
+        `With newly loaded modules, the call ${difference}${used === fresh ? "" : `: ${fresh} instead of ${used}`}. ` +
+        DEPENDENCE_ADVICE;
     };
     return this.#check.run({ ...call, onDependence });
   }

@@ -2,7 +2,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { withDetails } from "@destiny/core/service/failure-details";
 import { failureText } from "@destiny/core/service/failure-text";
 import type { Invocation } from "@destiny/core/service/invocation";
-import type { PagedState, Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/service";
 import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
@@ -61,7 +61,6 @@ interface Recording {
  */
 export class DependenceCheck {
   readonly #service: RealmService;
-  readonly #outside: PagedState | undefined;
   #copy: Service | undefined;
   /**
    * An evaluation that has repeated all calls since its first. It shows what a command leaves for a query, which the
@@ -70,9 +69,7 @@ export class DependenceCheck {
   #used: Evaluation | undefined;
   #checkpoints = 0;
 
-  /** `outside` is the state of real runs outside the realm. Those may use mocks, so only their repetitions are compared. */
-  constructor(service: RealmService, outside?: PagedState) {
-    this.#outside = outside;
+  constructor(service: RealmService) {
     this.#service = service;
   }
 
@@ -83,8 +80,7 @@ export class DependenceCheck {
 
   /** Returns or throws what the real run does. */
   run(call: CheckedCall): Uint8Array {
-    const { checkpoints } = this.#service;
-    const state = this.#outside ?? this.#service.state;
+    const { state, checkpoints } = this.#service;
     // Reading an outdated entry may write it, so a harmless cache would change the stored data.
     const isConverting = state.background?.isPending() === true;
     if (isConverting || checkpoints !== this.#checkpoints) this.skip();
@@ -107,7 +103,7 @@ export class DependenceCheck {
   }
 
   #compare(recording: Recording, real: Effects): void {
-    const others = this.#outside === undefined ? [real] : [];
+    const others = [real];
     if (this.#used !== undefined) others.push(this.#repeat(recording, this.#used));
     const evaluation = this.#service.evaluate();
     const fresh = this.#repeat(recording, evaluation);

@@ -4,8 +4,17 @@ import type { Callee, SourcePlace } from "@destiny/core/service/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "../built-ins/command-scope.ts";
 
+type Files = Pick<RegExp, "test">;
+
+/**
+ * For the paths and URLs of a realm's modules: whether the module is in no package. The path cannot tell, because a
+ * package may be installed at one replica and linked at another.
+ */
+export const IS_OWN_MODULE: Map<string, boolean> = new Map();
 /** A file of the program that is in no package. */
-export const OWN_FILE: RegExp = /^(?!node:|.*[\\/]node_modules[\\/])./;
+export const OWN_FILE: Files = {
+  test: (file) => IS_OWN_MODULE.get(file) ?? /^(?!node:|.*[\\/]node_modules[\\/])./.test(file),
+};
 /** Characters on each side of a place. */
 const PLACE_LENGTH = 120;
 
@@ -16,7 +25,7 @@ const sources = new Map<string, string>();
  * Whether the caller of the running function `callee` is in one of these files, or is formatting a stack.
  * Callers in the `skipped` files do not count.
  */
-export function isCalledFrom(files: RegExp, callee: Callee, skipped?: RegExp): boolean {
+export function isCalledFrom(files: Files, callee: Callee, skipped?: RegExp): boolean {
   // Built-in functions such as `Object.hasOwn` have frames without a file.
   const names = callersOf(callee, skipped ? 8 : 3)?.map((frame) => frame.getFileName());
   return names === undefined || files.test(names.find((file) => file && !skipped?.test(file)) ?? "");

@@ -4,7 +4,7 @@
 export function describeOtherNodeEnv(value: string | undefined): string {
   return (
     `process.env.NODE_ENV is "production" in a service's calls, but ${JSON.stringify(value) ?? "not set"} on this machine. ` +
-    'Set NODE_ENV=production, or define the service with allow: ["environment"] for the machine\'s value'
+    'Set NODE_ENV=production, or define the service with allow: ["environment"] for the machine\'s value, or with rules: "0.5" for "production"'
   );
 }
 

@@ -5,6 +5,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isDefinition } from "../../configuration/program.ts";
+import { keepFirstEnvironment } from "./first-environment.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 
 /**
@@ -19,6 +20,7 @@ export async function loadService(file: string): Promise<ServiceVersion> {
       `${path}, the program of the service, is missing: name it with --program FILE`,
     );
   }
+  keepFirstEnvironment(process.env);
   const exports = await importModule(path);
   const found = definitionsIn(exports);
   const [definition, another] = found;

@@ -7,7 +7,8 @@ import { runGuarded } from "../guard/guarded-invocation.ts";
 import { RealmProgram } from "./realm-program.ts";
 import { RealmService } from "./realm-service.ts";
 
-const LIBRARY = "/app/node_modules/library/index.js";
+/** A linked package is outside `node_modules`. */
+const LIBRARY = "/app/packages/library/index.js";
 
 /** Calls the commands of a service in CommonJS without "use strict". */
 function callerOf(rules: "0.6" | undefined, top = "") {

@@ -11,6 +11,8 @@ export interface Loading {
   readonly allowsEnvironment: boolean;
   /** What the program's first evaluation has read of the machine. */
   readonly readings: Map<string, unknown>;
+  /** This evaluation's own copy of `process.env`. */
+  readonly variables: NodeJS.ProcessEnv;
   /** The services that the modules have defined. */
   readonly defined: ServiceId[];
   /** The first action that cannot be repeated. It counts even if a module catches the error. */

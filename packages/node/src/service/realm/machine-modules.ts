@@ -57,11 +57,11 @@ export function processObject(): Members {
 let isMuted = false;
 
 /** Runs code of a realm, and drops what that code prints. */
-export function withoutOutput<Result>(run: () => Result): Result {
+export function withoutOutput(run: () => void): void {
   const wasMuted = isMuted;
   isMuted = true;
   try {
-    return run();
+    run();
   } finally {
     isMuted = wasMuted;
   }
@@ -125,18 +125,20 @@ function guardedFunction(original: AnyFunction, name: string, resource: Resource
 
 /** While a program loads strictly, its packages find no variable but `NODE_ENV`. */
 function environment(): object {
-  const variables = guardsOf(process)["env"] as NodeJS.ProcessEnv;
+  const guarded = guardsOf(process)["env"] as NodeJS.ProcessEnv;
+  const variables = (): object => currentLoading()?.variables ?? guarded;
   function get(_: object, key: PropertyKey): unknown {
     const loading = currentLoading();
     if (loading?.isStrict !== true || loading.allowsEnvironment)
-      return (key === "NODE_ENV" ? fixedNodeEnv(get) : undefined) ?? Reflect.get(variables, key);
+      return (key === "NODE_ENV" ? fixedNodeEnv(get) : undefined) ?? Reflect.get(variables(), key);
     refuseInOwnFile(`process.env.${String(key)}`, get);
     return key === "NODE_ENV" ? "production" : undefined;
   }
   // With the guarded variables as its target, the proxy would check each read by a forbidden one.
   const forwarded = OTHER_TRAPS.map((name) => [
     name,
-    (_: object, key: unknown, value: unknown) => (Reflect[name] as AnyFunction)(variables, key, value),
+    (_: object, key: unknown, value: unknown) =>
+      (Reflect[name] as AnyFunction)(variables(), key, name === "set" ? String(value) : value),
   ]);
   return new Proxy({}, { ...Object.fromEntries(forwarded), get });
 }

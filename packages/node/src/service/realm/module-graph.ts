@@ -3,7 +3,7 @@ import { createRequire, isBuiltin } from "node:module";
 import { pathToFileURL } from "node:url";
 import { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
-import { OWN_FILE } from "../guard/call-sites.ts";
+import { IS_OWN_MODULE } from "../guard/call-sites.ts";
 import { isEsModule, sourceOf } from "../loading/import-copy.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
@@ -12,7 +12,7 @@ import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
 export interface CompiledModule {
   readonly script: Script;
   readonly es?: EsModule;
-  /** For the program's own CommonJS: the script in strict mode, where a change to a frozen value throws. */
+  /** For CommonJS: the script in strict mode, where a change to a frozen value throws. */
   readonly strictScript?: () => Script;
 }
 
@@ -38,6 +38,17 @@ export class ModuleGraph {
   constructor(modules: readonly ProgramModule[]) {
     this.entry = present(modules[0], "the entry of a program").path;
     this.#modules = new Map(modules.map((module) => [module.path, { ...module, ...compiled(module) }]));
+    this.#noteOwnModules();
+  }
+
+  /** The program's own modules are those that the entry reaches without the name of a package. */
+  #noteOwnModules(): void {
+    const own = new Set([this.entry]);
+    for (const path of own)
+      for (const [name, target] of Object.entries(this.#modules.get(path)?.imports ?? {}))
+        if (/^\w+ (?!.*node_modules)([./#]|file:)/.test(name)) own.add(target);
+    for (const path of this.#modules.keys())
+      for (const file of [path, pathToFileURL(path).href]) IS_OWN_MODULE.set(file, own.has(path));
   }
 
   /** Undefined for a module of Node or Destiny. */
@@ -146,5 +157,5 @@ function compile(module: ProgramModule): CompiledModule {
       throw new SyntaxError(`${path} is not valid in strict mode: ${(error as Error).message}`);
     }
   };
-  return { script: new Script(source, options), ...(OWN_FILE.test(path) && { strictScript }) };
+  return { script: new Script(source, options), strictScript };
 }

@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
+import { OWN_FILE } from "../guard/call-sites.ts";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
 import { currentLoading } from "./loading.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
@@ -202,7 +203,7 @@ export class ModuleInstances {
     this.#commonJs.set(id, module);
     const { require } = Object.assign(module, { require: this.requireAt(id) });
     try {
-      const script = (this.#isStrict && compiled.strictScript?.()) || compiled.script;
+      const script = (this.#isStrict && OWN_FILE.test(id) && compiled.strictScript?.()) || compiled.script;
       this.#realm.functionOf(script).call(exports, exports, require, module, id, module.path);
     } catch (error) {
       this.#commonJs.delete(id);

@@ -1,17 +1,18 @@
+import asyncHooks from "node:async_hooks";
 import nodeCrypto from "node:crypto";
 import { builtinModules, isBuiltin } from "node:module";
 import nodePath from "node:path";
 import v8 from "node:v8";
-import zlib from "node:zlib";
 import { checkUse } from "../guard/resource-guard.ts";
-import { currentLoading, fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
+import { CallLocalStorage, pending, sharedGlobal, withoutCallbacks, zlibModule } from "./late-callbacks.ts";
+import { fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
 import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from "./machine-modules.ts";
 
 type Members = Record<string, unknown>;
 
 /** The modules and globals of Node that a realm shares with the process, because they only compute. */
 const SHARED_MODULE =
-  /^(assert|async_hooks|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;
+  /^(assert|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;
 const SHARED_GLOBALS = [
   ...["Buffer", "TextDecoder", "atob", "btoa", "DOMException"],
   ...["AbortController", "AbortSignal", "Event", "CustomEvent", "EventTarget", "Blob", "File", "FormData"],
@@ -43,6 +44,7 @@ export class NodeModules {
     const clearing = Object.fromEntries(TIMERS.map((name) => [`clear${name}`, () => undefined]));
     const performance = { now: () => 0, timeOrigin: 0, mark() {}, measure() {} };
     this.#copies = new Map<string, Members>([
+      ["async_hooks", { ...asyncHooks, AsyncLocalStorage: CallLocalStorage }],
       ["console", quietWhileLoading(console) as never],
       ["crypto", cryptoModule()],
       ["module", { createRequire: requireAt, builtinModules, isBuiltin, syncBuiltinESMExports() {} }],
@@ -75,8 +77,9 @@ export class NodeModules {
 
   /** Getters, because Node loads some of these globals only when they are read. */
   get sharedGlobals(): PropertyDescriptorMap {
+    const made: Members = {};
     return Object.fromEntries(
-      SHARED_GLOBALS.map((name) => [name, { get: () => Reflect.get(globalThis, name) }]),
+      SHARED_GLOBALS.map((name) => [name, { get: () => (made[name] ??= sharedGlobal(name)) }]),
     );
   }
 
@@ -106,28 +109,6 @@ function refusing(names: readonly string[], prefix = ""): Members {
   return Object.fromEntries(names.map((name) => [name, () => refuseAction(`${prefix}${name}()`)]));
 }
 
-/**
- * The functions that can work in another thread. At each replica, a callback would run between other commands, so
- * the callback of a call never runs.
- */
-function withoutCallbacks(module: Members, prefix: string): Members {
-  const names = Object.keys(module).filter((name) => `${name}Sync` in module || /^(sign|verify)$/.test(name));
-  const guarded = (name: string): object =>
-    new Proxy(module[name] as () => unknown, {
-      apply(original, self, args) {
-        if (typeof args.at(-1) !== "function") return Reflect.apply(original, self, args);
-        return currentLoading() && refuseAction(`${prefix}.${name}()`);
-      },
-    });
-  return Object.fromEntries(names.map((name) => [name, guarded(name)]));
-}
-
-/** A spread would lose constants such as `Z_FINISH`, which are not enumerable. */
-function zlibModule(): Members {
-  const copy = Object.defineProperties({}, Object.getOwnPropertyDescriptors(zlib));
-  return Object.assign(copy, withoutCallbacks(zlib, "zlib"));
-}
-
 /** Node's own functions read the working directory from the process, which has no guard. */
 function pathModule(original = nodePath): Members {
   const resolve = (...paths: string[]): string => {
@@ -153,11 +134,10 @@ function cryptoModule(): Members {
     "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replaceAll("x", () => Math.floor(16 * fixedRandom()).toString(16)),
   );
   const getRandomValues = drawing("getRandomValues", fill);
-  // For the reason given at `withoutCallbacks`, these promises never settle.
   const subtle = new Proxy(nodeCrypto.subtle, {
     get: (original, name) =>
       typeof Reflect.get(original, name) === "function" && !(name in Object.prototype)
-        ? () => new Promise(() => undefined)
+        ? pending
         : Reflect.get(original, name),
   });
   const webcrypto = Object.create({ randomUUID, getRandomValues, subtle });

@@ -3,6 +3,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isDefinition, isSameService } from "../../configuration/program.ts";
 import { inScope } from "../built-ins/command-scope.ts";
+import { firstEnvironment } from "../loading/first-environment.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { type Loading, whileLoading } from "./loading.ts";
@@ -64,7 +65,8 @@ export class RealmProgram {
 
   #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
     const instances = new ModuleInstances(this.#graph, realm, rules.isStrict);
-    const loading: Loading = { ...rules, readings: this.#readings, defined: [] };
+    const variables = inScope("replica", firstEnvironment);
+    const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
     const load = (): unknown => {
       try {
         return this.#serviceOf(instances.import(this.#graph.entry), loading);

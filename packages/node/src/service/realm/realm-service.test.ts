@@ -80,7 +80,9 @@ test.each([
 test("work in another thread changes no variable between calls", async () => {
   const { write } = serviceOf(
     'import zlib from "node:zlib"; let count = 0;',
-    '(zlib.gzip("", () => count++), crypto.subtle.digest("SHA-1", Uint8Array.of()).then(() => count++), count)',
+    `(zlib.gzip("", () => count++), crypto.subtle.digest("SHA-1", Uint8Array.of()).then(() => count++),
+      zlib.createGzip().on("end", () => count++).resume().end("a"), new Blob(["a"]).text().then(() => count++),
+      new WritableStream({ write: () => count++ }).getWriter().write("a"), count)`,
   );
   write();
   await new Promise((resolve) => setTimeout(resolve, 50));
@@ -98,6 +100,19 @@ test.each([
     'exports.count = 0; exports.add = () => exports.count++; Object.defineProperty(exports, "hidden", { value: 1 })';
   const top = 'import util from "node:util"; import * as all from "library";';
   expect(serviceOf(top, result, LENIENT, library).write()).toEqual(expected);
+});
+
+test("each evaluation finds a variable that a module deletes", () => {
+  process.env["FEE_KEY"] = "configured";
+  onTestFinished(() => void Reflect.deleteProperty(process.env, "FEE_KEY"));
+  const { write } = serviceOf("const key = process.env.FEE_KEY; delete process.env.FEE_KEY;", "key");
+  expect([write(), process.env["FEE_KEY"]]).toEqual(["configured", "configured"]);
+});
+
+test("an AsyncLocalStorage works within a call, and is disabled afterwards", () => {
+  const top = 'import { AsyncLocalStorage } from "node:async_hooks"; const local = new AsyncLocalStorage();';
+  const inner = "local.run(1, () => [local.run(2, () => local.getStore()), local.getStore()])";
+  expect(serviceOf(top, `[${inner}, local.enabled === true]`).write()).toEqual([[2, 1], false]);
 });
 
 test("a command does not find what a read has matched", () => {

@@ -1,0 +1,13 @@
+// A program may change or delete a variable while it loads. Each evaluation must find what the first has found.
+
+let first: NodeJS.ProcessEnv | undefined;
+
+/** Keeps the variables of a replica from before its program has run. Only the first call counts. */
+export function keepFirstEnvironment(variables: NodeJS.ProcessEnv): void {
+  first ??= { ...variables };
+}
+
+/** A copy of the kept variables. A test keeps none, and gets the present ones. */
+export function firstEnvironment(): NodeJS.ProcessEnv {
+  return { ...(first ?? process.env) };
+}
