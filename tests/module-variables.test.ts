@@ -111,3 +111,21 @@ test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
     expect(cluster.log(0)).toContain("outside its realm, so a result");
   },
 );
+
+test("administrators learn of a single replica outside the realm, and can allow its caches", async () => {
+  const module = writeProgram({
+    "service.mjs": `import { defineService } from "destiny";
+      if (/replica-1/.test(process.argv)) setTimeout(() => {}, 1);
+      export default defineService({ name: "any", initial: () => ({}), commands: {} });`,
+  });
+  const described = await describeFirstProgram(module, undefined, []);
+  const cluster = await TestCluster.start({ replicas: 3, module, ...described });
+  onTestFinished(() => cluster.close());
+  const run = (...words: string[]) => destiny(...words, "--dir", dirname(cluster.local.replicaDirectory(0)));
+  const warning = /replica 1 may run the service outside.*--uncounted-collections/;
+  const [status, upgrade] = await Promise.all([run("status"), run("upgrade")]);
+  expect(status.stdout).toMatch(warning);
+  expect(upgrade.stderr).toMatch(warning);
+  expect((await run("upgrade", "--uncounted-collections")).stdout).toMatch(/WARNING.*weakens the limits/);
+  expect((await run("status")).stdout).toContain("accesses to collections count as no work");
+});

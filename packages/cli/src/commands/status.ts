@@ -15,6 +15,7 @@ import { timeWarningsOf } from "@destiny/node/live/time-warnings";
 import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { nameReplicas } from "@destiny/node/operator/changes/change-error";
+import { realmRemarksOf } from "@destiny/node/operator/changes/realm-remarks";
 import { statusAddressOf } from "@destiny/node/operator/local/fetch-status";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import { isThere } from "@destiny/system/files/read-text";
@@ -137,6 +138,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     printLine(`${tableOf(found, options)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
     const reports = statuses.filter((each) => each !== null);
     for (const line of [
+      ...realmRemarksOf(genesis, reports),
       ...importWarningsOf(reports),
       ...conversionRemarksOf(reports),
       ...clientWarningsOf(reports),

@@ -1,8 +1,10 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
 import { parametersOf } from "@destiny/node/genesis/genesis";
+import { outsideWarningsOf } from "@destiny/node/operator/changes/realm-remarks";
 import { isReportedOutside, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
 import type { Survey } from "@destiny/node/operator/changes/survey";
+import { upgraded } from "@destiny/node/operator/changes/upgraded";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
 import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
 import { sourceDigestOf } from "@destiny/node/service/loading/source-digest";
@@ -10,6 +12,7 @@ import { Command, Option } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
 import { runChange } from "../change/run-change.ts";
 import { UsageError } from "../output/failure.ts";
+import { note } from "../output/print.ts";
 import { whole } from "./options.ts";
 
 const EXAMPLES = `
@@ -24,6 +27,7 @@ interface UpgradeOptions extends ChangeOptions {
   readonly service?: string;
   readonly program?: string;
   readonly features?: number;
+  readonly uncountedCollections?: true;
 }
 
 /** `destiny upgrade`: brings a version of the service, or a feature level, into force. */
@@ -36,19 +40,28 @@ export function upgradeCommand(): Command {
       "--features <level>",
       "the feature level (default: the newest, unless a version is named)",
       whole(1, 65_535),
+    )
+    .option(
+      "--uncounted-collections",
+      "let a service outside its realm cache collections; weakens the limits of work",
     );
   return withDraftOptions(command)
     .addHelpText("after", EXAMPLES)
     .action((options: UpgradeOptions) =>
       runChange(options, async (survey) => {
         const service = await serviceOf(survey, options);
-        return {
+        const intent = {
           type: "upgrade",
           service,
           ...digestsOf(survey, options),
           featureLevel: options.features,
-          isOutsideRealm: isReportedOutside(survey, service?.version),
-        };
+          isOutsideRealm: options.uncountedCollections ?? isReportedOutside(survey, service?.version),
+        } as const;
+        const next = upgraded(survey.current, intent);
+        if (options.uncountedCollections && !next.parameters.uncountedCollections)
+          throw new UsageError("--uncounted-collections needs feature level 6: give --features 6");
+        for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
+        return intent;
       }),
     );
 }

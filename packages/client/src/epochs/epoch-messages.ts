@@ -66,7 +66,7 @@ export interface MachineReport {
    * version 0.5.0.
    */
   readonly loadedDigest?: string | undefined;
-  /** The versions that the machine runs outside their realm from feature level 6. Absent before version 0.6.0. */
+  /** The versions that may run outside their realm from feature level 6. Absent before version 0.6.0. */
   readonly outsideRealm?: readonly string[] | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,

@@ -75,7 +75,8 @@ export interface ChangeReport {
  * the epoch, and slots of the global order count from the genesis. Versions without epochs lack `member`,
  * `role`, `epoch`, `engine`, `services` and `change`.
  */
-export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engine" | "services">> {
+export interface StatusReport
+  extends Partial<Pick<MachineReport, "role" | "engine" | "services" | "outsideRealm">> {
   readonly replica: ReplicaId;
   /** The number by which operators know the replica. It equals `replica` until a member is removed. */
   readonly member?: number;
@@ -177,7 +178,10 @@ export interface StatusSurroundings {
   readonly silentSeconds: (peer: ReplicaId) => number;
   readonly checkpointPeriod: number;
   readonly progress: ProgressReport;
-  readonly machine: Pick<MachineReport, "role" | "engine" | "services" | "pending" | "unready">;
+  readonly machine: Pick<
+    MachineReport,
+    "role" | "engine" | "services" | "pending" | "unready" | "outsideRealm"
+  >;
 }
 
 /** Converts a replica's internal status to the public report. */
@@ -215,6 +219,7 @@ export function statusReport(
     time: core.time,
     quota: core.quota,
     importing: core.importing,
+    outsideRealm: machine.outsideRealm,
     disk: status.disk ?? null,
     conversions: (core.conversions ?? []).map(({ failures: _, ...counts }) => counts),
     instances,

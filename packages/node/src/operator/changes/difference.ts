@@ -12,6 +12,7 @@ import { describeClientChanges } from "./client-difference.ts";
 import { addressesOf } from "./intent.ts";
 import { fingerprintOfNamed } from "./known-signers.ts";
 import type { Proposal } from "./proposal.ts";
+import { UNCOUNTED_EFFECT } from "./realm-remarks.ts";
 import { type Seat, seatsOf } from "./seats.ts";
 import { hasExternalSigners } from "./signer-rules.ts";
 
@@ -41,6 +42,7 @@ export function describeDifference(
     ...signerWarnings(current, next),
     ...programWarnings(current, next),
     ...rulesWarnings(current, next),
+    ...workWarnings(current, next),
     ...conflictsIn(current, next, conflicts).map((conflict) => addressWarning(next, conflict)),
     ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
     ...describeAdministratorChanges(current, next),
@@ -114,6 +116,11 @@ function rulesWarnings(current: Genesis, next: Genesis): string[] {
   return [
     `A service that names no rules gets ${rules} in place of "${before}", which can change its results`,
   ];
+}
+
+function workWarnings(current: Genesis, next: Genesis): string[] {
+  const isNew = next.parameters.uncountedCollections && !current.parameters.uncountedCollections;
+  return isNew ? [`WARNING: with uncountedCollections, ${UNCOUNTED_EFFECT}`] : [];
 }
 
 function programWarnings(current: Genesis, next: Genesis): string[] {

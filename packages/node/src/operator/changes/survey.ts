@@ -52,10 +52,10 @@ export interface Survey extends Basis {
   /** The addresses of epoch 0 that differ among the files. */
   readonly addressConflicts?: readonly AddressConflict[];
   /** The programs of the members that answer. */
-  readonly programs?: readonly Pick<
+  readonly programs?: readonly (Pick<
     MachineReport,
     "services" | "programDigest" | "loadedDigest" | "outsideRealm"
-  >[];
+  > & { readonly member?: number })[];
 }
 
 /**
@@ -234,7 +234,10 @@ function agreedSurvey(
     serviceName:
       current.service?.name ?? agreeingReports(voters, oneCorrect, serviceNameOf).map(serviceNameOf)[0],
     addressConflicts,
-    programs: voters,
+    programs: replicas.flatMap((replica) => {
+      const report = reports[replica.id];
+      return report ? { ...report, member: memberOf(replica) } : [];
+    }),
     standbyKeys: answers.map(({ report }) => report?.standbyKey ?? null),
   };
 }

@@ -7,6 +7,7 @@ import { isInstance, isSameService, type Program } from "../../configuration/pro
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { describeError } from "../output/error-description.ts";
+import { hasOptionalEffects } from "./optional-effects.ts";
 import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
 import type { RealmVersion } from "./realm-service.ts";
 
@@ -20,6 +21,7 @@ export interface ModuleSource {
 interface Compiled {
   readonly program: RealmProgram;
   readonly line: readonly ServiceVersion[];
+  readonly hasOptionalEffects: boolean;
   /** Why a strict evaluation has failed, or null; by whether it was allowed the environment. */
   readonly refusals: Map<boolean, string | null>;
 }
@@ -57,10 +59,18 @@ export function whyOutside(version: Program, serviceLevel?: number): string | un
   return typeof placed === "string" ? placed : undefined;
 }
 
-/** As {@link whyOutside} for a replica that serves, and so cannot wait for a run of the program. True if only such a run would tell. */
+/** Whether a version runs outside the realm on this machine, or may do so with the settings of another. */
+export function mayRunOutsideAnywhere(version: Program, serviceLevel?: number): boolean {
+  if (whyOutside(version, serviceLevel) !== undefined) return true;
+  const source = isInstance(version) || needsRealm(version) ? undefined : sources.get(version);
+  const found = source && compile(source);
+  return typeof found === "object" && found.hasOptionalEffects;
+}
+
+/** As {@link mayRunOutsideAnywhere} for a replica that serves, and so cannot wait for a run of the program. True if only such a run would tell. */
 export function mayRunOutside(version: Program, serviceLevel?: number): boolean {
   if (!isInstance(version) && sources.get(version)?.needsRun?.()) return true;
-  return whyOutside(version, serviceLevel) !== undefined;
+  return mayRunOutsideAnywhere(version, serviceLevel);
 }
 
 /** Whether all versions of a program run in the realm, so that the process needs no guard. */
@@ -144,7 +154,12 @@ function compile(source: ModuleSource, wanted?: ServiceVersion): Compiled | stri
   if (found !== undefined) return found;
   try {
     const program = new RealmProgram(source(), wanted);
-    found = { program, line: program.evaluate(LENIENT).line, refusals: new Map() };
+    found = {
+      program,
+      line: program.evaluate(LENIENT).line,
+      refusals: new Map(),
+      hasOptionalEffects: hasOptionalEffects(source()),
+    };
   } catch (error) {
     found = causeOf(error);
   }

@@ -57,6 +57,16 @@ test("a definition that is given as an instance gets a warning", () => {
   });
 });
 
+test.each<[string, Members, string[]]>([
+  ['import http from "node:http"; if (process.env.NO_PORT) http.createServer();', {}, ["1"]],
+  [`if (process.argv.includes("--tick")) ${TIMER}`, {}, ["1"]],
+  [`if (process.env.NO_TICK) ${TIMER}`, { rules: "0.6", allow: ["environment"] }, []],
+  ['import { isIP } from "node:net";', {}, []],
+  ['process.env.SCHEME ?? "http";', {}, []],
+])("with %s and %j, the versions %j may be outside on another machine", (top, members, versions) => {
+  expect(versionsOutside([versionOf(top, members)], epochWith())).toEqual(versions);
+});
+
 test("a replica foresees the place under the rules that a raise keeps, and runs no program for that", () => {
   const version = versionOf(FILES, {});
   const outsideAfter = (featureLevel: number) =>

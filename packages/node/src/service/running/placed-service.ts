@@ -32,11 +32,11 @@ function warnOfPlace(version: Program, epoch: Genesis, log: HostLog): void {
   if (why === undefined) return;
   const risk = parameters.uncountedCollections
     ? "a result that depends on a module's variable can make replicas disagree"
-    : "a module's variable can make replicas disagree: if most replicas log this, run destiny upgrade to make caches of collections safe";
+    : "a module's variable can make replicas disagree: to allow caches of collections, run destiny upgrade --uncounted-collections";
   log("warn", `the service runs outside its realm, so ${risk}`, { why });
 }
 
-/** Which of an epoch's version and the later ones would run outside the realm after an upgrade. */
+/** Which of an epoch's version and the later ones may run outside the realm after an upgrade. */
 export function versionsOutside([running, ...later]: readonly Program[], epoch: Genesis): string[] {
   const outside = later.filter((each) => mayRunOutside(each));
   if (running && mayRunOutside(running, keptServiceLevel(epoch))) outside.push(running);
