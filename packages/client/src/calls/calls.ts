@@ -53,6 +53,7 @@ export class Calls {
   readonly queue: CallQueue;
   readonly #timing: Timing;
   readonly #watched = new Map<AbortSignal, Watched>();
+  #count = 0;
 
   constructor(queue: CallQueue, timing: Timing) {
     this.queue = queue;
@@ -75,11 +76,13 @@ export class Calls {
     const { resultBytesMax = Math.min(expected, LIMITS.resultBytesMax) } = options;
     return new Promise((resolve, reject) => {
       const queuedAt = this.#timing.runningMillis() * 1000;
+      this.#count += 1;
       const call: OperationCall = {
         operation,
         bytes: operation.length,
         // An operation with a short result can still fail with a long text.
         resultBytes: Math.max(resultBytesMax, FAILURE_TEXT_BYTES_MAX) + RESULT_OVERHEAD_BYTES,
+        number: this.#count,
         queuedAt,
         deadline: queuedAt + checkMillis("deadlineMillis", Math.max(1, deadlineMillis)) * 1000,
         receipt,

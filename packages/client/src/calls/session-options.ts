@@ -27,6 +27,7 @@ export function sessionOptionsOf(
     faults,
     plainReplies: replyScheme.kind === "plain",
     namesPredecessors: rulesOf(cluster).predecessors,
+    hasBudgets: rulesOf(cluster).resultBudgets,
     mayBeLarge: (operation) => rulesOf(cluster).largeValues && isEtcdRequest(operation.subarray(1)),
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,

@@ -3,6 +3,7 @@ import { type ClientId, clientIdOf, sessionOf } from "@destiny/core/wire/client-
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { toDigest } from "@destiny/core/wire/reader";
 import { PREDECESSOR_DISTANCE_MAX, Request } from "@destiny/core/wire/request";
+import type { ResultBudget } from "@destiny/core/wire/result-budget";
 import { assignStatement, type Preamble, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
@@ -50,21 +51,26 @@ export class RequestSigner {
     this.timestamps = timestamps;
   }
 
-  request(operations: readonly Uint8Array[]): Request {
+  request(operations: readonly Uint8Array[], budget?: ResultBudget): Request {
     const fields = {
       client: this.client,
       timestamp: (this.reservation ?? this.timestamps).next(),
       operations,
+      budget,
     };
     return signRequest(fields, this.#key, this.#preamble);
   }
 
   /** Signs a request that names a predecessor. Returns null if the predecessor is too old to be named. */
-  requestAfter(predecessor: number, operations: readonly Uint8Array[]): Request | null {
+  requestAfter(
+    predecessor: number,
+    operations: readonly Uint8Array[],
+    budget?: ResultBudget,
+  ): Request | null {
     const timestamp = (this.reservation ?? this.timestamps).next();
     if (timestamp - predecessor > PREDECESSOR_DISTANCE_MAX) return null;
     return signRequest(
-      { client: this.client, timestamp, predecessor, operations },
+      { client: this.client, timestamp, predecessor, operations, budget },
       this.#key,
       this.#preamble,
     );

@@ -61,6 +61,8 @@ export interface SessionOptions {
    * default.
    */
   readonly namesPredecessors?: boolean;
+  /** Whether the cluster takes budgets for results, which needs feature level 6; false by default. */
+  readonly hasBudgets?: boolean;
   /** Whether this operation may exceed the usual size if it is alone in its request; false by default. */
   readonly mayBeLarge?: (operation: Uint8Array) => boolean;
   /**

@@ -1,5 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { hasSession } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import {
@@ -138,6 +139,10 @@ export class Session {
 
   get isLinked(): boolean {
     return this.coordinator !== null && this.#links.isUp(this.coordinator);
+  }
+
+  get hasBudgets(): boolean {
+    return this.#options.hasBudgets === true && hasSession(this.#signer.client);
   }
 
   describeLinks(): string {

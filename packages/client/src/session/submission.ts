@@ -4,6 +4,7 @@ import { hasSession } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import type { PlainReply, ProvenReply, RefusalCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
+import type { ResultBudget } from "@destiny/core/wire/result-budget";
 
 /**
  * A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs
@@ -20,6 +21,7 @@ export class Submission {
   readonly isClaim: boolean;
   readonly operations: readonly Uint8Array[];
   readonly deadline: Micros;
+  budget: ResultBudget | undefined;
   /** The total size of the operations. */
   readonly bytes: number = 0;
   /** The window's `servedBytes` when the request was signed. */

@@ -194,11 +194,13 @@ export class Submissions implements Taker {
    * Returns null if the newest request in flight is too old to be named. The submission then waits for that
    * request.
    */
-  #sign(signer: RequestSigner, { operations }: Submission): Request | null {
+  #sign(signer: RequestSigner, { operations, budget }: Submission): Request | null {
     let newest = 0;
     if (this.#options.namesPredecessors === true)
       for (const timestamp of this.#signed.keys()) newest = timestamp;
-    return newest === 0 ? signer.request(operations) : signer.requestAfter(newest, operations);
+    return newest === 0
+      ? signer.request(operations, budget)
+      : signer.requestAfter(newest, operations, budget);
   }
 
   /** Records that the submission's request has not executed and never will. */

@@ -217,6 +217,8 @@ const FIRST_LEVEL = {
   binaryKeys: 5,
   /** A command with an idempotency key can ask that its first outcome names its slot, as a repeat's does. */
   keyedPositions: 6,
+  /** A request may have a budget for its results. Earlier versions cannot decode such a request. */
+  resultBudgets: 6,
   /** From the first change of an import to its last, the store refuses all other operations. */
   closedImports: 6,
   /** Replicas ask each other whether their results differ. Earlier versions cannot decode the question. */

@@ -80,6 +80,11 @@ export const OutcomeCode = {
   KeysFull: 8,
   /** The agreed time, which is the text, has passed the attempt's `notAfter`. */
   AttemptTooOld: 9,
+  /**
+   * The operation has had no effect, because of the `ResultBudget` of its request or of an earlier one. The
+   * client sends it again.
+   */
+  Returned: 10,
 } as const;
 export type OutcomeCode = (typeof OutcomeCode)[keyof typeof OutcomeCode];
 

@@ -6,6 +6,7 @@ import { type ClientId, clientIdOf, SESSION_BYTES, sessionOf } from "./client-id
 import { mayBeControl } from "./control-operations.ts";
 import { LIMITS } from "./limits.ts";
 import { DecodeError, Reader } from "./reader.ts";
+import { budgetOfCode, codeOfBudget, type ResultBudget } from "./result-budget.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
@@ -18,8 +19,8 @@ const HEADER_BYTES = 32 + 6 + 4;
  */
 const COUNT_BITS = 13;
 /**
- * A request of a client session has the count 0 in that word, and continues with its real count and its
- * session.
+ * A request of a client session has 0 or the code of its budget in place of the count, and continues with
+ * its real count and its session.
  */
 const SESSION_HEADER_BYTES = HEADER_BYTES + 2 + SESSION_BYTES;
 /** The most bytes that a request has beside its operations and their lengths. */
@@ -60,6 +61,8 @@ export class Request implements Authenticity {
    * used up (docs/adr/call-order.md).
    */
   readonly predecessor: number;
+  /** Only a request of a client session can have one. */
+  readonly budget: ResultBudget | undefined;
   /** The number of commands. */
   readonly count: number;
   /** The operation of a request with one command; undefined for a bundle. */
@@ -90,6 +93,7 @@ export class Request implements Authenticity {
     identity: Digest;
     timestamp: number;
     predecessor: number;
+    budget: ResultBudget | undefined;
     count: number;
     soleOperation: Uint8Array | undefined;
     signature: Uint8Array;
@@ -100,6 +104,7 @@ export class Request implements Authenticity {
     this.identity = fields.identity;
     this.timestamp = fields.timestamp;
     this.predecessor = fields.predecessor;
+    this.budget = fields.budget;
     this.count = fields.count;
     this.soleOperation = fields.soleOperation;
     this.mayBeControl = mayBeControl(fields.soleOperation);
@@ -143,24 +148,31 @@ export class Request implements Authenticity {
 
   /** Makes a request. `sign` gets the digest and returns 64 bytes. */
   static create(
-    fields: { client: ClientId; timestamp: number; predecessor?: number; operations: readonly Uint8Array[] },
+    fields: {
+      client: ClientId;
+      timestamp: number;
+      predecessor?: number;
+      budget?: ResultBudget | undefined;
+      operations: readonly Uint8Array[];
+    },
     hash: Hash,
     sign: (digest: Digest) => Uint8Array,
   ): Request {
-    const { client, timestamp, predecessor = 0, operations } = fields;
+    const { client, timestamp, predecessor = 0, budget, operations } = fields;
     const distance = predecessor === 0 ? 0 : timestamp - predecessor;
     invariant(
       predecessor === 0 || (distance > 0 && distance <= PREDECESSOR_DISTANCE_MAX),
       "a predecessor is earlier than its request, and within the largest distance",
     );
     const identity = client.slice(0, DIGEST_BYTES);
+    invariant(budget === undefined || client !== identity, "only a client session has budgets");
     let size = (client === identity ? HEADER_BYTES : SESSION_HEADER_BYTES) + SIGNATURE_BYTES;
     for (const operation of operations) size += 4 + operation.length;
     const out = new Writer(size).digest(identity).u48(timestamp);
     if (client === identity) out.u32(distance * 2 ** COUNT_BITS + operations.length);
     else
       out
-        .u32(distance * 2 ** COUNT_BITS)
+        .u32(distance * 2 ** COUNT_BITS + codeOfBudget(budget))
         .u16(operations.length)
         .raw(sessionOf(client));
     for (const operation of operations) out.bytes(operation);
@@ -175,6 +187,7 @@ export class Request implements Authenticity {
       identity,
       timestamp,
       predecessor,
+      budget,
       count,
       soleOperation,
       signature,
@@ -192,15 +205,15 @@ export class Request implements Authenticity {
     const identity = body.digest();
     const timestamp = body.u48();
     const word = body.u32();
-    const count = word % 2 ** COUNT_BITS || body.u16();
+    const code = word % 2 ** COUNT_BITS;
+    const budget = code > LIMITS.requestCommandsMax ? budgetOfCode(code) : undefined;
+    const hasSession = code === 0 || budget !== undefined;
+    const count = hasSession ? body.u16() : code;
     if (count === 0) throw new DecodeError("a request without commands");
-    const client = word % 2 ** COUNT_BITS === 0 ? clientIdOf(identity, body.raw(SESSION_BYTES)) : identity;
+    const client = hasSession ? clientIdOf(identity, body.raw(SESSION_BYTES)) : identity;
     if (bytes.length > LIMITS.operationBytesMax) checkSize(bytes.length, client, count);
-    const distance = word >>> COUNT_BITS;
     if (count > LIMITS.requestCommandsMax) throw new DecodeError("more items than allowed");
-    if (distance > 0 && distance >= timestamp)
-      throw new DecodeError("a predecessor below the first timestamp");
-    const predecessor = distance === 0 ? 0 : timestamp - distance;
+    const predecessor = predecessorOf(timestamp, word >>> COUNT_BITS);
     const soleOperation = count === 1 ? body.bytes(LIMITS.largeBytesMax) : undefined;
     if (count > 1) for (let i = 0; i < count; i += 1) body.skipBytes(LIMITS.operationBytesMax);
     const digest = hash(bytes.subarray(0, bytes.length - body.remaining));
@@ -211,6 +224,7 @@ export class Request implements Authenticity {
       identity,
       timestamp,
       predecessor,
+      budget,
       count,
       soleOperation,
       signature,
@@ -218,6 +232,12 @@ export class Request implements Authenticity {
       bytes,
     });
   }
+}
+
+function predecessorOf(timestamp: number, distance: number): number {
+  if (distance === 0) return 0;
+  if (distance >= timestamp) throw new DecodeError("a predecessor below the first timestamp");
+  return timestamp - distance;
 }
 
 /**
@@ -235,8 +255,9 @@ function checkSize(bytes: number, client: ClientId, count: number): void {
 
 /**
  * Whether all replicas of an epoch with these rules can decode the request. Earlier versions know no
- * predecessors or sessions.
+ * predecessors, sessions or budgets.
  */
-export function isSupported({ client, identity, predecessor }: Request, rules: Rules): boolean {
+export function isSupported({ client, identity, predecessor, budget }: Request, rules: Rules): boolean {
+  if (budget !== undefined) return rules.resultBudgets;
   return (predecessor === 0 || rules.predecessors) && (client === identity || rules.clientSessions);
 }

@@ -2,6 +2,7 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { needsOwnRequest } from "@destiny/core/service/key-value/refusal";
 import { LIMITS } from "@destiny/core/wire/limits";
+import type { Outcome } from "@destiny/core/wire/reply";
 import type { Timing } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, SupersededError } from "../../client-errors.ts";
 import type { VerifiedReply } from "../../proofs/verified-reply.ts";
@@ -11,7 +12,8 @@ import { BundlePacer, returningBytesOf } from "./bundle-pacer.ts";
 import { type LaneName, type OperationCall, rejectCall } from "./call.ts";
 import { type Bundle, Lane } from "./lane.ts";
 import { nextBundle, type PackedCalls, packCalls } from "./next-bundle.ts";
-import { exceedsKeptBytes, isQuery, isStoreRead, ResultWindow } from "./result-window.ts";
+import { ResultBudgets } from "./result-budgets.ts";
+import { exceedsKeptBytes, isQuery, isReturned, isStoreRead, ResultWindow } from "./result-window.ts";
 import type { Sequencing } from "./sequencing.ts";
 import type { Takers } from "./takers.ts";
 
@@ -58,6 +60,7 @@ export class BundlingLane extends Lane<OperationCall> {
   readonly urgent: Set<OperationCall> = new Set();
   readonly #name: LaneName;
   readonly #policy: Readonly<QueuePolicy>;
+  readonly #budgets = new ResultBudgets(this.results);
   readonly #pacer: BundlePacer;
   /** False while the pacer gathers further operations. */
   #isDue = false;
@@ -105,9 +108,11 @@ export class BundlingLane extends Lane<OperationCall> {
   }
 
   take(bytesMax: number): Bundle | undefined {
-    if (!this.#isDue) return undefined;
+    if (!this.#isDue || this.#budgets.awaitsReturns) return undefined;
     const calls = this.#nextCalls(bytesMax);
-    if (calls.length === 0 || !this.#hasRoomForResults(calls)) return undefined;
+    if (calls.length === 0) return undefined;
+    const budget = this.#budgets.budgetFor(calls, !this.takers.isSpread && this.takers.haveBudgets);
+    if (budget === null || !this.#hasRoomForResults(calls, budget !== undefined)) return undefined;
 
     const before = this.#sentTotals;
     const after = { ...before };
@@ -120,6 +125,8 @@ export class BundlingLane extends Lane<OperationCall> {
     this.#raiseBarrier(calls.at(-1)?.sequencing);
     this.#inFlight.add(calls);
     const sent = { ...packCalls(calls), before, after };
+    sent.submission.budget = budget;
+    if (budget !== undefined) this.#budgets.onSent(budget);
     return {
       submission: sent.submission,
       calls,
@@ -144,16 +151,18 @@ export class BundlingLane extends Lane<OperationCall> {
 
   /** The calls of the next bundle. Rejects the calls before them that ask for a receipt in vain. */
   #nextCalls(bytesMax: number): readonly OperationCall[] {
+    const estimates = this.#name === "commands" && this.takers.haveBudgets ? this.results : undefined;
     for (;;) {
       const sendable = this.urgent.size > 0 || this.#barrier !== undefined ? this.urgent : this.waiting;
-      const calls = nextBundle(sendable, this.takers.bundleBytes, bytesMax);
+      const calls = nextBundle(sendable, this.takers.bundleBytes, bytesMax, estimates);
       const [first] = calls;
       if (first?.receipt?.refusal === undefined) return calls;
       this.reject(first, first.receipt.refusal);
     }
   }
 
-  #hasRoomForResults(calls: readonly OperationCall[]): boolean {
+  #hasRoomForResults(calls: readonly OperationCall[], hasBudget: boolean): boolean {
+    if (hasBudget && this.#budgets.inFlight === this.#inFlight.size) return true;
     if (this.#name === "largeReads") return this.#inFlight.size < LARGE_READS_MAX;
     return this.#inFlight.size === 0 || this.results.fits([...this.#inFlight, calls]);
   }
@@ -171,6 +180,9 @@ export class BundlingLane extends Lane<OperationCall> {
   #end(sent: Sent, settlement: Settlement): void {
     const { calls, bytes } = sent;
     this.#inFlight.delete(calls);
+    const { budget } = sent.submission;
+    if (budget !== undefined)
+      this.#budgets.onEnded(budget, settlement.ok && isReturned(settlement.reply.outcomes.at(-1)));
     if (settlement.ok) this.#onReply(sent, settlement.reply, settlement.at);
     else this.#onFailure(sent, settlement.error);
     if (calls.length === 1 && this.waiting.size === 0) return;
@@ -184,17 +196,33 @@ export class BundlingLane extends Lane<OperationCall> {
     this.results.observe(sent, reply.outcomes);
     const large: OperationCall[] = [];
     for (const [index, call] of calls.entries()) {
-      if (call.isSettled) continue;
       const position = positions?.[index] ?? index;
       const outcome = reply.outcomes[position];
+      if (call.isSettled || isReturned(outcome)) continue;
       const isLarge = outcome?.ok === false && calls.length > 1 && needsOwnRequest(outcome.text);
       call.isSettled = !(isLarge && this.#mayRepeat(calls.slice(index), after));
       if (call.isSettled) call.resolve({ reply, position });
       else large.push(call);
     }
     for (const call of large) call.resultBytes = LIMITS.largeBytesMax;
-    if (large.length > 0) this.#repeat(large);
+    this.#repeat(large);
+    this.#takeBack(calls, reply.outcomes);
     if (this.isBacklogged) this.#refuseOverdue(sent, now);
+  }
+
+  /** Puts the calls that have not run at their places in the lane. Replies may come in any order. */
+  #takeBack(calls: readonly OperationCall[], outcomes: readonly Outcome[]): void {
+    if (!isReturned(outcomes.at(-1))) return;
+    const first = outcomes.findIndex(isReturned);
+    const [call, outcome] = [calls[first], outcomes[first]];
+    if (call !== undefined && outcome?.ok === false && needsOwnRequest(outcome.text))
+      call.resultBytes = LIMITS.largeBytesMax;
+    this.#repeat(calls.slice(first));
+    this.waiting = new Set([...this.waiting].sort((a, b) => a.number - b.number));
+    // Calls that were urgent only because of a barrier that has ended must not overtake these.
+    for (const each of this.waiting)
+      if (this.urgent.delete(each) && (this.#barrier !== undefined || each.sequencing?.isUrgent === true))
+        this.urgent.add(each);
   }
 
   /** Whether the first of a bundle's last operations may execute after all that have been sent. */
@@ -234,6 +262,7 @@ export class BundlingLane extends Lane<OperationCall> {
   /** Returns the unsettled operations of a bundle to the front of the lane. */
   #repeat(calls: readonly OperationCall[]): void {
     const unsettled = calls.filter(({ isSettled }) => !isSettled);
+    if (unsettled.length === 0) return;
     this.waiting = new Set([...unsettled, ...this.waiting]);
     for (const call of unsettled) {
       call.submission = null;

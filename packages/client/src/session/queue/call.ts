@@ -37,6 +37,8 @@ export interface OperationCall extends Call {
   readonly operation: Uint8Array;
   /** The room that the result gets in a reply. */
   resultBytes: number;
+  /** Increases with each call of the client. */
+  readonly number: number;
   readonly queuedAt: Micros;
   readonly receipt: ReceiptOption | undefined;
   readonly sequencing: Sequencing | undefined;

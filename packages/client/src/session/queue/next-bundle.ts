@@ -2,10 +2,16 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Submission } from "../submission.ts";
 import type { OperationCall } from "./call.ts";
+import type { ResultWindow } from "./result-window.ts";
 
 /** Upper bounds on the encoding overhead of a request and of each operation. */
 const REQUEST_OVERHEAD_BYTES = 256;
 const OPERATION_OVERHEAD_BYTES = 8;
+/**
+ * The limits on the expected results of a bundle that needs a budget. Larger results fill the bytes that
+ * replicas keep with small bundles too.
+ */
+const EXPECTED_BYTES_MAX = { each: 4_096, all: 262_144 };
 
 /** The calls of a bundle, and their request. */
 export interface PackedCalls {
@@ -21,34 +27,49 @@ export interface PackedCalls {
  * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum size,
  * fit in one reply. A call for a receipt, a large operation and an operation with a large result are bundles
  * of their own. A barrier ends its bundle, as does the operation with which the bundle reaches `bundleBytes`.
- * Returns no call if the bundle's operations would exceed `bytesMax`.
+ * Returns no call if the bundle's operations would exceed `bytesMax`. With `estimates`, the bundle may get a
+ * budget, so it suffices that its expected results are small.
  */
 export function nextBundle(
   queue: Iterable<OperationCall>,
   bundleBytes: number,
   bytesMax: number,
+  estimates?: ResultWindow,
 ): readonly OperationCall[] {
   let room = bytesMax;
   let bytes = REQUEST_OVERHEAD_BYTES;
   let resultBytes = 0;
+  let expectedBytes = 0;
   const bundle: OperationCall[] = [];
   for (const each of queue) {
-    const isAlone =
-      each.receipt?.isWanted === true ||
-      each.operation.length > LIMITS.operationBytesMax ||
-      each.resultBytes >= LIMITS.largeBytesMax;
+    const isAlone = travelsAlone(each);
     bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
     resultBytes += each.resultBytes;
+    expectedBytes += smallBytesOf(each, estimates);
     const full =
       bundle.length >= LIMITS.requestCommandsMax ||
       bytes > LIMITS.requestBytesMax ||
-      resultBytes > LIMITS.requestResultsBytesMax;
+      (resultBytes > LIMITS.requestResultsBytesMax && expectedBytes > EXPECTED_BYTES_MAX.all);
     if ((full || isAlone) && bundle.length > 0) break;
     room -= each.bytes;
     bundle.push(each);
     if (isAlone || room < 0 || bytes >= bundleBytes || each.sequencing?.barrier?.isNeeded() === true) break;
   }
   return room < 0 ? [] : bundle;
+}
+
+function travelsAlone({ receipt, operation, resultBytes }: OperationCall): boolean {
+  return (
+    receipt?.isWanted === true ||
+    operation.length > LIMITS.operationBytesMax ||
+    resultBytes >= LIMITS.largeBytesMax
+  );
+}
+
+/** The expected size of the call's result if that is small, and otherwise infinity. */
+function smallBytesOf(call: OperationCall, estimates: ResultWindow | undefined): number {
+  const bytes = estimates?.expectedBytesOf(call) ?? Number.POSITIVE_INFINITY;
+  return bytes > EXPECTED_BYTES_MAX.each ? Number.POSITIVE_INFINITY : bytes;
 }
 
 /**

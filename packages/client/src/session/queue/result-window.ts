@@ -1,10 +1,21 @@
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { decodeRequest, onlyReads } from "@destiny/core/service/key-value/requests";
 import { OperationKind } from "@destiny/core/service/operation";
+import { LIMITS } from "@destiny/core/wire/limits";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import type { Outcome } from "@destiny/core/wire/reply";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { OperationCall } from "./call.ts";
 import type { PackedCalls } from "./next-bundle.ts";
+
+/** The size that a budget assumes before the first result of a kind. */
+const FIRST_GUESS_BYTES = 512;
+/** The encoding overhead of an outcome without a stamp. */
+const OUTCOME_OVERHEAD_BYTES = 16;
+
+/** Whether the operation has not run because of a budget, and must be sent again. */
+export function isReturned(outcome: Outcome | undefined): boolean {
+  return outcome?.ok === false && outcome.code === OutcomeCode.Returned;
+}
 
 export function isQuery({ operation }: OperationCall): boolean {
   return operation[0] === OperationKind.Query;
@@ -38,6 +49,13 @@ export class ResultWindow {
   queryBytes: number | undefined;
   #commandBytes: number | undefined;
 
+  /** The size of the call's outcome that a budget allows for. */
+  expectedBytesOf(call: OperationCall): number {
+    if (call.resultBytes >= LIMITS.largeBytesMax) return call.resultBytes;
+    const recent = (isQuery(call) ? this.queryBytes : this.#commandBytes) ?? FIRST_GUESS_BYTES;
+    return Math.min(call.resultBytes, recent + OUTCOME_OVERHEAD_BYTES);
+  }
+
   /** Whether replicas are expected to keep the results of all these bundles at once. */
   fits(bundles: Iterable<readonly OperationCall[]>): boolean {
     let bytes = 0;
@@ -62,7 +80,8 @@ export class ResultWindow {
     let [query, command] = [-1, -1];
     for (const [index, call] of calls.entries()) {
       const outcome = outcomes[positions?.[index] ?? index];
-      const bytes = outcome?.ok ? outcome.result.length : 0;
+      if (isReturned(outcome)) continue;
+      const bytes = outcome?.ok ? outcome.result.length : (outcome?.text?.length ?? 0);
       if (isQuery(call)) query = Math.max(query, bytes);
       else command = Math.max(command, bytes);
     }

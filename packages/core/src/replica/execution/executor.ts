@@ -261,14 +261,14 @@ export class Executor {
   }
 
   /**
-   * Earlier versions cannot decode a batch in which a request names a predecessor or a session. At their
-   * levels, that batch is a no-op.
+   * Earlier versions cannot decode a batch in which a request has a predecessor, a session or a budget. At
+   * their levels, that batch is a no-op.
    */
   #requestsOf({ value }: Delivery): readonly Request[] {
     const { hash, parameters = {} } = this.#options;
     const requests = requestsOf(value, hash);
     const rules = rulesOf(parameters);
-    return rules.clientSessions || requests.every((request) => isSupported(request, rules)) ? requests : [];
+    return rules.resultBudgets || requests.every((request) => isSupported(request, rules)) ? requests : [];
   }
 
   /**

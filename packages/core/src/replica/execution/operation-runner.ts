@@ -10,8 +10,10 @@ import { WORK, type WorkMeter } from "../../service/work.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/reply.ts";
+import type { ResultBudget } from "../../wire/result-budget.ts";
 import { type InvocationOptions, type Occasion, RunningInvocation } from "./invocation/running-invocation.ts";
 import { isKeyed, type KeyedRunner } from "./keyed-runner.ts";
+import { bytesOf } from "./time/deferred-requests.ts";
 
 /** One run of a command or query. Its arrays are valid only while the observer runs. */
 export interface ObservedCall {
@@ -79,29 +81,38 @@ export class OperationRunner {
    * Runs the operations of one request that have no result in `results` yet, and appends their encoded
    * outcomes. Stops before an operation that must wait for the agreed time, or once the work has reached
    * `workMax`. Returns null if all have run. The results must fit into one reply, so an outcome that exceeds
-   * the remaining space is reduced to an error code.
+   * the remaining space is reduced to an error code. A request with a budget stops long before that, and
+   * also at an operation that needs a request of its own; "exceeded" is returned then.
    */
   run(
-    operations: readonly Uint8Array[],
+    {
+      operations,
+      budget,
+    }: { readonly operations: readonly Uint8Array[]; readonly budget?: ResultBudget | undefined },
     occasion: Occasion,
     results: Uint8Array[],
     workMax: number = Number.POSITIVE_INFINITY,
-  ): Awaited | null {
+  ): Awaited | "exceeded" | null {
     const { work } = this;
     work.units = 0;
     this.#awaited = "time";
-    let room: number = LIMITS.requestResultsBytesMax;
-    for (const result of results) room -= result.length;
+    let bytes = bytesOf(results);
+    const bytesMax = budget?.bytes ?? Number.POSITIVE_INFINITY;
+    const isBundled = operations.length > 1;
+    const mayReturn = isBundled && budget !== undefined;
     for (let index = results.length; index < operations.length; index += 1) {
       if (work.units >= workMax) return "turn";
-      const outcome = this.runOne(operations[index] as Uint8Array, occasion, index, operations.length > 1);
+      const outcome = this.runOne(operations[index] as Uint8Array, occasion, index, isBundled);
       if (outcome === null) return this.#awaited;
-      work.units += outcome.ok
-        ? WORK.operation + outcome.result.length / WORK.scannedBytesPerUnit
-        : WORK.failure;
-      const bytes = this.#encode(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
-      room -= bytes.length;
-      results.push(bytes);
+      work.units += workOf(outcome);
+      if (mayReturn && !outcome.ok && this.traits.needsOwnRequest(outcome.text)) {
+        results.push(encodeOutcome({ ok: false, code: OutcomeCode.Returned, text: outcome.text }));
+        return "exceeded";
+      }
+      const result = this.#encode(within(LIMITS.requestResultsBytesMax - bytes, outcome));
+      results.push(result);
+      bytes += result.length;
+      if (bytes >= bytesMax) return "exceeded";
     }
     return null;
   }
@@ -231,6 +242,12 @@ function sizeOf(outcome: Outcome): number {
   return outcome.ok ? outcome.result.length : (outcome.text ?? "").length * UTF8_BYTES_MAX;
 }
 
-function withoutContent(outcome: Outcome): Outcome {
+function workOf(outcome: Outcome): number {
+  return outcome.ok ? WORK.operation + outcome.result.length / WORK.scannedBytesPerUnit : WORK.failure;
+}
+
+/** Drops the content of an outcome that exceeds the room. */
+function within(room: number, outcome: Outcome): Outcome {
+  if (sizeOf(outcome) <= room) return outcome;
   return { ok: false, code: outcome.ok ? OutcomeCode.ResultTooLarge : outcome.code };
 }

@@ -5,6 +5,7 @@ import { hasSession } from "../../wire/client-id.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Request } from "../../wire/request.ts";
+import type { ClientTable } from "../state/clients/client-table.ts";
 import type { ClientChange } from "../state/members/client-change.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import { NO_TIME, type TimeAnswer } from "./invocation/running-invocation.ts";
@@ -19,6 +20,7 @@ import { WORK_LIMITS } from "./time/work-limits.ts";
 export interface RequestRunnerOptions
   extends OperationRunnerOptions,
     Partial<Pick<TaskParts, "time" | "keys" | "unfinished" | "turns" | "onScheduledFailure">> {
+  readonly clients: Pick<ClientTable, "isWithinBudget" | "setWithinBudget">;
   readonly epoch?: Pick<EpochState, "hasEnded" | "clientChange"> | undefined;
   /**
    * Called when a request was deferred or a clock reading was executed. The request gets no reply now, but
@@ -58,6 +60,7 @@ const REMOVED_OUTCOME = encodeOutcome({
   code: OutcomeCode.ServiceFailed,
   text: "the client's key was removed while this operation waited for the agreed time",
 });
+const RETURNED_OUTCOME = encodeOutcome({ ok: false, code: OutcomeCode.Returned });
 const OVERLOADED_OUTCOME = encodeOutcome({ ok: false, code: OutcomeCode.Overloaded });
 
 /**
@@ -234,27 +237,44 @@ export class RequestRunner {
   }
 
   /**
-   * Runs the operations that have no result yet, within the allowance of their identity. Returns null if all
-   * have run.
+   * Runs the operations that have no result yet, and returns those beyond a budget to the client
+   * (docs/adr/result-budgets.md). Returns null if all have a result.
    */
-  #runOperations(
+  #runOperations(running: RunningRequest, entry: RunningEntry, time: TimeAnswer): Awaited | null {
+    const { request, results } = running;
+    const { clients, quota } = this.#options;
+    quota?.sequences?.begin();
+    const stop = this.#runAllowed(running, entry, time);
+    const hasEnded = stop === null || stop === "exceeded";
+    const seconds = quota?.sequences?.charge(request.identity, hasEnded ? request.bytes.length : 0) ?? 0;
+    if (seconds > 0) quota?.sequences?.pace.add(request.identity, seconds);
+    if (!hasEnded) return stop;
+    if (request.budget !== undefined) clients.setWithinBudget(request.client, stop === null);
+    while (results.length < request.count) results.push(RETURNED_OUTCOME);
+    return null;
+  }
+
+  /** Runs operations within the allowance of their identity. */
+  #runAllowed(
     { request, results, freeWork = 0 }: RunningRequest,
     { delivery }: RunningEntry,
     time: TimeAnswer,
-  ): Awaited | null {
-    const { identity: caller, digest: origin, operations } = request;
+  ): Awaited | "exceeded" | null {
+    const { identity: caller, digest: origin, operations, budget } = request;
     const { seq, entry } = delivery;
     // A turn needs rounds, and so a cluster with an agreed time.
     const turns = this.#options.time?.isAvailable === true ? this.#options.turns : undefined;
     const sequences = this.#options.quota?.sequences;
     if (turns !== undefined && sequences?.pace.mustWait(caller) === true) turns.waiting.add(caller);
-    sequences?.begin();
     const allowance = turns?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
+    // A returned request takes room in the log, so it waits for its turn like any other.
+    if (allowance > 0 && budget?.follows === true && !this.#options.clients.isWithinBudget(request.client))
+      return "exceeded";
     const serviceTime = this.#options.time?.serviceTime;
     // A replica's gateway asks for its receipts without a session too.
     const isForOldLibrary = !hasSession(request.client) && operations[0]?.[0] !== OperationKind.Receipt;
     const awaited = this.#operations.run(
-      operations,
+      { operations, budget },
       { caller, origin, isScheduled: false, seq, entry, time, serviceTime, isForOldLibrary },
       results,
       allowance > 0 ? allowance + freeWork : 0,
@@ -262,8 +282,6 @@ export class RequestRunner {
     const { units } = this.#operations.work;
     if (units > freeWork) turns?.charge(caller, units - freeWork);
     if (awaited === "turn") turns?.waiting.add(caller);
-    const seconds = sequences?.charge(caller, awaited === null ? request.bytes.length : 0) ?? 0;
-    if (seconds > 0) sequences?.pace.add(caller, seconds);
     return awaited;
   }
 }

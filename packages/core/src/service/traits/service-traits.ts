@@ -59,6 +59,8 @@ export interface ServiceTraits {
   historyIn?(entries: Entries): KeptHistory | null;
   /** Whether a repeat of the command under its idempotency key executes again. */
   isTemporary(outcome: Outcome, command: Uint8Array): boolean;
+  /** Whether the text of a failure asks for the operation again, in a request of its own. */
+  needsOwnRequest(text: string | undefined): boolean;
   /** After how long a scheduled command with this outcome runs again; undefined if it does not. */
   retryMillisOf(outcome: Outcome): number | undefined;
   /**

@@ -1,6 +1,7 @@
 import type { Rules } from "../../kernel/rules.ts";
 import { retryMillisOf } from "../collections/errors.ts";
 import { COLLECTIONS_TRAITS } from "../collections/traits.ts";
+import { needsOwnRequest } from "../key-value/refusal.ts";
 import { storeTraits } from "../key-value/traits.ts";
 import { isKeyValue } from "../key-value.ts";
 import type { Service } from "../service.ts";
@@ -20,6 +21,7 @@ export function traitsOf(service: Service, rules: Rules): ServiceTraits {
     countsLoneEvents: true,
     // Refusals are recognised in every service, which may contain the store or collections.
     isTemporary,
+    needsOwnRequest,
     retryMillisOf: rules.largeCollections ? retryMillisOf : () => undefined,
   };
   if (isKeyValue(service)) return { ...usual, ...storeTraits(service, rules) };

@@ -7,6 +7,9 @@ import { OUTCOME_BYTES_MAX } from "../../../wire/reply.ts";
 import type { Writer } from "../../../wire/writer.ts";
 import { type KeptReply, type QueuedReply, queued } from "../retention/kept-replies.ts";
 
+/** This bit of the stored number of replies is `isWithinBudget`. */
+const WITHIN_BUDGET = 2 ** 31;
+
 /** The entry of one client in the client table. */
 export interface ClientRecord {
   /** Timestamp of the last executed request. No request at or below it executes again. Never decreases. */
@@ -15,6 +18,8 @@ export interface ClientRecord {
   coordinator: ReplicaId | null;
   /** Nonce of the last executed assignment. Never decreases. */
   nonce: number;
+  /** Whether the latest request with a `ResultBudget` has stayed within it. False before the first one. */
+  isWithinBudget: boolean;
   /** The kept replies to the client's latest requests, oldest first. */
   replies: QueuedReply[];
   /** Total size of the results in `replies`. */
@@ -39,7 +44,8 @@ export interface IdentityRecords {
 /** Encodes a record with its client. */
 export function writeRecord(client: ClientId, record: ClientRecord, out: Writer): void {
   writeClient(out, client).u48(record.last).u48(record.nonce);
-  out.u16(record.coordinator === null ? 0xffff : record.coordinator).u32(record.replies.length);
+  out.u16(record.coordinator === null ? 0xffff : record.coordinator);
+  out.u32(record.replies.length + (record.isWithinBudget ? WITHIN_BUDGET : 0));
   for (const { reply } of record.replies) {
     out.u48(reply.timestamp).digest(reply.request).u48(reply.seq).u16(reply.entry);
     out.u32(reply.index).u32(reply.count).u8(reply.path.length);
@@ -55,13 +61,15 @@ export function readRecord(input: Reader): readonly [ClientId, ClientRecord] {
   const nonce = input.u48();
   const assigned = input.u16();
   const coordinator = assigned === 0xffff ? null : assigned;
-  const replies = readReplies(input).map((reply) => queued(client, reply));
+  const word = input.u32();
+  const isWithinBudget = word >= WITHIN_BUDGET;
+  const replies = readReplies(input, word % WITHIN_BUDGET).map((reply) => queued(client, reply));
   const bytes = replies.reduce((sum, { resultBytes }) => sum + resultBytes, 0);
-  return [client, { last, nonce, coordinator, replies, bytes, identity: null }];
+  return [client, { last, nonce, coordinator, isWithinBudget, replies, bytes, identity: null }];
 }
 
-function readReplies(input: Reader): KeptReply[] {
-  const count = input.count(LIMITS.requestCommandsMax, 50);
+function readReplies(input: Reader, count: number): KeptReply[] {
+  if (count > LIMITS.requestCommandsMax) throw new DecodeError("more items than allowed");
   const replies: KeptReply[] = [];
   for (let i = 0; i < count; i += 1) replies.push(readReply(input));
   return replies;

@@ -112,6 +112,14 @@ export class ClientTable implements PagedState {
     return this.#records.get(client)?.nonce ?? 0;
   }
 
+  isWithinBudget(client: ClientId): boolean {
+    return this.#records.get(client)?.isWithinBudget === true;
+  }
+
+  setWithinBudget(client: ClientId, isWithin: boolean): void {
+    this.#recordFor(client).isWithinBudget = isWithin;
+  }
+
   reply(client: ClientId, timestamp: number): KeptReply | undefined {
     return this.#records.get(client)?.replies.find(({ reply }) => reply.timestamp === timestamp)?.reply;
   }
@@ -373,6 +381,7 @@ export class ClientTable implements PagedState {
       last: 0,
       coordinator: null,
       nonce: 0,
+      isWithinBudget: false,
       replies: [],
       bytes: 0,
       identity: null,

@@ -1,0 +1,79 @@
+import { resultOf } from "@destiny/client/calls/operation-result";
+import { findProtocol } from "@destiny/core/catalogue";
+import { present } from "@destiny/core/kernel/invariant";
+import { Random } from "@destiny/core/kernel/random";
+import { newClusterParameters } from "@destiny/core/parameters";
+import { decodeExisted, decodeValue, encodeGet, encodePut } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { constantLatency } from "@destiny/simulator/network/latency";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { expect, test } from "vitest";
+import { LinkedCluster } from "./linked-cluster.ts";
+import { DELAYS } from "./simulate-links.ts";
+
+const N = 3;
+const HANG_MILLIS = 120_000;
+
+const get = (key: string): Uint8Array => encodeOperation(OperationKind.Query, encodeGet(key));
+const put = (key: string, bytes = 1): Uint8Array =>
+  encodeOperation(OperationKind.Command, encodePut(key, new Uint8Array(bytes)));
+
+/** Sites that are 100 ms apart, and a client whose calls state no limit for their results. */
+function begin(seed: number, featureLevel = 6) {
+  const cluster = new LinkedCluster({
+    ...{ protocol: present(findProtocol("destiny"), "a protocol"), n: N, seed, delays: DELAYS },
+    parameters: newClusterParameters(N, { replies: "proven", featureLevel }),
+    latency: () => constantLatency(50_000),
+  });
+  cluster.world.start();
+  cluster.run(1e6);
+  const calls = cluster.connect(100_000).configure({ isOrdered: true });
+  const call = (operation: Uint8Array) => calls.execute(operation, { deadlineMillis: 300_000 });
+  const finish = async (): Promise<void> => {
+    while (!calls.queue.isEmpty) await cluster.timing.run(2e5);
+  };
+  return { cluster, call, finish };
+}
+
+test.each([
+  [6, 1],
+  [5, 24],
+])("at level %i, a connection's first 256 calls take %i requests", async (level, requests) => {
+  const { call, finish } = begin(1, level);
+  const made = Array.from({ length: 256 }, (_, i) => call(i % 2 === 0 ? put("key") : get("key")));
+  await finish();
+  expect(new Set((await Promise.all(made)).map(({ reply }) => reply)).size).toBe(requests);
+});
+
+test.each(Array.from({ length: IS_FULL_RUN ? 40 : 2 }, (_, seed) => seed))(
+  "calls run once, in order, and get results that are far above their budget, despite losses and a crash: seed %i",
+  async (seed) => {
+    const { cluster, call, finish } = begin(seed);
+    const random = new Random(seed);
+    void call(put("large", 200_000));
+    await finish();
+    const loss = cluster.drop(({ from, to }) => Math.max(from, to) >= N && random.below(8) === 0);
+    cluster.timing.after(random.below(2_000), () => cluster.crash(cluster.clients[0]?.coordinator ?? 0));
+    const isLarge = (i: number): boolean => i >= 70 && i < 88;
+    const made: ReturnType<typeof call>[] = [];
+    for (let i = 0; i < 240; i += 1) {
+      made.push(call(isLarge(i) ? get("large") : put(`key ${i}`)));
+      if (i % 30 === 29) await cluster.timing.run(random.below(50_000));
+    }
+    await cluster.timing.run(5e6);
+    loss.lift();
+    await finish();
+
+    const executed = await Promise.all(made);
+    const seen = executed.map(({ reply, position }, i) => {
+      const result = resultOf(reply.outcomes[position]);
+      return isLarge(i) ? decodeValue(result)?.length : decodeExisted(result);
+    });
+    expect(seen).toEqual(made.map((_, i) => (isLarge(i) ? 200_000 : false)));
+    const inOrder = executed.toSorted(
+      (a, b) => a.reply.timestamp - b.reply.timestamp || a.position - b.position,
+    );
+    expect(inOrder.map((each) => executed.indexOf(each))).toEqual([...made.keys()]);
+  },
+  HANG_MILLIS,
+);
