@@ -1,5 +1,5 @@
 import { toHex } from "../wire/hex.ts";
-import { isWellFormed } from "../wire/utf8.ts";
+import { isWellFormed, pooledUtf8 } from "../wire/utf8.ts";
 import { agreedRandom } from "./agreed-random.ts";
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { FunctionParts } from "./checked-function.ts";
@@ -9,9 +9,9 @@ import { NO_READERS, readersOf } from "./event-readers.ts";
 import { freezeClass } from "./freeze-class.ts";
 import type { StateRules } from "./held-state.ts";
 import { cancelThrough, type Invocation } from "./invocation.ts";
-import { copyData, encodeData, encodeWrapped } from "./plain-data.ts";
+import { copyData, dataText, encodeWrapped } from "./plain-data.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
-import { withVersion } from "./versions/version-tag.ts";
+import { tagOfVersion, withVersion } from "./versions/version-tag.ts";
 
 /**
  * The commands, queries and events that a service has declared. `emit` and `schedule` are checked against
@@ -112,7 +112,7 @@ export class CallContext implements NamedCommandContext {
       invocation.emit({
         type,
         key: NO_KEY,
-        data: withVersion(encodeEvent(events, type, data, this.#rules), taggedVersion),
+        data: pooledUtf8(eventText(events, type, data, this.#rules) + tagOfVersion(taggedVersion)),
         ...(readers && { readers }),
       });
     };
@@ -171,12 +171,12 @@ export class CallContext implements NamedCommandContext {
 
 freezeClass(CallContext);
 
-function encodeEvent(
+function eventText(
   events: Declarations["events"],
   type: string,
   data: unknown,
   { undefinedMembers }: StateRules,
-): Uint8Array {
+): string {
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
     throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
   }
@@ -186,11 +186,11 @@ function encodeEvent(
   const subject = `emit ${type}`;
   const schema = events.get(type);
   return withSubjectInError(subject, () => {
-    if (schema === undefined) return encodeData(data ?? null, ["data"], undefinedMembers);
+    if (schema === undefined) return dataText(data ?? null, ["data"], undefinedMembers);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
     // objects may lack the inherited members that a schema uses.
     const copy = data === undefined ? data : copyData(data, ["data"], undefinedMembers);
-    return encodeData(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
+    return dataText(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
   });
 }
 
@@ -233,7 +233,7 @@ function encodeScheduled(
 }
 
 /** Runs `encode`. If it throws a `PlainDataError`, the error's message is prefixed with `subject`. */
-function withSubjectInError(subject: string, encode: () => Uint8Array): Uint8Array {
+function withSubjectInError<Encoded>(subject: string, encode: () => Encoded): Encoded {
   try {
     return encode();
   } catch (error) {

@@ -12,8 +12,13 @@ export { PlainDataError, type Step };
 
 /** The maximum depth to which lists and objects may be nested. */
 const DEPTH_MAX = 64;
-/** The characters that JSON escapes, and surrogates. */
-const NEEDS_CARE = /[^ !#-[\]-\ud7ff\ue000-\uffff]/;
+/** Up to this length, a loop finds faster than `JSON.stringify` that a text needs no escapes. */
+const SHORT_TEXT = 128;
+const SHORT_LIST = 16;
+const { charCodeAt } = String.prototype;
+
+/** Parses JSON that {@link encodeJson} has made, and that therefore needs no checks. */
+export const parseStored: (text: string) => Json = JSON.parse;
 
 /**
  * The canonical encoding of plain data: keys sorted by code units, no spaces, numbers as ECMAScript prints
@@ -24,21 +29,53 @@ export function encodeJson(value: unknown, dropsUndefined = false): Uint8Array {
   return encodeUtf8(stringify(value, 0, dropsUndefined));
 }
 
+/** The text of {@link encodeJson}. */
+export function jsonText(value: unknown, dropsUndefined = false): string {
+  return stringify(value, 0, dropsUndefined);
+}
+
+/** A text as JSON. It uses no regular expression, because those are slow with frozen built-ins. */
+export function quote(text: string): string {
+  const { length } = text;
+  if (length > SHORT_TEXT) return JSON.stringify(text);
+  for (let i = 0; i < length; i += 1) {
+    const unit = charCodeAt.call(text, i);
+    if (unit < 0x20 || unit === 0x22 || unit === 0x5c || unit >= 0xd800) return JSON.stringify(text);
+  }
+  return `"${text}"`;
+}
+
 /** Parses JSON, which need not be canonical, into plain data. Throws {@link DecodeError}. */
 export function decodeJson(bytes: Uint8Array): Json {
   const text = decodeUtf8(bytes);
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseStored(text);
   } catch {
     throw new DecodeError("not JSON");
   }
   try {
-    return ownedCopy(value, 0);
+    return isCanonical(value, 0) ? value : ownedCopy(value, 0);
   } catch (error) {
     if (error instanceof TypeError) throw new DecodeError(error.message);
     throw error;
   }
+}
+
+/** Whether a parsed value is plain data with sorted keys, and so equals its {@link ownedCopy}. */
+function isCanonical(value: unknown, depth: number): value is Json {
+  if (typeof value === "string") return isWellFormed(value);
+  if (typeof value === "number") return Number.isFinite(value);
+  if (typeof value !== "object" || value === null) return true;
+  if (depth >= DEPTH_MAX) return false;
+  if (Array.isArray(value)) return value.every((item) => isCanonical(item, depth + 1));
+  let last = "";
+  for (const key in value) {
+    if (key < last || key === "__proto__" || !isWellFormed(key)) return false;
+    if (!isCanonical((value as Record<string, unknown>)[key], depth + 1)) return false;
+    last = key;
+  }
+  return true;
 }
 
 /**
@@ -100,7 +137,7 @@ export function checkKey(key: string): string {
 }
 
 function stringify(value: unknown, depth: number, dropsUndefined: boolean): string {
-  if (typeof value === "string" && !NEEDS_CARE.test(value)) return `"${value}"`;
+  if (typeof value === "string") return quote(checkScalar(value) as string);
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(checkScalar(value));
   if (typeof value !== "object" || value === null) return JSON.stringify(checkScalar(value));
   checkContainer(value, depth);
@@ -114,7 +151,7 @@ function stringifyObject(value: object, depth: number, dropsUndefined: boolean):
     const member = (value as Record<string, unknown>)[key];
     if (member === undefined && dropsUndefined) continue;
     try {
-      text += `${text === "" ? "" : ","}${stringify(key, 0, false)}:${stringify(member, depth + 1, dropsUndefined)}`;
+      text += `${text === "" ? "" : ","}${quote(key)}:${stringify(member, depth + 1, dropsUndefined)}`;
     } catch (error) {
       throw PlainDataError.within(key, error);
     }
@@ -152,8 +189,14 @@ function checkContainer(value: object, depth: number): void {
 
 function keysOf(value: object): string[] {
   const keys = Object.keys(value);
-  // The keys of a decoded value are sorted already.
-  if (keys.some((key, at) => at > 0 && key < (keys[at - 1] as string))) keys.sort();
+  if (keys.length > SHORT_LIST) keys.sort();
+  // An insertion sort, because a call of `sort` takes longer than sorting a few keys.
+  for (let next = 1; next < keys.length; next += 1) {
+    const key = keys[next] as string;
+    let at = next;
+    for (; at > 0 && key < (keys[at - 1] as string); at -= 1) keys[at] = keys[at - 1] as string;
+    keys[at] = key;
+  }
   for (const key of keys) checkKey(key);
   return keys;
 }

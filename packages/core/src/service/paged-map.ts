@@ -1,7 +1,7 @@
 import { invariant } from "../kernel/invariant.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
-import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../wire/utf8.ts";
+import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed, pooledUtf8 } from "../wire/utf8.ts";
 import { Writer } from "../wire/writer.ts";
 import { RESERVED } from "./key-value/bytes.ts";
 import { MalformedOperation, type PagedState } from "./service.ts";
@@ -38,6 +38,7 @@ export class PagedMap implements PagedState {
   #copy: CopyInProgress | null = null;
   /** How often `load` or `moveInto` has replaced the content. */
   #replacements = 0;
+  #writes = 0;
 
   constructor(options: { readonly pageCount?: number } = {}) {
     this.pageCount = options.pageCount ?? PAGES;
@@ -66,6 +67,11 @@ export class PagedMap implements PagedState {
     return this.#replacements + (this.#entries?.tree?.generation() ?? 0);
   }
 
+  /** A number that also changes with each write. */
+  get revision(): number {
+    return this.generation + this.#writes;
+  }
+
   moveInto(entries: Entries): void {
     this.#replacements += 1;
     this.copyInto(entries, Number.POSITIVE_INFINITY);
@@ -82,8 +88,9 @@ export class PagedMap implements PagedState {
   }
 
   /** Returns the stored value without copying it. The caller must not change the value. */
-  get(key: Key): Uint8Array | undefined {
-    if (this.#entries !== null) return isText(key) ? this.#entries.get(bytesOf(key)) : undefined;
+  get(key: Key, isBrief?: boolean): Uint8Array | undefined {
+    if (this.#entries !== null)
+      return isText(key) ? this.#entries.get(bytesOf(key), isBrief === true) : undefined;
     const text = textOf(key);
     return this.#pageOf(text).get(text);
   }
@@ -95,6 +102,7 @@ export class PagedMap implements PagedState {
    */
   put(key: Key, value: Uint8Array): boolean {
     if (!isText(key)) throw new MalformedOperation("a key with half of a surrogate pair");
+    this.#writes += 1;
     this.onChange?.(key);
     if (this.#entries !== null) return this.#entries.put(bytesOf(key), value);
     const text = textOf(key);
@@ -111,6 +119,7 @@ export class PagedMap implements PagedState {
 
   /** Removes a key, and says whether it was there. */
   delete(key: Key): boolean {
+    this.#writes += 1;
     if (this.#entries !== null) return isText(key) && this.#entries.delete(bytesOf(key));
     const text = textOf(key);
     const index = pageIndex(text, this.pageCount);
@@ -220,7 +229,7 @@ function isText(key: Key): boolean {
 }
 
 function bytesOf(key: Key): Uint8Array {
-  return typeof key === "string" ? encodeUtf8(key) : key;
+  return typeof key === "string" ? pooledUtf8(key) : key;
 }
 
 function textOf(key: Key): string {

@@ -4,7 +4,8 @@
 // of a list that is `undefined` is refused: JSON's `null` in its place would be a value that the list's type does not allow. The texts
 // of errors become part of replies, so changing one needs a new feature level.
 
-import { encodeJson, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
+import { encodeUtf8 } from "../wire/utf8.ts";
+import { encodeJson, type Json, jsonText, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 
 /**
  * The name of a value in errors, and the steps below that name: `["state", "items", 3]` is `state.items[3]`.
@@ -20,8 +21,13 @@ const STEPS_SHOWN_AT_EACH_END = 6;
 
 /** Encodes a user's value as canonical JSON. `rulesOf` says whether the cluster has `undefinedMembers`. */
 export function encodeData(value: unknown, path: Path, rulesOf = true): Uint8Array {
+  return encodeUtf8(dataText(value, path, rulesOf));
+}
+
+/** The text of {@link encodeData}. */
+export function dataText(value: unknown, path: Path, rulesOf = true): string {
   try {
-    return encodeJson(value, rulesOf);
+    return jsonText(value, rulesOf);
   } catch (error) {
     throw rulesOf ? withPath(error, path) : error;
   }

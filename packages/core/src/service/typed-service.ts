@@ -2,6 +2,7 @@ import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { NEWEST_FEATURE_LEVEL } from "../kernel/rules.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
+import { encodeUtf8, pooledUtf8 } from "../wire/utf8.ts";
 import { CallContext, type Declarations } from "./call-context.ts";
 import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "./checked-function.ts";
@@ -12,7 +13,7 @@ import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
 import { type InheritedMembers, SpelledMembers } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { plainContext } from "./plain-context.ts";
-import { encodeData } from "./plain-data.ts";
+import { dataText } from "./plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "./refusal.ts";
 import { GuessedMembers, isTestForField } from "./released/guessed-members.ts";
 import {
@@ -34,7 +35,7 @@ import { applySchema } from "./standard-schema.ts";
 import type { Contract } from "./versions/contract.ts";
 import type { StoredForm } from "./versions/conversion.ts";
 import { convertBack, convertForward, type Route, routeOfCall } from "./versions/routes.ts";
-import { versionOf, withVersion } from "./versions/version-tag.ts";
+import { tagOfVersion, versionOf } from "./versions/version-tag.ts";
 import { WORK } from "./work.ts";
 
 /** The parts of a service's definition that `defineService` passes to the state machine. */
@@ -162,7 +163,14 @@ export class TypedService<State> implements Service {
       const third = this.#rules.listableValues ? plainContext(context, declarations !== null) : context;
       const returned = this.#checkResult(takesContext ? run(state, checked, third) : run(state, checked));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
-      return encodeResult(convertBack(route, result), this.#rules, isTagged ? route.version : undefined);
+      // A replica copies the result at once. A caller without an invocation may keep it.
+      const encode = invocation === undefined ? encodeUtf8 : pooledUtf8;
+      return encodeResult(
+        convertBack(route, result),
+        this.#rules,
+        isTagged ? route.version : undefined,
+        encode,
+      );
     } finally {
       context.end();
       // Throws `TimeNeeded` again, in case the function has caught it and then returned or thrown another
@@ -267,8 +275,9 @@ function encodeResult(
   value: unknown,
   { undefinedMembers }: StateRules,
   version: string | undefined,
+  encode: typeof encodeUtf8,
 ): Uint8Array {
-  const result = withVersion(encodeData(value ?? null, ["result"], undefinedMembers), version);
+  const result = encode(dataText(value ?? null, ["result"], undefinedMembers) + tagOfVersion(version));
   // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
   if (result.length >= LIMITS.resultBytesMax) {
     throw new Error(`the result has ${result.length} bytes, and may have ${LIMITS.resultBytesMax - 1}`);

@@ -92,7 +92,10 @@ export class HotNodes {
    * node is not added to the cache.
    */
   peek(node: Node): Uint8Array {
-    if (node instanceof Page && node.bytes !== null) return node.bytes;
+    if (node instanceof Page && node.bytes !== null) {
+      node.hasViews = true;
+      return node.bytes;
+    }
     if (node instanceof Branch && node.cells !== null) return encodeBranch(node.cells, node.depth);
     const record = this.#read(node.id);
     const bytes = node instanceof Page ? record : encodedIn(record);

@@ -32,7 +32,7 @@ export class Page {
   readonly depth: number;
   /** The token of the tree that may still change the bytes in place, or null. See `StateTree`. */
   readonly owner: Owner | null;
-  readonly length: number;
+  length: number;
   /** Null while the bytes are only on disk. Read them through `HotNodes.bytesOf`. */
   bytes: Uint8Array | null;
   digest: Digest | null = null;
@@ -46,6 +46,8 @@ export class Page {
   former = 0;
   /** Whether the page was read recently, which protects it from eviction. */
   isUsed = false;
+  /** Whether a reader may still have a view of the bytes, so that no entry may move within them. */
+  hasViews = false;
 
   constructor(fields: Pick<Page, "depth" | "owner" | "length" | "bytes">) {
     this.depth = fields.depth;

@@ -42,33 +42,56 @@ export function hasBytesAt(page: Uint8Array, start: number, bytes: Uint8Array): 
   return true;
 }
 
-/** A new page with this entry, at the place that {@link findEntry} gave. */
-export function withEntry(page: Uint8Array, found: number, { key, value }: Entry): Uint8Array {
+/** Where {@link changed} puts a page. */
+export interface Placing {
+  /** Whether the page has its buffer to itself, and its entries may move within that buffer. */
+  readonly mayMove: boolean;
+  /** Room after a new page that is longer than the old one. */
+  readonly spareBytes: number;
+}
+
+const EXACT_COPY: Placing = { mayMove: false, spareBytes: 0 };
+/** A page that shrinks by more gets a smaller buffer. */
+const UNUSED_BYTES_MAX = 2_048;
+
+/** The page with this entry, or for null with none, at the place that {@link findEntry} gave. */
+export function changed(page: Uint8Array, found: number, entry: Entry | null, placing: Placing): Uint8Array {
   const at = found < 0 ? ~found : found;
   const rest = found < 0 ? at : endOf(page, at);
-  const bytes = HEAD_BYTES + key.length + value.length;
-  if (found >= 0 && rest - at === bytes) {
-    const copy = new Uint8Array(page);
-    copy.set(value, rest - value.length);
-    return copy;
-  }
-  const next = new Uint8Array(page.length - (rest - at) + bytes);
-  next.set(page.subarray(0, at));
-  writeLittleEndian(next, at, key.length, 2);
-  writeLittleEndian(next, at + 2, value.length, 4);
-  next.set(key, at + HEAD_BYTES);
-  next.set(value, at + HEAD_BYTES + key.length);
-  next.set(page.subarray(rest), at + bytes);
+  const end = entry === null ? at : at + HEAD_BYTES + entry.key.length + entry.value.length;
+  const next = withRestAt(page, rest, end, placing);
+  if (entry === null) return next;
+  writeLittleEndian(next, at, entry.key.length, 2);
+  writeLittleEndian(next, at + 2, entry.value.length, 4);
+  next.set(entry.key, at + HEAD_BYTES);
+  next.set(entry.value, end - entry.value.length);
   return next;
+}
+
+/** The page with its bytes from `rest` on moved to `end`. */
+function withRestAt(page: Uint8Array, rest: number, end: number, placing: Placing): Uint8Array {
+  const length = page.length - rest + end;
+  const unused = placing.mayMove ? page.buffer.byteLength - length : -1;
+  if (unused >= 0 && unused <= UNUSED_BYTES_MAX) {
+    const resized = new Uint8Array(page.buffer, 0, length);
+    (end > rest ? resized : page).copyWithin(end, rest, page.length);
+    return resized;
+  }
+  if (end === rest) return new Uint8Array(page);
+  const copy = new Uint8Array(new ArrayBuffer(end > rest ? length + placing.spareBytes : length), 0, length);
+  copy.set(page.subarray(0, Math.min(rest, end)));
+  copy.set(page.subarray(rest), end);
+  return copy;
+}
+
+/** A new page with this entry, at the place that {@link findEntry} gave. */
+export function withEntry(page: Uint8Array, found: number, entry: Entry): Uint8Array {
+  return changed(page, found, entry, EXACT_COPY);
 }
 
 /** A copy of the page without the entry at offset `at`. */
 export function withoutEntry(page: Uint8Array, at: number): Uint8Array {
-  const rest = endOf(page, at);
-  const next = new Uint8Array(page.length - (rest - at));
-  next.set(page.subarray(0, at));
-  next.set(page.subarray(rest), at);
-  return next;
+  return changed(page, at, null, EXACT_COPY);
 }
 
 /** Whether there is at most one entry: such a page cannot be divided. */

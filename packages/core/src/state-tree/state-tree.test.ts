@@ -227,3 +227,19 @@ test("the digest of a state, which no release may change", () => {
     `"0f3f530595ae15e44b83e1d380a3f82a1fa84ab029d9e72d303226c3380cd880"`,
   );
 });
+
+test.each<[string, (tree: StateTree) => Uint8Array | undefined, boolean]>([
+  ["get", (tree) => tree.get(utf8("\x02z")), true],
+  ["entries", (tree) => [...tree.entries()].at(-1)?.value, true],
+  ["scan", (tree) => tree.viewOf(2).scan(new Uint8Array()).entries.at(-1)?.value, true],
+  ["a brief get", (tree) => tree.get(utf8("\x02z"), true), false],
+])("entries move within a page only if no reader keeps a view: %s", (_, read, lasts) => {
+  const tree = new StateTree(cold());
+  tree.put(utf8("\x02z"), utf8("kept"));
+  for (const change of [() => tree.put(utf8("\x02a"), utf8("other")), () => tree.delete(utf8("\x02a"))]) {
+    const view = read(tree);
+    change();
+    expect(tree.get(utf8("\x02z"), true)?.buffer === view?.buffer).toBe(!lasts);
+    if (lasts) expect(view).toEqual(utf8("kept"));
+  }
+});

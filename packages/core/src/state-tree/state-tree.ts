@@ -26,10 +26,17 @@ import { type ScannedPage, scanPage } from "./scan.ts";
  */
 export const PAGE_BYTES_MAX = 4_032;
 
+/** A page that has grown gets spare room, by which it can grow further without being copied. */
+const IN_COPY: pageBytes.Placing = { mayMove: false, spareBytes: 384 };
+const IN_PLACE: pageBytes.Placing = { ...IN_COPY, mayMove: true };
+
 /** A map from bytes to bytes. */
 export interface Entries {
-  /** Returns a view of the value. Copy the value if it is needed after the next change. */
-  get(key: Uint8Array): Uint8Array | undefined;
+  /**
+   * Returns a view of the value, which is valid until this key changes. With `isBrief`, the view is valid only
+   * until any key changes, and later changes need not copy its page.
+   */
+  get(key: Uint8Array, isBrief?: boolean): Uint8Array | undefined;
   /** Sets a value, and says whether the key had one. The bytes are copied. */
   put(key: Uint8Array, value: Uint8Array): boolean;
   /** Removes a key, and says whether it was there. */
@@ -118,42 +125,49 @@ export class StateTree implements Entries {
     this.#generation += 1;
   }
 
-  get(key: Uint8Array): Uint8Array | undefined {
-    const bytes = this.#nodes.bytesOf(this.#find(key, this.#nodes.hash(key)).page);
+  get(key: Uint8Array, isBrief = false): Uint8Array | undefined {
+    const { page } = this.#find(key, this.#nodes.hash(key));
+    const bytes = this.#nodes.bytesOf(page);
     const at = pageBytes.findEntry(bytes, key);
-    return at < 0 ? undefined : pageBytes.valueAt(bytes, at);
+    if (at < 0) return undefined;
+    if (!isBrief) page.hasViews = true;
+    return pageBytes.valueAt(bytes, at);
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
     invariant(key.length + value.length < PAGE_BYTES_LIMIT - 8, "an entry must fit into a page");
-    const digest = this.#nodes.hash(key);
-    const { branch, cell, page } = this.#find(key, digest);
-    const bytes = this.#nodes.bytesOf(page);
-    const at = pageBytes.findEntry(bytes, key);
-    if (at >= 0 && this.#overwrite(page, bytes, at, value)) return true;
-    const next = pageBytes.withEntry(bytes, at, { key, value });
-    (this.#partBytes[(key[0] ?? 0) % CELLS] as number) += next.length - bytes.length;
-    // The path to a writable branch is writable, and a page that has not shrunk cannot be merged.
-    if (branch.owner === this.#owner && next.length >= bytes.length)
-      this.#storeSplitting(
-        branch,
-        cell & ~(spanOf(branch.depth, page.depth) - 1),
-        this.#supersede(page, next),
-      );
-    else this.#replace(pathOf(key, digest), page, next);
-    return at >= 0;
+    return this.#write(key, value);
   }
 
   delete(key: Uint8Array): boolean {
+    return this.#write(key, null);
+  }
+
+  /** Sets or, for null, removes an entry. Returns whether the key had one. */
+  #write(key: Uint8Array, value: Uint8Array | null): boolean {
     const digest = this.#nodes.hash(key);
-    const { page } = this.#find(key, digest);
+    const { branch, cell, page } = this.#find(key, digest);
     const bytes = this.#nodes.bytesOf(page);
-    const at = pageBytes.findEntry(bytes, key);
-    if (at < 0) return false;
-    const next = pageBytes.withoutEntry(bytes, at);
-    (this.#partBytes[partOf(key)] as number) += next.length - bytes.length;
-    this.#replace(pathOf(key, digest), page, next);
-    return true;
+    const found = pageBytes.findEntry(bytes, key);
+    if (this.#overwrite(page, bytes, found, value)) return found >= 0;
+    const mayMove = page.owner === this.#owner && !page.hasViews;
+    const next = pageBytes.changed(bytes, found, value && { key, value }, mayMove ? IN_PLACE : IN_COPY);
+    const growth = next.length - bytes.length;
+    (this.#partBytes[partOf(key)] as number) += growth;
+    const first = cell & ~(spanOf(branch.depth, page.depth) - 1);
+    // The path to a writable branch is writable.
+    if (branch.owner !== this.#owner || (growth < 0 && mayMerge(branch, first, page.depth, next.length)))
+      this.#replace(pathOf(key, digest), page, next);
+    else if (page.owner !== this.#owner || !fits(next))
+      this.#storeSplitting(branch, first, this.#supersede(page, next));
+    else {
+      this.#changedBytes += growth;
+      page.bytes = next;
+      page.length = next.length;
+      page.former = 0;
+      page.hasViews = false;
+    }
+    return found >= 0;
   }
 
   entries(): Generator<pageBytes.Entry> {
@@ -211,7 +225,8 @@ export class StateTree implements Entries {
    * Tries to update a value in place, and returns whether that succeeded. It succeeds if the value is
    * unchanged, or if the length is unchanged and no capture contains the page.
    */
-  #overwrite(page: Page, bytes: Uint8Array, at: number, value: Uint8Array): boolean {
+  #overwrite(page: Page, bytes: Uint8Array, at: number, value: Uint8Array | null): boolean {
+    if (at < 0 || value === null) return at < 0 && value === null;
     const start = pageBytes.startOfValue(bytes, at);
     if (pageBytes.endOf(bytes, at) - start !== value.length) return false;
     if (page.owner !== this.#owner) return pageBytes.hasBytesAt(bytes, start, value);
@@ -356,6 +371,12 @@ function* entriesBelow(nodes: HotNodes, node: Node): Generator<pageBytes.Entry> 
 /** Whether the bytes may be stored as one page. A single entry always may, whatever its size. */
 function fits(bytes: Uint8Array): boolean {
   return bytes.length <= PAGE_BYTES_MAX || pageBytes.isIndivisible(bytes);
+}
+
+/** Whether a page of this length, at this first cell of a writable branch, may fit together with its sibling. */
+function mayMerge(branch: Branch, cell: number, depth: number, length: number): boolean {
+  const sibling = (branch.cells as Node[])[cell ^ spanOf(branch.depth, depth)];
+  return sibling instanceof Page && sibling.depth === depth && mayFitTogether(length, sibling.length);
 }
 
 /** A test by length alone that avoids loading a sibling that cannot be merged. An empty page has length 1. */

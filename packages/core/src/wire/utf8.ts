@@ -1,4 +1,5 @@
 import { invariant } from "../kernel/invariant.ts";
+import { pooledBytes } from "./pooled-bytes.ts";
 import { DecodeError } from "./reader.ts";
 
 // The platform's codecs are deterministic, but the core's types have only the language.
@@ -14,15 +15,16 @@ declare const TextDecoder: new (
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Up to these lengths, a loop over ASCII is faster than a call of the platform. */
-const SHORT = { encoded: 32, decoded: 12 };
+const SHORT = { encoded: 32, pooled: 96, decoded: 12 };
 /** Copying from this buffer costs less than the buffer that `encode` makes for each text. */
 const SCRATCH = new Uint8Array(12_288);
-/** With the flag `u`, the pattern matches only lone surrogates, not the halves of a valid pair. */
-const LONE_SURROGATE = /\p{Surrogate}/u;
+const { charCodeAt, isWellFormed: hasNoLoneSurrogate } = String.prototype as string & {
+  isWellFormed(): boolean;
+};
 
 /** Whether the text can be encoded in UTF-8, which means that it has no lone surrogates. */
 export function isWellFormed(text: string): boolean {
-  return !LONE_SURROGATE.test(text);
+  return hasNoLoneSurrogate.call(text);
 }
 
 /**
@@ -35,11 +37,43 @@ export function encodeUtf8(text: string): Uint8Array {
   if (length > SHORT.encoded) return encodeLong(text);
   const ascii = new Uint8Array(length);
   for (let i = 0; i < length; i += 1) {
-    const unit = String.prototype.charCodeAt.call(text, i);
+    const unit = charCodeAt.call(text, i);
     if (unit > 0x7f) return encodeLong(text);
     ascii[i] = unit;
   }
   return ascii;
+}
+
+/** As {@link encodeUtf8}, into {@link pooledBytes}. */
+export function pooledUtf8(text: string): Uint8Array {
+  const { length } = text;
+  if (length <= SHORT.pooled) {
+    const ascii = pooledBytes(length);
+    let all = 0;
+    for (let i = 0; i < length; i += 1) {
+      const unit = charCodeAt.call(text, i);
+      ascii[i] = unit;
+      all |= unit;
+    }
+    if (all <= 0x7f) return ascii;
+  }
+  if (3 * length > SCRATCH.length) return encodeLong(text);
+  const bytes = pooledBytes(ENCODER.encodeInto(text, SCRATCH).written);
+  invariant(bytes.length === length || isWellFormed(text), "only well-formed text is encoded");
+  bytes.set(SCRATCH.subarray(0, bytes.length));
+  return bytes;
+}
+
+/** The size of a well-formed text in UTF-8. */
+export function utf8Length(text: string): number {
+  return 3 * text.length > SCRATCH.length
+    ? ENCODER.encode(text).length
+    : ENCODER.encodeInto(text, SCRATCH).written;
+}
+
+/** Whether the UTF-8 of a well-formed text is longer than this. */
+export function exceedsBytes(text: string, bytes: number): boolean {
+  return 3 * text.length > bytes && utf8Length(text) > bytes;
 }
 
 function encodeLong(text: string): Uint8Array {

@@ -1,7 +1,7 @@
 import { present } from "../../kernel/invariant.ts";
 import { type Entry, hasBytesAt } from "../../state-tree/page-bytes.ts";
 import type { TreeView } from "../../state-tree/state-tree.ts";
-import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
+import { decodeUtf8, encodeUtf8, utf8Length } from "../../wire/utf8.ts";
 import { type Cursor, type Layout, rowsOf } from "./catalog.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { continueCheck } from "./stale-indexes.ts";
@@ -65,7 +65,7 @@ export class BackgroundStep {
       if (this.#isOver) return { key };
       if (table.isDue(layout, entry)) this.#update(table, layout, key, entry);
       else this.#entries += 1;
-      this.#bytes += entry.json.length;
+      this.#bytes += utf8Length(entry.json);
     }
     return null;
   }

@@ -1,7 +1,9 @@
 import { rulesOf } from "../../kernel/rules.ts";
+import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { IndexChange } from "../background-work.ts";
+import { encodeJson, parseStored } from "../canonical-json.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
-import { KeyIndex } from "../key-index.ts";
+import { KeyIndex } from "./index/key-index.ts";
 import type { CollectionRules, LayoutRules } from "./layout-rules.ts";
 
 // The names of the entries that collections store. A collection's name has no colon and no number sign.
@@ -91,6 +93,7 @@ export class Catalog {
   readonly #rules: LayoutRules;
   readonly #upgrade: LayoutUpgrade | undefined;
   #record: CatalogRecord = { layouts: [], dropped: [], nextIndexId: 1 };
+  readonly #saving = { save: () => this.#changes.setRecord(CATALOG_NAME, encodeJson(this.#record)) };
   #layouts = new Map<string, Layout>();
   /** Whether the fitting has changed the record since it was last stored. */
   #isUnsaved = false;
@@ -141,7 +144,8 @@ export class Catalog {
 
   /** Reads the record from the state, and fits it to the declarations. */
   load(): void {
-    const stored = this.#changes.read(CATALOG_NAME) as CatalogRecord | undefined;
+    const json = this.#changes.record(CATALOG_NAME);
+    const stored = json && (parseStored(decodeUtf8(json)) as unknown as CatalogRecord);
     this.#record = stored ?? { layouts: [], dropped: [], nextIndexId: 1 };
     this.#layouts = new Map(this.#record.layouts.map((layout) => [layout.name, layout]));
     this.#isUnsaved = false;
@@ -171,7 +175,7 @@ export class Catalog {
    * Stores the record when the running command succeeds, with the changes that are made in place until then.
    */
   save(): void {
-    this.#changes.write(CATALOG_NAME, this.#record);
+    this.#changes.include(this.#saving);
     this.#isUnsaved = false;
   }
 

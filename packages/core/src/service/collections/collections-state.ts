@@ -9,6 +9,7 @@ import { PagedMap } from "../paged-map.ts";
 import type { PagedState } from "../service.ts";
 import { type ServiceRules, serviceRulesOf } from "../service-rules.ts";
 import type { StateView } from "../state-view.ts";
+import { WORK } from "../work.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import { collectionHandle } from "./handles.ts";
@@ -43,7 +44,6 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #calls = { running: 0, count: 0 };
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
-  #keptGeneration = 0;
   rules: StateRules;
   /** `initial` runs before the level is set, and must give the state that it gave in version 0.4.0. */
   levelRules: ServiceRules = serviceRulesOf(4);
@@ -69,6 +69,9 @@ export class CollectionsState<State> implements HeldState<State> {
 
   setFeatureLevel(featureLevel: number): void {
     this.levelRules = serviceRulesOf(featureLevel, this.rules.set);
+    this.#storage.changes.recordBytesPerUnit = this.levelRules.searchedNodes
+      ? WORK.readBytesPerUnit
+      : WORK.decodedBytesPerUnit;
     if (this.levelRules.largeCollections) return;
     for (const { name, rules } of this.#tables.values()) {
       if (rules.indexes.size + rules.conversions.size === 0) continue;
@@ -146,8 +149,7 @@ export class CollectionsState<State> implements HeldState<State> {
   #begin(invocation?: Invocation): void {
     this.#storage.invocation = invocation;
     const { generation } = this.#map;
-    if (generation !== this.#keptGeneration) this.#storage.changes.forget();
-    this.#keptGeneration = generation;
+    this.#storage.changes.refresh();
     // Below feature level 4 there is no catalog, and reading one would count against the limits of a conversion.
     if (generation !== this.#catalogGeneration && this.levelRules.largeCollections) {
       // Replicas load the catalog at different moments, so the load is not the operation's work.

@@ -1,10 +1,11 @@
 // Runs a user's conversions and key functions on one entry, and names the entry in their errors.
-import { decodeJson, type Json } from "../canonical-json.ts";
+import { exceedsBytes, utf8Length } from "../../wire/utf8.ts";
+import { type Json, parseStored } from "../canonical-json.ts";
 import { functionGuard } from "../function-guard.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { VALUE_BYTES_MAX } from "../key-value.ts";
 import { withOriginal } from "../original-error.ts";
-import { encodeData } from "../plain-data.ts";
+import { dataText } from "../plain-data.ts";
 import type { StandardSchema } from "../standard-schema.ts";
 import type { Layout } from "./catalog.ts";
 import { checkEntry } from "./entry-schema.ts";
@@ -13,29 +14,25 @@ import { encodeIndexKey } from "./index-key.ts";
 import { type CollectionRules, type EntryFunction, synchronous } from "./layout-rules.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 
-/** Encodes a value of a collection. Throws if the value is not plain data, or is too large. */
-export function encodeValue(
-  collection: string,
-  key: string,
-  value: unknown,
-  dropsUndefined = true,
-): Uint8Array {
-  const bytes = encodeData(value, [collection, key], dropsUndefined);
-  if (bytes.length <= VALUE_BYTES_MAX) return bytes;
+/** The JSON of a value of a collection. Throws if the value is not plain data, or is too large. */
+export function valueText(collection: string, key: string, value: unknown, dropsUndefined = true): string {
+  const text = dataText(value, [collection, key], dropsUndefined);
+  if (!exceedsBytes(text, VALUE_BYTES_MAX)) return text;
   throw new Error(
-    `a value in ${collection} has ${bytes.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
+    `a value in ${collection} has ${utf8Length(text)} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
   );
 }
 
 /** Throws if the collection has a schema, and the value does not fit. */
-export function checkValue(name: string, { schema }: CollectionRules, key: string, json: Uint8Array): void {
+export function checkValue(name: string, { schema }: CollectionRules, key: string, json: string): void {
   if (schema) checkEntry(schema, json, `the entry ${quoted(key)} of ${name} does not fit its schema`);
 }
 
 /** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
 export function freeze<Value extends Json | undefined>(value: Value): Value {
   if (typeof value !== "object" || value === null) return value;
-  for (const member of Object.values(value)) freeze(member as Json);
+  if (Array.isArray(value)) value.forEach(freeze);
+  else for (const key of Object.keys(value)) freeze((value as Record<string, Json>)[key]);
   return Object.freeze(value);
 }
 
@@ -48,15 +45,15 @@ export function convertEntry(
   rules: CollectionRules,
   key: string,
   entry: StoredEntry,
-): Uint8Array {
+): string {
   let { json } = entry;
   let failure: string | null = null;
   let thrown: unknown;
   const run = (convert: EntryFunction, subject: string, schema?: StandardSchema): string | null => {
     try {
-      const value = functionGuard().pure(() => synchronous(convert(decodeJson(json), key), "the function"));
+      const value = functionGuard().pure(() => synchronous(convert(parseStored(json), key), "the function"));
       if (value === undefined) throw new Error("the function must return the new value");
-      const converted = encodeValue(layout.name, key, value);
+      const converted = valueText(layout.name, key, value);
       if (schema) checkEntry(schema, converted, "the result does not fit the schema");
       json = converted;
       return null;
@@ -65,7 +62,7 @@ export function convertEntry(
       return `${subject} failed for the entry ${quoted(key)} of ${layout.name}: ${causeOf(error)}`;
     }
   };
-  const inputs = new Map<string, Uint8Array>();
+  const inputs = new Map<string, string>();
   const apply = (version: string): void => {
     const { convert, repair, schema } = rules.conversions.get(version) ?? { convert: missingConversion };
     if (failure === null && convert !== undefined) {
@@ -78,8 +75,7 @@ export function convertEntry(
   for (const { generation, version, undoes } of layout.conversions) {
     if (generation <= entry.generation) continue;
     if (undoes === undefined) apply(version);
-    else if (failure !== null && inputs.has(undoes))
-      [json, failure] = [inputs.get(undoes) as Uint8Array, null];
+    else if (failure !== null && inputs.has(undoes)) [json, failure] = [inputs.get(undoes) as string, null];
   }
   if (failure === null) return json;
   throw withOriginal(conversionFailed({ collection: layout.name }, failure), thrown);
@@ -90,11 +86,11 @@ export function indexKeysOf(
   layout: Pick<Layout, "name" | "indexes">,
   rules: CollectionRules,
   key: string,
-  json: Uint8Array,
+  json: string,
 ): StoredEntry["indexKeys"] {
   const keys: Record<number, string> = {};
   if (layout.indexes.length === 0) return keys;
-  const value = freeze(decodeJson(json));
+  const value = freeze(parseStored(json));
   for (const { name, id } of layout.indexes) {
     try {
       const indexKey = functionGuard().pure(() =>

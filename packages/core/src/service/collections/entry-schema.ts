@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "../../wire/utf8.ts";
+import { parseStored } from "../canonical-json.ts";
 import { PlainDataError } from "../data-errors.ts";
 import { functionGuard } from "../function-guard.ts";
 import { withPath } from "../plain-data.ts";
@@ -9,11 +9,10 @@ import { applySchema, type StandardSchema } from "../standard-schema.ts";
  * stored value must have the schema's output type. Storing the output would repeat a transformation with each
  * change in place, and would drop members silently. The error's message begins with `subject`.
  */
-export function checkEntry(schema: StandardSchema, json: Uint8Array, subject: string): void {
-  const text = decodeUtf8(json);
+export function checkEntry(schema: StandardSchema, text: string, subject: string): void {
   // A schema may change its input, so it gets a copy.
-  const output = functionGuard().pure(() => applySchema(schema, JSON.parse(text), subject));
-  const difference = differenceOf(JSON.parse(text), output);
+  const output = functionGuard().pure(() => applySchema(schema, parseStored(text), subject));
+  const difference = differenceOf(parseStored(text), output);
   if (difference !== undefined)
     throw new Error(`${subject}: ${(withPath(difference, ["value"]) as Error).message}`);
 }

@@ -1,10 +1,12 @@
 // An index is a sorted set of rows. A row is a text: each part of the entry's key in the index, with a letter for its type before it and
 // a space after it; one more space; and the entry's own key. Rows are ordered by `<` as their keys are.
-import { checkScalar, encodeJson } from "../canonical-json.ts";
+import { encodeUtf8, exceedsBytes } from "../../wire/utf8.ts";
+import { checkScalar, jsonText } from "../canonical-json.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 
 const END = " ";
-const SIGN_BIT = 0x8000_0000;
+const SIGN_BIT = 0x80;
+const DIGITS = "0123456789abcdef";
 const NUMBER_BYTES = new DataView(new ArrayBuffer(8));
 
 /**
@@ -12,11 +14,13 @@ const NUMBER_BYTES = new DataView(new ArrayBuffer(8));
  * valid key.
  */
 export function encodeIndexKey(key: unknown): string {
-  const parts = Array.isArray(key) ? Array.from(key) : [key];
+  const parts = Array.isArray(key) ? key : [key];
   if (parts.length === 0) throw new Error("a key that is a list needs at least one part");
-  const encoded = parts.map((part) => encodePart(part) + END).join("");
-  const { length } = encodeJson(key);
-  if (length <= COLLECTION_LIMITS.indexKeyBytesMax) return encoded;
+  let encoded = "";
+  for (const part of parts) encoded += encodePart(part) + END;
+  const json = jsonText(key);
+  if (!exceedsBytes(json, COLLECTION_LIMITS.indexKeyBytesMax)) return encoded;
+  const { length } = encodeUtf8(json);
   throw new Error(`a key has ${length} bytes of JSON, and may have ${COLLECTION_LIMITS.indexKeyBytesMax}`);
 }
 
@@ -58,7 +62,16 @@ function encodePart(part: unknown): string {
  * character.
  */
 function escaped(text: string): string {
-  return text.replaceAll(/[^"-\uffff]/g, (each) => `!${String.fromCharCode(each.charCodeAt(0) + 0x5d)}`);
+  const { length } = text;
+  let result = "";
+  let from = 0;
+  for (let at = 0; at < length; at += 1) {
+    const unit = String.prototype.charCodeAt.call(text, at);
+    if (unit > 0x21) continue;
+    result += `${text.slice(from, at)}!${String.fromCharCode(unit + 0x5d)}`;
+    from = at + 1;
+  }
+  return from === 0 ? text : result + text.slice(from);
 }
 
 /**
@@ -66,8 +79,11 @@ function escaped(text: string): string {
  */
 function encodeNumber(value: number): string {
   NUMBER_BYTES.setFloat64(0, value + 0);
-  const [high, low] = [NUMBER_BYTES.getUint32(0), NUMBER_BYTES.getUint32(4)];
-  const words = value < 0 ? [~high, ~low] : [high | SIGN_BIT, low];
-  const digits = words.map((word) => (word >>> 0).toString(16).padStart(8, "0")).join("");
-  return digits.replace(/0+$/, "");
+  const units: number[] = [];
+  for (let at = 0; at < 8; at += 1) {
+    const byte = NUMBER_BYTES.getUint8(at) ^ (value < 0 ? 0xff : at === 0 ? SIGN_BIT : 0);
+    units.push(DIGITS.charCodeAt(byte >> 4), DIGITS.charCodeAt(byte & 15));
+  }
+  while (units[units.length - 1] === DIGITS.charCodeAt(0)) units.pop();
+  return String.fromCharCode.apply(null, units);
 }

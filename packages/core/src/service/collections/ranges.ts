@@ -1,10 +1,10 @@
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import type { Rules } from "../../kernel/rules.ts";
-import { encodeUtf8 } from "../../wire/utf8.ts";
-import { encodeJson, type Json } from "../canonical-json.ts";
+import { utf8Length } from "../../wire/utf8.ts";
+import { type Json, jsonText } from "../canonical-json.ts";
 import type { CollectionPage, IndexRange, Range } from "../collection.ts";
-import type { KeyIndex } from "../key-index.ts";
 import { causeOf } from "./errors.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { rowInCursor } from "./page-cursor.ts";
@@ -98,7 +98,7 @@ export function pageOf(
   for (const position of positions) {
     if (entries.length === limit) return { entries, more: true, next };
     const entry = entryAt(position);
-    bytes += encodeUtf8(entry[0]).length + encodeJson(entry[1], true).length;
+    bytes += utf8Length(entry[0] + jsonText(entry[1], true));
     if (bytes > pageBytesMax && entries.length > 0) return { entries, more: true, next };
     entries.push(entry);
     next = position;

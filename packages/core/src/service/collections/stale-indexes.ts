@@ -1,5 +1,6 @@
 // An index is stale if its key function gives some entry another key than the one that is stored with the
 // entry (docs/adr/edited-indexes.md).
+import { utf8Length } from "../../wire/utf8.ts";
 import type { Catalog, IndexRecord, Layout } from "./catalog.ts";
 import { indexKeysOf } from "./entry-functions.ts";
 import { indexKeyFailed } from "./errors.ts";
@@ -44,7 +45,7 @@ export function continueCheck(catalog: Catalog, table: Table, layout: Layout, en
     }
     for (const { id } of staleIn(table, layout, key, entry)) stale.add(id);
     count += 1;
-    bytes += entry.json.length * layout.indexes.length;
+    bytes += utf8Length(entry.json) * layout.indexes.length;
   }
   catalog.rebuild(layout, stale);
   catalog.save();

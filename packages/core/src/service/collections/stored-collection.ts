@@ -1,17 +1,16 @@
-import { sameBytes } from "../../wire/reply.ts";
-import { encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
-import { decodeJson, type Json, PlainDataError } from "../canonical-json.ts";
+import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
+import { type Json, PlainDataError, parseStored } from "../canonical-json.ts";
 import type { CollectionIndex, CollectionPage, IndexedCollection, IndexKey, Range } from "../collection.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
 import type { StateRules } from "../held-state.ts";
-import { KeyIndex } from "../key-index.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { KEY_BYTES_MAX } from "../key-value.ts";
 import type { OpenValues } from "../open-values.ts";
 import { watchedValue } from "../released/watched-value.ts";
 import type { ServiceRules } from "../service-rules.ts";
-import { encodeValue, freeze } from "./entry-functions.ts";
+import { freeze, valueText } from "./entry-functions.ts";
+import { KeyIndex } from "./index/key-index.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";
@@ -47,12 +46,13 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     const { open } = this.#values;
     const known = open?.get(entryName);
     if (known !== undefined) return known;
-    const bytes = this.#table.read(key);
+    const bytes = this.#table.read(key, entryName);
     if (bytes === undefined) return undefined;
-    const value = decodeJson(bytes);
+    const json = decodeUtf8(bytes);
+    const value = parseStored(json);
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
       return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
-    const save = this.#saverOf(key, value, new Uint8Array(bytes));
+    const save = this.#saverOf(key, entryName, value, json);
     if (open.isWatched) return this.#openWatched(open, entryName, value, save);
     open.set(entryName, value, save);
     return value;
@@ -66,11 +66,11 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     if (options !== undefined && this.#state.rules.checkedOptions)
       throw new Error(`${this.#table.name}.set takes no options`);
     const entryName = this.#entryNameOf(key);
-    const bytes = encodeValue(this.#table.name, key, value, this.#state.rules.undefinedMembers);
+    const json = valueText(this.#table.name, key, value, this.#state.rules.undefinedMembers);
     const isNew = !this.#values.has(entryName);
     if (isNew) this.#checkKey(key);
-    this.#table.write(key, bytes, isNew);
-    this.#values.open?.set(entryName, value, this.#saverOf(key, value, bytes));
+    this.#table.write(key, json, isNew, entryName);
+    this.#values.open?.set(entryName, value, this.#saverOf(key, entryName, value, json));
   }
 
   delete(key: string): boolean {
@@ -135,12 +135,12 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   }
 
   /** The function that writes a value if the value was changed in place since it was last written. */
-  #saverOf(key: string, value: Json, written: Uint8Array): () => void {
+  #saverOf(key: string, entryName: string, value: Json, written: string): () => void {
     let before = written;
     return () => {
-      const bytes = encodeValue(this.#table.name, key, value, this.#state.rules.undefinedMembers);
-      if (!sameBytes(bytes, before)) this.#table.write(key, bytes, false);
-      before = bytes;
+      const json = valueText(this.#table.name, key, value, this.#state.rules.undefinedMembers);
+      if (json !== before) this.#table.write(key, json, false, entryName);
+      before = json;
     };
   }
 
@@ -153,9 +153,10 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
 
   #checkKey(key: string): void {
     if (!isWellFormed(key)) throw new PlainDataError("a key with half of a surrogate pair is not plain data");
-    const { length } = encodeUtf8(key);
-    if (length > KEY_BYTES_MAX)
-      throw new Error(`a key in ${this.#table.name} has ${length} bytes, and may have ${KEY_BYTES_MAX}`);
+    if (exceedsBytes(key, KEY_BYTES_MAX))
+      throw new Error(
+        `a key in ${this.#table.name} has ${utf8Length(key)} bytes, and may have ${KEY_BYTES_MAX}`,
+      );
   }
 }
 

@@ -1,5 +1,5 @@
-import { decodeUtf8 } from "../../wire/utf8.ts";
-import { encodeJson } from "../canonical-json.ts";
+import { decodeUtf8, pooledUtf8 } from "../../wire/utf8.ts";
+import { jsonText, parseStored } from "../canonical-json.ts";
 
 /**
  * The bytes of `@` and of a line feed. Canonical JSON does not begin with the first, and does not contain the
@@ -24,28 +24,41 @@ export interface StoredEntry {
   /** The entry's encoded key in each index that lists the entry, by the id of the index. */
   readonly indexKeys: Readonly<Record<number, string>>;
   readonly failure?: Failure | undefined;
-  readonly json: Uint8Array;
+  readonly json: string;
 }
 
 const NO_KEYS: StoredEntry["indexKeys"] = Object.freeze({});
 
-/** Splits the stored bytes of an entry. `json` is a view of these bytes. */
+/** Splits the stored bytes of an entry. */
 export function decodeEntry(bytes: Uint8Array): StoredEntry {
-  if (bytes[0] !== HEADER_START) return { generation: 0, indexKeys: NO_KEYS, json: bytes };
-  const end = bytes.indexOf(HEADER_END);
-  const [generation, indexKeys = NO_KEYS, failure] = JSON.parse(decodeUtf8(bytes.subarray(1, end)));
-  return { generation, indexKeys, failure, json: bytes.subarray(end + 1) };
+  const text = decodeUtf8(bytes);
+  if (bytes[0] !== HEADER_START) return { generation: 0, indexKeys: NO_KEYS, failure: undefined, json: text };
+  const end = text.indexOf("\n");
+  const header = parseStored(text.slice(1, end)) as [number, StoredEntry["indexKeys"]?, Failure?];
+  return {
+    generation: header[0],
+    indexKeys: header[1] ?? NO_KEYS,
+    failure: header[2],
+    json: text.slice(end + 1),
+  };
+}
+
+/** A view of an entry's JSON if the entry is of this generation. The rest of the header is not decoded. */
+export function jsonOfGeneration(bytes: Uint8Array, generation: number): Uint8Array | undefined {
+  if (bytes[0] !== HEADER_START) return generation === 0 ? bytes : undefined;
+  let found = 0;
+  for (let at = 2; ; at += 1) {
+    const digit = (bytes[at] as number) - 0x30;
+    if (!(digit >= 0 && digit <= 9)) break;
+    found = 10 * found + digit;
+  }
+  return found === generation ? bytes.subarray(bytes.indexOf(HEADER_END) + 1) : undefined;
 }
 
 /** The bytes under which an entry is stored. */
 export function encodeEntry({ generation, indexKeys, failure, json }: StoredEntry): Uint8Array {
-  const members = failure === undefined ? (Object.keys(indexKeys).length === 0 ? 1 : 2) : 3;
-  if (members === 1 && generation === 0) return json;
-  const header = encodeJson([generation, indexKeys, failure].slice(0, members));
-  const bytes = new Uint8Array(header.length + 2 + json.length);
-  bytes[0] = HEADER_START;
-  bytes.set(header, 1);
-  bytes[header.length + 1] = HEADER_END;
-  bytes.set(json, header.length + 2);
-  return bytes;
+  const keys = jsonText(indexKeys);
+  if (failure !== undefined) return pooledUtf8(`@[${generation},${keys},${jsonText(failure)}]\n${json}`);
+  if (keys !== "{}") return pooledUtf8(`@[${generation},${keys}]\n${json}`);
+  return pooledUtf8(generation === 0 ? json : `@[${generation}]\n${json}`);
 }

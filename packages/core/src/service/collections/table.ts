@@ -1,16 +1,16 @@
 import { present } from "../../kernel/invariant.ts";
-import { isWellFormed } from "../../wire/utf8.ts";
+import { isWellFormed, pooledUtf8, utf8Length } from "../../wire/utf8.ts";
 import type { FailedEntry } from "../background-work.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import type { Invocation } from "../invocation.ts";
-import type { KeyIndex } from "../key-index.ts";
 import { type Catalog, complete, failedKeysOf, keysOf, type Layout, rowsOf } from "./catalog.ts";
 import { checkValue, convertEntry, indexKeysOf } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
+import type { KeyIndex } from "./index/key-index.ts";
 import { rowOf } from "./index-key.ts";
 import type { CollectionRules } from "./layout-rules.ts";
 import { firstOf } from "./ranges.ts";
-import { decodeEntry, encodeEntry, type StoredEntry } from "./stored-entry.ts";
+import { decodeEntry, encodeEntry, jsonOfGeneration, type StoredEntry } from "./stored-entry.ts";
 
 /** What the tables of one state share. */
 export interface Storage {
@@ -63,19 +63,20 @@ export class Table {
    * The JSON of a value, as a view. An outdated entry is converted and stays stored as it is. Throws
    * {@link conversionFailed}.
    */
-  read(key: string): Uint8Array | undefined {
-    const bytes = this.#changes.bytes(this.prefix + key);
+  read(key: string, name: string = this.prefix + key): Uint8Array | undefined {
+    const bytes = this.#changes.bytes(name);
     const { layout } = this;
     if (bytes === undefined || layout === undefined) return bytes;
-    const entry = decodeEntry(bytes);
-    return entry.generation === layout.generation ? entry.json : this.#convert(layout, key, entry);
+    return (
+      jsonOfGeneration(bytes, layout.generation) ?? pooledUtf8(this.#convert(layout, key, decodeEntry(bytes)))
+    );
   }
 
   /** Stores a value. Throws the schema's error or {@link indexKeyFailed} before it changes anything. */
-  write(key: string, json: Uint8Array, isNew: boolean): void {
+  write(key: string, json: string, isNew: boolean, name: string): void {
     if (this.rules.schema) this.#isolated(() => checkValue(this.name, this.rules, key, json));
     const { layout } = this;
-    if (layout === undefined) this.#changes.set(this.prefix + key, json);
+    if (layout === undefined) this.#changes.set(name, pooledUtf8(json));
     else {
       this.#changes.checkWritable();
       this.#replace(layout, key, isNew ? undefined : this.#entry(key), this.#upToDate(layout, key, json));
@@ -104,7 +105,7 @@ export class Table {
     const updated = this.tryUpdate(layout, key, entry);
     if (!(updated instanceof Error)) {
       this.#replace(layout, key, entry, updated);
-      return updated.json.length;
+      return utf8Length(updated.json);
     }
     if (entry.failure === undefined) {
       this.#failedKeys.add(key);
@@ -112,7 +113,7 @@ export class Table {
     }
     this.#changes.set(this.prefix + key, encodeEntry({ ...entry, failure: [layout.pass, updated.message] }));
     onError?.(updated);
-    return entry.json.length;
+    return utf8Length(entry.json);
   }
 
   /** The entry as it would be up to date, or the reason why a user's function fails for it. */
@@ -140,13 +141,13 @@ export class Table {
     return decodeEntry(present(this.#changes.bytes(this.prefix + key), "an entry for each key"));
   }
 
-  #convert(layout: Layout, key: string, entry: StoredEntry): Uint8Array {
+  #convert(layout: Layout, key: string, entry: StoredEntry): string {
     return this.#isolated(() => convertEntry(layout, this.rules, key, entry));
   }
 
-  #upToDate(layout: Layout, key: string, json: Uint8Array): StoredEntry {
+  #upToDate(layout: Layout, key: string, json: string): StoredEntry {
     const indexKeys = this.#isolated(() => indexKeysOf(layout, this.rules, key, json));
-    return { generation: layout.generation, indexKeys, json };
+    return { generation: layout.generation, indexKeys, failure: undefined, json };
   }
 
   /**

@@ -13,23 +13,37 @@ const MARK: readonly number[] = [0x0d, 0x09];
 /** The tag of a caller that states no version, and wants to learn the version of the result. */
 export const UNSTATED = "";
 
+/** The version that was last written, with its tag. Nearly all calls have the same version. */
+let last = { version: UNSTATED, tag: String.fromCharCode(...MARK) };
+
+/** The tag for a version, as text; empty if the version is undefined. */
+export function tagOfVersion(version: string | undefined): string {
+  if (version === undefined) return "";
+  if (version === last.version) return last.tag;
+  let tag = String.fromCharCode(...MARK);
+  for (const byte of encodeUtf8(version))
+    for (let shift = 6; shift >= 0; shift -= 2)
+      tag += String.fromCharCode(DIGITS[(byte >> shift) & 3] as number);
+  last = { version, tag };
+  return tag;
+}
+
 /** The JSON with a tag for this version. Returns the JSON unchanged if the version is undefined. */
 export function withVersion(json: Uint8Array, version: string | undefined): Uint8Array {
   if (version === undefined) return json;
-  const name = encodeUtf8(version);
-  const tagged = new Uint8Array(json.length + MARK.length + DIGITS_PER_BYTE * name.length);
+  const tag = tagOfVersion(version);
+  const tagged = new Uint8Array(json.length + tag.length);
   tagged.set(json);
-  tagged.set(MARK, json.length);
-  let at = json.length + MARK.length;
-  for (const byte of name) {
-    for (let shift = 6; shift >= 0; shift -= 2, at += 1) tagged[at] = DIGITS[(byte >> shift) & 3] as number;
-  }
+  for (let at = 0; at < tag.length; at += 1) tagged[json.length + at] = tag.charCodeAt(at);
   return tagged;
 }
 
 /** The version in the tag after some JSON; undefined if there is no tag. */
 export function versionOf(bytes: Uint8Array): string | undefined {
   const end = endOfJson(bytes);
+  let same = 0;
+  while (same < last.tag.length && bytes[end + same] === last.tag.charCodeAt(same)) same += 1;
+  if (same === last.tag.length && end + same === bytes.length) return last.version;
   const first = end + MARK.length;
   const length = (bytes.length - first) / DIGITS_PER_BYTE;
   if (bytes[end] !== MARK[0] || bytes[end + 1] !== MARK[1] || !Number.isInteger(length)) return undefined;

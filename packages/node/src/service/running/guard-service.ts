@@ -152,7 +152,7 @@ function unguardedEntries(entries: Entries): Entries {
       hash: (...parts) => inScope("replica", () => tree.hash(...parts)),
       scan: (position) => inScope("replica", () => tree.scan(position)),
     },
-    get: (key) => inScope("replica", () => entries.get(key)),
+    get: (key, isBrief) => inScope("replica", () => entries.get(key, isBrief)),
     put: (key, value) => inScope("replica", () => entries.put(key, value)),
     delete: (key) => inScope("replica", () => entries.delete(key)),
     *entries() {

@@ -56,8 +56,8 @@ class SwitchedEntries implements Entries {
     return this;
   }
 
-  get(key: Uint8Array): Uint8Array | undefined {
-    return this.#target.get(key);
+  get(key: Uint8Array, isBrief?: boolean): Uint8Array | undefined {
+    return this.#target.get(key, isBrief);
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {

@@ -46,7 +46,7 @@ const SEALED_PER_CHANGED = 2;
 /** Entries copied per slice during the migration from the flat form: a few milliseconds of work. */
 const ENTRIES_PER_SLICE = 256;
 
-const REUSED_KEY_BYTES_MAX = 64;
+const REUSED_KEY_BYTES_MAX = 256;
 /**
  * The maximum size of a service's key and value below feature level 5. A larger entry fails its command, so
  * the limit decides results.
@@ -316,8 +316,8 @@ export class PartEntries implements Entries {
     this.tree = tree.viewOf(part);
   }
 
-  get(key: Uint8Array): Uint8Array | undefined {
-    return this.#tree.get(this.#keyOf(key));
+  get(key: Uint8Array, isBrief?: boolean): Uint8Array | undefined {
+    return this.#tree.get(this.#keyOf(key), isBrief);
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {

@@ -208,13 +208,15 @@ export class RunningInvocation implements Invocation {
 
   id(): Digest {
     const origin = this.#occasion.origin ?? this.#postpone();
-    const out = new Writer(64).raw(ID_PREFIX).digest(origin).u32(this.#operationIndex);
+    const out = Writer.pooled(64).raw(ID_PREFIX).digest(origin).u32(this.#operationIndex);
     return this.#options.hash(out.finish());
   }
 
   seed(): Digest {
     const { seq, entry } = this.#occasion;
-    return this.#options.hash(new Writer(64).raw(SEED_PREFIX).digest(this.id()).u48(seq).u16(entry).finish());
+    return this.#options.hash(
+      Writer.pooled(64).raw(SEED_PREFIX).digest(this.id()).u48(seq).u16(entry).finish(),
+    );
   }
 
   now(): number {

@@ -37,7 +37,7 @@ export class Journal {
       known.bytesAfter = bytesAfter;
       return;
     }
-    const view = this.#entries.get(key);
+    const view = this.#entries.get(key, true);
     const before = view && new Uint8Array(view);
     this.#changes.set(name, {
       name,

@@ -1,0 +1,152 @@
+import { present } from "../../../kernel/invariant.ts";
+import { decodeUtf8, pooledUtf8 } from "../../../wire/utf8.ts";
+import { parseStored } from "../../canonical-json.ts";
+import type { CollectionChanges, OpenRecords } from "../../collection-changes.ts";
+import { Branch } from "./branch.ts";
+import { Leaf } from "./leaf.ts";
+
+/** The metadata of an index. */
+export interface Head {
+  /** Levels above the leaves. */
+  readonly height: number;
+  /** Id of the next node to be created. */
+  readonly next: number;
+  /** Id of the root node. */
+  readonly root: number;
+  /** Number of keys. */
+  readonly size: number;
+}
+
+type Content = Head | Branch | Leaf;
+
+interface Held {
+  readonly id: number;
+  content: Content;
+  /** The size of the stored JSON. */
+  bytes: number;
+  /** The running command may change a node that it has opened, and reads that node without work. */
+  state: "kept" | "open" | "changed" | "deleted";
+  isUsed: boolean;
+}
+
+/** The id under which the head is held. */
+export const HEAD = -1;
+const EMPTY_HEAD: Head = { height: 0, next: 1, root: 0, size: 0 };
+
+/**
+ * The nodes of one index, which are entries of JSON. The head and the branches stay decoded between commands. A
+ * decoded node counts as the same work as a stored one, because replicas keep different nodes.
+ */
+export class IndexNodes implements OpenRecords {
+  readonly #changes: CollectionChanges;
+  /** A node is stored under this prefix followed by its id, and the head under the prefix alone. */
+  readonly #prefix: string;
+  readonly #held = new Map<number, Held>();
+  #opened: Held[] = [];
+
+  constructor(changes: CollectionChanges, prefix: string) {
+    this.#changes = changes;
+    this.#prefix = prefix;
+  }
+
+  head(): Head {
+    return (this.#decoded(HEAD)?.content as Head | undefined) ?? EMPTY_HEAD;
+  }
+
+  /** Only a node that is read for a change may be changed in place. The change counts after {@link write}. */
+  branch(id: number, isForChange: boolean): Branch {
+    const node = present(this.#decoded(id), "each branch of an index");
+    if (isForChange) this.#open(node);
+    return node.content as Branch;
+  }
+
+  leaf(id: number): Leaf {
+    return (
+      (this.#held.get(id)?.content as Leaf | undefined) ?? new Leaf(this.#changes.record(this.#nameOf(id)))
+    );
+  }
+
+  /** The content is encoded when the command succeeds. */
+  write(id: number, content: Content): void {
+    this.#changes.checkWritable();
+    const node = this.#held.get(id) ?? this.#hold(id, content, 0);
+    this.#open(node);
+    node.content = content;
+    node.state = "changed";
+  }
+
+  delete(id: number): void {
+    this.#changes.delete(this.#nameOf(id));
+    const node = this.#held.get(id);
+    if (node !== undefined) this.#drop(node);
+  }
+
+  save(): void {
+    for (const node of this.#opened) {
+      if (node.state !== "changed") continue;
+      const json = encodeNode(node.content);
+      node.bytes = json.length;
+      this.#changes.setRecord(this.#nameOf(node.id), json);
+    }
+  }
+
+  close(isSaved: boolean): void {
+    for (const node of this.#opened) {
+      if (node.state === "deleted") continue;
+      if (isSaved && !(node.content instanceof Leaf)) node.state = "kept";
+      else this.#drop(node);
+    }
+    this.#opened = [];
+  }
+
+  /** Drops the nodes that were not used since the last call. To be called between commands. */
+  evict(isAll: boolean): void {
+    for (const node of this.#held.values()) {
+      if (isAll || !node.isUsed) this.#drop(node);
+      node.isUsed = false;
+    }
+  }
+
+  #decoded(id: number): Held | undefined {
+    const node = this.#held.get(id);
+    if (node !== undefined) {
+      if (node.state === "kept") this.#changes.countRecord(node.bytes);
+      node.isUsed = true;
+      return node;
+    }
+    const json = this.#changes.record(this.#nameOf(id));
+    if (json === undefined) return undefined;
+    const content = id === HEAD ? (parseStored(decodeUtf8(json)) as unknown as Head) : Branch.decode(json);
+    return this.#hold(id, content, json.length);
+  }
+
+  #hold(id: number, content: Content, bytes: number): Held {
+    const node: Held = { id, content, bytes, state: "kept", isUsed: false };
+    this.#held.set(id, node);
+    this.#changes.heldNodes += 1;
+    return node;
+  }
+
+  #drop(node: Held): void {
+    node.state = "deleted";
+    this.#held.delete(node.id);
+    this.#changes.heldNodes -= 1;
+  }
+
+  #open(node: Held): void {
+    if (node.state !== "kept") return;
+    if (this.#opened.length === 0) this.#changes.include(this);
+    this.#opened.push(node);
+    node.state = "open";
+  }
+
+  #nameOf(id: number): string {
+    return id === HEAD ? this.#prefix : this.#prefix + id;
+  }
+}
+
+function encodeNode(content: Content): Uint8Array {
+  if (content instanceof Leaf || content instanceof Branch) return content.json;
+  const { height, next, root, size } = content;
+  return pooledUtf8(`{"height":${height},"next":${next},"root":${root},"size":${size}}`);
+}
