@@ -219,6 +219,8 @@ const FIRST_LEVEL = {
   keyedPositions: 6,
   /** A request may have a budget for its results. Earlier versions cannot decode such a request. */
   resultBudgets: 6,
+  /** A round repays a debt of work before its identity must wait, and an identity that is alone has longer turns. */
+  earlyTurns: 6,
   /** From the first change of an import to its last, the store refuses all other operations. */
   closedImports: 6,
   /** Replicas ask each other whether their results differ. Earlier versions cannot decode the question. */

@@ -103,6 +103,33 @@ test("a replica that restarts between turns continues as one that does not", () 
   expect(restarted.stage.checkpoint().root).toBe(steady.stage.checkpoint().root);
 });
 
+test.each([
+  [5, false],
+  [6, true],
+])("at level %i, a round repays a debt before its identity must wait: %s", (level, isEarly) => {
+  const { stage } = open(level);
+  const { rounds } = stage.state.executor;
+  const { changes } = stage.state.time;
+  stage.execute(calls("a", numbered("a", 3)));
+  expect([rounds.isAwaited, stage.state.time.changes > changes]).toEqual([isEarly, isEarly]);
+  stage.execute(...stage.readings(NOW));
+  expect(rounds.isAwaited).toBe(false);
+  expect(stage.execute(calls("a", numbered("a", 4), 2))).toHaveLength(isEarly ? 1 : 0);
+});
+
+test("an identity that is alone gets the work of all, also after a restart, until another identity calls", () => {
+  const first = open(6).stage;
+  first.execute(calls("a", numbered("a", 200)));
+  for (let round = 0; round < WORK_LIMITS.aloneRounds; round += 1) first.execute(...first.readings(NOW));
+  const { stage, ran } = open(6, first);
+  stage.execute(...stage.readings(NOW));
+  expect(ran).toHaveLength(12);
+  expect(stage.execute(calls("b", ["cheap"]))).toHaveLength(1);
+  ran.length = 0;
+  stage.execute(...stage.readings(NOW));
+  expect(ran).toHaveLength(4);
+});
+
 test("a request that waits for turns does not stop the agreed time", () => {
   const { stage, ran } = open();
   stage.execute(calls("a", numbered("a", 100)));

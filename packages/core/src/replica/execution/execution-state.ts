@@ -129,7 +129,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const rules = rulesOf(parameters);
   const traits = traitsOf(service, rules);
   const unfinished = new UnfinishedCommand();
-  const turns = new WorkTurns(unfinished);
+  const turns = new WorkTurns(unfinished, rules);
   const time = new AgreedTime({ faults, parameters, hash, hostKeys, traits, unfinished });
   const sources = readSourcesOf(options, events, unfinished);
   const accounted = { clients, keys, events, shares, schedule: time.commands };

@@ -266,6 +266,7 @@ export class RequestRunner {
     const turns = this.#options.time?.isAvailable === true ? this.#options.turns : undefined;
     const sequences = this.#options.quota?.sequences;
     if (turns !== undefined && sequences?.pace.mustWait(caller) === true) turns.waiting.add(caller);
+    turns?.onRequest(caller);
     const allowance = turns?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
     // A returned request takes room in the log, so it waits for its turn like any other.
     if (allowance > 0 && budget?.follows === true && !this.#options.clients.isWithinBudget(request.client))

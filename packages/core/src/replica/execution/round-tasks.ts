@@ -128,14 +128,22 @@ function deferredRequests<Entry>(
   };
 }
 
-/** A request that waits for a turn is deferred, and so asks for rounds. */
-function workTurns<Entry>({ turns }: TaskParts, requests: Requests<Entry>): RoundTask<Entry> {
+/** A request that waits for a turn is deferred, and so asks for rounds. A high debt asks for one earlier. */
+function workTurns<Entry>(
+  { time, turns, parameters }: TaskParts,
+  requests: Requests<Entry>,
+): RoundTask<Entry> {
   return {
-    hasWork: () => turns !== undefined && turns.waiting.size > 0,
-    due: "never",
+    hasWork: () => turns !== undefined && (turns.waiting.size > 0 || turns.wantsEarlyRound),
+    due: rulesOf(parameters).earlyTurns
+      ? () => (turns?.wantsEarlyRound ? 0 : Number.POSITIVE_INFINITY)
+      : "never",
     after: Ending.Entry,
     step(entry) {
-      if (this.hasWork()) turns?.giveTurns((identity) => requests.runTurn(identity, entry));
+      if (turns !== undefined && turns.waiting.size > 0)
+        turns.giveTurns((identity) => requests.runTurn(identity, entry));
+      // Replicas read their clocks only after a change.
+      if (turns?.wantsEarlyRound) time.onChange();
     },
   };
 }

@@ -7,6 +7,12 @@ export const WORK_LIMITS = {
   identityMax: 40_000,
   /** The same for all identities together. */
   totalMax: 120_000,
+  /** From feature level 6, a debt of this size begins a round, which may end before the identity must wait. */
+  earlyRoundDebt: 20_000,
+  /** From feature level 6, an identity is alone after this many rounds without a request of another one. */
+  aloneRounds: 4,
+  /** The work of an identity that is alone is divided by this, so it may do as much as all together. */
+  aloneDivisor: 3,
   /** Each entry repays this much of every debt, so that a light load needs no rounds. */
   perEntry: 4_000,
   /**

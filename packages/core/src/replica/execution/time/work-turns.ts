@@ -1,4 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import type { Rules } from "../../../kernel/rules.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
@@ -6,6 +7,9 @@ import { readRecord, writeRecord } from "../../state/tree/long-record.ts";
 import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
 import type { UnfinishedCommand } from "./unfinished-command.ts";
 import { WORK_LIMITS } from "./work-limits.ts";
+
+/** This bit of the stored total debt says that the latest caller follows. */
+const HAS_LATEST = 2 ** 31;
 
 /**
  * The replicated state that bounds work (docs/adr/work-limits.md): the recent work of each identity, called
@@ -24,16 +28,37 @@ export class WorkTurns implements DirectPart {
   /** The work that is left of the running turn; infinite outside turns. */
   #turnLeft = Number.POSITIVE_INFINITY;
   #entries: Entries | null = null;
+  readonly #hasEarlyTurns: boolean;
+  /** The identity whose request has run last, and the rounds since a request of another one. */
+  #latest: { readonly identity: Digest; rounds: number } | null = null;
 
-  constructor(unfinished: UnfinishedCommand) {
+  constructor(unfinished: UnfinishedCommand, rules: Rules) {
     this.#unfinished = unfinished;
+    this.#hasEarlyTurns = rules.earlyTurns;
+  }
+
+  /** Whether an identity will soon have to wait unless a round ends. */
+  get wantsEarlyRound(): boolean {
+    if (!this.#hasEarlyTurns) return false;
+    for (const debt of this.#debts.values()) if (debt >= WORK_LIMITS.earlyRoundDebt) return true;
+    return false;
+  }
+
+  /** Called before a request of the identity begins or continues. */
+  onRequest(identity: Digest): void {
+    if (this.#hasEarlyTurns && this.#latest?.identity !== identity) this.#latest = { identity, rounds: 0 };
+  }
+
+  #divisorOf(identity: Digest): number {
+    const isAlone = this.#latest?.identity === identity && this.#latest.rounds === WORK_LIMITS.aloneRounds;
+    return isAlone ? WORK_LIMITS.aloneDivisor : 1;
   }
 
   /** The work after which the identity begins no further operation; at most 0 if the identity must wait. */
   allowanceOf(identity: Digest): number {
     if (this.waiting.has(identity)) return 0;
     const own = WORK_LIMITS.identityMax - (this.#debts.get(identity) ?? 0);
-    return Math.min(own, WORK_LIMITS.totalMax - this.#totalDebt, this.#turnLeft);
+    return this.#divisorOf(identity) * Math.min(own, WORK_LIMITS.totalMax - this.#totalDebt, this.#turnLeft);
   }
 
   /** Counts work for the identity alone. Scheduled commands have their own total limit. */
@@ -44,7 +69,7 @@ export class WorkTurns implements DirectPart {
 
   /** Counts the work of a request. */
   charge(identity: Digest, work: number): void {
-    const units = Math.ceil(work);
+    const units = Math.ceil(work / this.#divisorOf(identity));
     this.addDebt(identity, units);
     // One long operation must not make the other identities wait for a round.
     this.#totalDebt += Math.min(units, WORK_LIMITS.identityMax);
@@ -55,6 +80,8 @@ export class WorkTurns implements DirectPart {
   repay(hasRoundEnded: boolean): void {
     const units = hasRoundEnded ? WORK_LIMITS.identityMax : WORK_LIMITS.perEntry;
     this.#totalDebt = hasRoundEnded ? 0 : Math.max(0, this.#totalDebt - units);
+    if (hasRoundEnded && this.#latest !== null)
+      this.#latest.rounds = Math.min(this.#latest.rounds + 1, WORK_LIMITS.aloneRounds);
     if (this.#debts.size === 0) return;
     for (const [identity, debt] of this.#debts) {
       if (debt > units) this.#debts.set(identity, debt - units);
@@ -81,23 +108,37 @@ export class WorkTurns implements DirectPart {
   open(entries: Entries): void {
     this.#entries = entries;
     this.#totalDebt = 0;
+    this.#latest = null;
     this.#debts.clear();
     this.waiting.clear();
     const record = readRecord(entries);
     if (record === null) return this.#unfinished.read(null);
     const input = new Reader(record);
-    this.#totalDebt = input.u32();
+    const word = input.u32();
+    this.#totalDebt = word % HAS_LATEST;
+    if (word >= HAS_LATEST) this.#latest = { identity: input.digest(), rounds: input.u8() };
     for (let left = input.u32(); left > 0; left -= 1) this.#debts.set(input.digest(), input.u32());
     this.#unfinished.read(input);
     while (input.remaining > 0) this.waiting.add(input.digest());
   }
 
-  /** Without debts, waiting identities and an unfinished command, this part has no entries. */
+  /** Without a latest caller, debts, waiting identities and an unfinished command, this part has no entries. */
   flush(): void {
     if (this.#entries === null) return;
     const out = new Writer(64);
-    if (this.#totalDebt + this.#debts.size + this.waiting.size > 0 || this.#unfinished.isPending) {
-      out.u32(this.#totalDebt).u32(this.#debts.size);
+    const latest = this.#latest;
+    if (
+      latest !== null ||
+      this.#totalDebt + this.#debts.size + this.waiting.size > 0 ||
+      this.#unfinished.isPending
+    ) {
+      if (latest === null) out.u32(this.#totalDebt);
+      else
+        out
+          .u32(this.#totalDebt + HAS_LATEST)
+          .digest(latest.identity)
+          .u8(latest.rounds);
+      out.u32(this.#debts.size);
       for (const [identity, debt] of this.#debts) out.digest(identity).u32(debt);
       this.#unfinished.write(out);
       for (const identity of this.waiting) out.digest(identity);
