@@ -133,7 +133,7 @@ export const MESH_ROWS: readonly Row[] = [
   ...[
     "Anchor FetchState HandoverShare ExecSig ExecProof CheckpointSig CheckpointProof Status Milestones",
     "ReadAsk ReadShare Poll PollAnswer ResultsAsk ResultsAnswer AssignRequest Complaint Contradiction Roster",
-    "HeaderRelay Need Rejoin Challenge Health Reinstate Pull FetchBodies Body FetchNewView",
+    "ClockAsk ClockAnswer HeaderRelay Need Rejoin Challenge Health Reinstate Pull FetchBodies Body FetchNewView",
     "Prepare CommitSig Commit ViewChange NewView NewViewAck ViewState HybsterCommit HybsterCertificate",
     "PrePrepare PbftPrepare PbftCommit PbftViewChange PbftViewChangeAck PbftNewView PbftViewChangeForward",
     "CommitStatement PbftViewState PbftStatus PbftDecided PbftEvidence PbftPrepared FetchStatement",

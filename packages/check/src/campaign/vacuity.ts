@@ -36,6 +36,7 @@ const APPLICATION_COUNTS = [
   "rejected pages",
   "expired cursors",
   "agreed steps",
+  "timed batches",
   "released requests",
   "linearizable reads: answered",
   "local reads: answered",

@@ -79,6 +79,10 @@ export class ModelEpoch {
     if (this.skip(rest) > 0) this.#options.tally.add("ends within a batch");
   }
 
+  get number(): number {
+    return this.#options.epoch.number;
+  }
+
   /** Counts the clients' requests that are ordered after the end, and returns their number. */
   skip(requests: readonly Request[]): number {
     const { length } = requests.filter((request) => readyOf(request) === null);

@@ -1,5 +1,6 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { OperationKind } from "@destiny/core/service/operation";
+import { batchReadingOf, isBatchReading } from "@destiny/core/wire/batch-reading";
 import { decodeOutcome, encodeOutcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -24,6 +25,24 @@ interface Reading {
   readonly offset: number;
 }
 
+/** The authentic readings that name this epoch and the other requests of their batch, which must end with a reading. */
+function readingsFor(
+  requests: readonly Request[],
+  epoch: number | undefined,
+): (Reading & { host: Digest })[] {
+  const readings = requests.filter(isBatchReading);
+  if (readings.at(-1) !== requests.at(-1)) return [];
+  const others = requests.filter((each) => !readings.includes(each));
+  const subject = digestOf(
+    Buffer.concat(others.flatMap(({ digest, signature }) => [Buffer.from(digest, "latin1"), signature])),
+  );
+  return readings.flatMap((request) => {
+    const { clock, elapsed, ...named } = batchReadingOf(request);
+    const counts = request.valid === true && named.epoch === epoch && named.subject === subject;
+    return counts ? [{ host: request.client, clock, offset: clock - elapsed }] : [];
+  });
+}
+
 /** The default of the parameter `clockTolerance`, which plans do not change. */
 export const TOLERANCE_MILLIS = 1_000;
 
@@ -36,7 +55,7 @@ export interface ModelRun {
 }
 
 interface Waiting extends ModelRun {
-  /** The first round that began after the request was ordered. */
+  /** The first round that began after the request was ordered; 0 if its batch had a time. */
   readonly round: number;
   /**
    * Whether the next operation has asked for the time. It is not tried again without one, though it might no
@@ -48,6 +67,8 @@ interface Waiting extends ModelRun {
 export interface ModelTimeOptions {
   /** By replica; empty in a cluster without agreed time. */
   readonly hostKeys: readonly Digest[];
+  /** The epoch that readings for batches must name; absent below feature level 6. */
+  readonly batchEpoch?: number | undefined;
   /** f + 1. */
   readonly readingsNeeded: number;
   /** How many requests of one client may wait; any number if absent. */
@@ -60,10 +81,11 @@ export interface ModelTimeOptions {
  */
 export class ModelTime {
   readonly counts: Record<
-    "time rounds" | "deferred requests" | "agreed steps" | "released requests",
+    "timed batches" | "time rounds" | "deferred requests" | "agreed steps" | "released requests",
     number
   > = {
     "time rounds": 0,
+    "timed batches": 0,
     "deferred requests": 0,
     "agreed steps": 0,
     "released requests": 0,
@@ -75,6 +97,14 @@ export class ModelTime {
   /** The elapsed time without outages, and the sum of what was left out (docs/adr/leases.md). */
   #leaseTime = 0;
   #paused = 0;
+  /** The lease time from which the interval to the next round counts, and before which that round is not late. */
+  #intervalStart = 0;
+  #notLateBefore = 0;
+  #elapsedAtRoundStart = 0;
+  /** Whether the present entry has brought a time. */
+  #hasTime = false;
+  /** Whether a batch has run scheduled commands, so that a round must follow. */
+  #owesRound = false;
   readonly #store: ModelStore;
   #options: ModelTimeOptions;
   readonly #readings = new Map<ReplicaId, Reading>();
@@ -143,15 +173,41 @@ export class ModelTime {
     const elapsed = operation.length === READING_BYTES ? clock - this.#offset : u48(viewOf(operation), 13);
     const isSetBack = this.#store.scheduled > 0 && this.#isSetBack(elapsed);
     const isDue = elapsed - this.#paused >= Math.min(this.#store.due, this.#expectedRound());
-    const isWanted = this.#waiting.length > 0 || isDue || isSetBack;
+    const isWanted = this.#waiting.length > 0 || this.#owesRound || isDue || isSetBack;
     if (round === this.round && isWanted) this.#readings.set(replica, { clock, offset: clock - elapsed });
+  }
+
+  /** Begins an entry, and takes the time of its readings. */
+  beginEntry(requests: readonly Request[]): void {
+    const { hostKeys, readingsNeeded, batchEpoch } = this.#options;
+    const clocks = readingsFor(requests, batchEpoch).filter(
+      ({ host, offset }) => hostKeys.includes(host) && Math.abs(offset - this.#offset) <= TOLERANCE_MILLIS,
+    );
+    const all = [...new Map(clocks.map(({ host, clock }) => [host, clock])).values()];
+    const near = (lowest: number): number[] =>
+      all.filter((each) => each >= lowest && each <= lowest + TOLERANCE_MILLIS);
+    const clock = Math.max(-1, ...all.filter((each) => near(each).length >= readingsNeeded));
+    const elapsed = clock - this.#offset;
+    const expected = Math.max(this.#expectedRound(), this.#notLateBefore);
+    const showsOutage = elapsed - this.#paused - expected > 2 * TOLERANCE_MILLIS;
+    this.#hasTime = clock >= 0 && !showsOutage && !this.#isSetBack(elapsed);
+    if (!this.#hasTime) return;
+
+    this.counts["timed batches"] += 1;
+    this.now = Math.max(this.now, clock);
+    this.#elapsed = Math.max(this.#elapsed, elapsed);
+    this.#leaseTime = Math.max(this.#leaseTime, elapsed - this.#paused);
+    if (this.#store.scheduled === 0) this.#intervalStart = this.#leaseTime;
+    this.#notLateBefore = Math.max(this.#notLateBefore, Math.min(expected, this.#leaseTime + 1_000));
+    this.#owesRound ||= this.#store.due <= this.#leaseTime;
+    this.#store.runScheduled(this.#leaseTime);
   }
 
   /** Runs a new request. Returns the requests that end: none if the request is deferred. */
   run(request: Request): readonly ModelRun[] {
     const run: ModelRun = { request, results: [], places: [] };
     const isFirst = this.lastDeferred(request.client) === 0;
-    if (isFirst && this.#proceed(run, null)) return [run];
+    if (isFirst && this.#proceed(run, this.#hasTime ? this.now : null)) return [run];
     const earlier = this.#waiting.filter((each) => each.request.client === request.client);
     if (earlier.length === this.#options.pipeline) {
       this.#waiting = this.#waiting.filter((each) => !earlier.includes(each));
@@ -163,7 +219,8 @@ export class ModelTime {
       this.#isRoundNew = true;
       this.#isRoundRestarted = true;
     }
-    this.#waiting.push({ ...run, round: this.#isRoundNew ? this.round : this.round + 1, hasAsked: isFirst });
+    const round = this.#isRoundNew ? this.round : this.round + 1;
+    this.#waiting.push({ ...run, round: this.#hasTime ? 0 : round, hasAsked: isFirst });
     this.counts["deferred requests"] += 1;
     return [];
   }
@@ -175,13 +232,14 @@ export class ModelTime {
     if (agreed === null) return [];
     const { round } = this;
     this.now = Math.max(this.now, agreed.clock);
-    const offset = this.#isSetBack(agreed.clock - agreed.offset)
+    const offset = this.#isSetBack(agreed.clock - agreed.offset, this.#elapsedAtRoundStart)
       ? agreed.clock - this.#elapsed
       : agreed.offset;
     if (offset !== this.#offset) this.counts["agreed steps"] += 1;
     this.#offset = offset;
     this.#elapsed = Math.max(this.#elapsed, agreed.clock - offset);
     this.#advanceLeaseTime();
+    this.#owesRound = false;
     this.counts["time rounds"] += 1;
     this.#beginRound();
     this.#store.runScheduled(this.#leaseTime);
@@ -198,25 +256,30 @@ export class ModelTime {
 
   #expectedRound(): number {
     if (this.#store.scheduled === 0) return Number.POSITIVE_INFINITY;
-    const eighth = Math.floor((this.#store.due - this.#leaseTime) / 8);
-    return this.#leaseTime + Math.max(1_000, Math.min(eighth, 10_000));
+    const eighth = Math.floor((this.#store.due - this.#intervalStart) / 8);
+    return this.#intervalStart + Math.max(1_000, Math.min(eighth, 10_000));
   }
 
   #advanceLeaseTime(): void {
-    const [reached, expected] = [this.#elapsed - this.#paused, this.#expectedRound()];
+    const [reached, expected] = [
+      this.#elapsed - this.#paused,
+      Math.max(this.#expectedRound(), this.#notLateBefore),
+    ];
     const outage = reached - expected > 2 * TOLERANCE_MILLIS ? reached - expected : 0;
     this.#leaseTime = Math.max(this.#leaseTime, reached - outage);
+    [this.#intervalStart, this.#notLateBefore] = [this.#leaseTime, 0];
     this.#paused += outage + Math.min(outage, 10_000);
   }
 
   #beginRound(): void {
     this.round += 1;
+    this.#elapsedAtRoundStart = this.#elapsed;
     this.#isRoundRestarted = false;
     this.#readings.clear();
   }
 
-  #isSetBack(elapsed: number): boolean {
-    return this.#elapsed - elapsed > 2 * TOLERANCE_MILLIS;
+  #isSetBack(elapsed: number, since = this.#elapsed): boolean {
+    return since - elapsed > 2 * TOLERANCE_MILLIS;
   }
 
   /**

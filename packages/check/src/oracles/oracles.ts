@@ -151,6 +151,7 @@ function modelOf(
     time: {
       hostKeys: harness.clockKeys,
       readingsNeeded: majorities.faulty + 1,
+      batchEpoch: rulesOf(parameters).batchTime ? (context?.epoch.number ?? 0) : undefined,
       pipeline: parameters.pipeline,
     },
   });

@@ -16,6 +16,7 @@ import type { Orderer } from "../ordering/orderer.ts";
 import { repliesOf } from "../parameters.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
+import { ClockAnswer } from "../wire/batch-reading.ts";
 import type { Check } from "../wire/check.ts";
 import type { Inquiry } from "../wire/client-protocol.ts";
 import { HandoverShare } from "../wire/handover.ts";
@@ -136,11 +137,11 @@ export class Replica {
       reply: (reply) => outbox.push({ type: "reply", reply }),
     });
     this.#handler = handler;
-    const isBehind = (): boolean => checkpointer.behind;
-    const timed = { time, rounds: executor.rounds, unfinished, quota };
-    this.#clock = new ClockReader({ ...options, ...common, ...timed, orderer, handler, isBehind });
-    this.#batches = new BatchSource({ ...options, handler, port: this.#port, checkpointer, epoch });
-    const { window } = this.#batches;
+    const clocked = { ...options, ...common, time, rounds: executor.rounds, orderer, handler };
+    this.#clock = new ClockReader({ ...clocked, unfinished, quota, isBehind: () => checkpointer.behind });
+    const { witness } = this.#clock;
+    this.#batches = new BatchSource({ ...clocked, witness, checkpointer, epoch });
+    const { window, timed } = this.#batches;
     this.notices = new ClientNotices({ options, state, orderer, handler, proofs, window });
     const [{ anchors }, { messages }] = [checkpointer, options.ordering];
     this.#status = new StatusExchange({ orderer, anchors, silence, messages, ...common });
@@ -151,7 +152,8 @@ export class Replica {
     });
     this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
     this.queries = new StateQueries({ ...options, port: this.#port, state, orderer, checkpointer });
-    this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls: this.queries.polls };
+    const { polls } = this.queries;
+    this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls, witness, timed };
     this.#balancer = this.#createBalancer(silence);
     this.#pump = this.#createPump();
     const parts: SuperiorParts = this.#superiorParts();
@@ -159,6 +161,7 @@ export class Replica {
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
   admits(from: ReplicaId, instance: InstanceId, message: Message): boolean {
+    if (instance === ROOT && message instanceof ClockAnswer) return this.#batches.timed.awaits(from, message);
     if (instance === ROOT) return this.#epochs.admits(from, message);
     return from < this.#options.faults.n && this.#orderer.admits?.(from, instance, message) !== false;
   }
@@ -354,7 +357,7 @@ export class Replica {
       ...{ options: this.#options, state: this.#state, orderer: this.#orderer, history: this.#history },
       ...{ handler: this.#handler, window: this.#batches.window, proofs: this.#proofs, pump: this.#pump },
       ...{ checkpointer: this.#checkpointer, work: this.#work, reads: this.reads, queries: this.queries },
-      ...{ notices: this.notices, balancer: this.#balancer },
+      ...{ notices: this.notices, balancer: this.#balancer, timed: this.#batches.timed },
     };
   }
 
@@ -385,7 +388,7 @@ export class Replica {
       this.#proofs.comparison?.renew();
       this.notices.renew();
       this.#balancer?.renew();
-      this.#batches.window?.forget();
+      this.#batches.renew();
       this.#checkpointer.renew();
       this.#readmission.tick();
       this.#epochs.renew();
@@ -399,6 +402,6 @@ export class Replica {
     else if (timer === timers.READ_TIMER) this.reads.tick();
     else if (timer === timers.TIME_TIMER) this.#clock.tick();
     else if (timer === timers.COMPARISON_TIMER) this.#proofs.comparison?.tick();
-    else this.#batches.onTimer();
+    else this.#batches.onTimer(timer);
   }
 }

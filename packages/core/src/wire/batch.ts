@@ -39,11 +39,16 @@ export function noop(hash: Hash): Value {
   return value;
 }
 
-/** Encodes requests as one batch. */
-export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
+/** The size of the batch of these requests. */
+export function batchBytesOf(requests: readonly Request[]): number {
   let size = 4;
   for (const request of requests) size += 4 + request.bytes.length;
-  const bytes = new Uint8Array(size);
+  return size;
+}
+
+/** Encodes requests as one batch. */
+export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
+  const bytes = new Uint8Array(batchBytesOf(requests));
   const out = new Writer(bytes).u32(requests.length);
   for (const request of requests) {
     out.bytes(request.bytes);

@@ -1,5 +1,6 @@
 import { ANCHOR_MESSAGES } from "./anchor.ts";
 import { ASSIGNMENT } from "./assignments.ts";
+import { CLOCK_MESSAGES } from "./batch-reading.ts";
 import { CATCH_UP_MESSAGES } from "./catch-up.ts";
 import { CONTRADICTION_MESSAGES } from "./contradiction.ts";
 import { codecOf, flag, messageOf, u48 } from "./fields.ts";
@@ -74,5 +75,6 @@ export const COMMON_MESSAGES: MessageTable = mergeTables(
   READ_MESSAGES,
   POLL_MESSAGES,
   RESULT_MESSAGES,
+  CLOCK_MESSAGES,
   EPOCH_MESSAGES,
 );

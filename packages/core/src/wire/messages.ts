@@ -122,6 +122,8 @@ export const MessageKind = {
   /** Asks the members whether they have other results for recent entries. */
   ResultsAsk: 15,
   ResultsAnswer: 63,
+  ClockAsk: 52,
+  ClockAnswer: 53,
   /** A share of the certificate that ends an epoch. Also in the log. */
   HandoverShare: 13,
   /** A learner asks for the newest stable checkpoint. */

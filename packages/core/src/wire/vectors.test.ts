@@ -5,6 +5,7 @@ import { kindsWhere } from "../frames.ts";
 import { HeaderRelay, Need } from "../ordering/dqbft/messages.ts";
 import { Anchor } from "./anchor.ts";
 import { encodeBatch, requestsOf } from "./batch.ts";
+import { batchReadingFields, ClockAnswer, ClockAsk } from "./batch-reading.ts";
 import { Body, FetchBodies, FetchNewView } from "./catch-up.ts";
 import { type Claim, statementOf } from "./claim.ts";
 import {
@@ -217,6 +218,14 @@ describe("frames between replicas", () => {
     fetchAnchor: new FetchAnchor({ stable: 128 }),
     poll: new Poll({ askerRun: 7, serial: 2 }),
     pollAnswer: new PollAnswer({ askerRun: 7, serial: 2, run: 9, seq: 130, entry: 1 }),
+    clockAsk: new ClockAsk({ subject: digest("batch") }),
+    clockAnswer: new ClockAnswer({
+      reading: Request.create(
+        batchReadingFields(digest("host"), { epoch: 1, clock: 9, elapsed: 8, subject: digest("batch") }),
+        hash,
+        () => bytes(64, 0x10),
+      ),
+    }),
     resultsAsk: new ResultsAsk({ entries: [{ seq: 130, entry: 1, root: 7 }] }),
     resultsAnswer: new ResultsAnswer({ seq: 130, entry: 1, other: { root: 8, checksums: [3, 4] } }),
   };

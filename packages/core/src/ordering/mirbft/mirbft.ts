@@ -20,9 +20,11 @@ import {
 } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import { proposalWindowOf } from "../../kernel/slot-ring.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { noop, requestsOf } from "../../wire/batch.ts";
+import { isBatchReading } from "../../wire/batch-reading.ts";
 import type { Check } from "../../wire/check.ts";
 import { mergeTables } from "../../wire/message-table.ts";
 import { type Message, type Proposal, Vote } from "../../wire/messages.ts";
@@ -279,7 +281,10 @@ class MirBft implements Orderer {
     if (turn > this.#schedule.turn) return Verdict.Hold;
     const leader = this.#schedule.leaderOf(seq);
     const requests = requestsOf(batch, hash);
-    const isOwner = requests.every(({ client }) => this.#schedule.ownerOf(client, turn) === leader);
+    const { batchTime } = rulesOf(this.#context.parameters);
+    const isOwner = requests.every(
+      (each) => this.#schedule.ownerOf(each.client, turn) === leader || (batchTime && isBatchReading(each)),
+    );
     const verdict = isOwner ? judgeBatch(batch, this.#context) : Verdict.Fault;
     if (verdict === Verdict.Fault) this.#accuseLeader(view, seq);
     return verdict;

@@ -16,6 +16,8 @@ export const TIME_TIMER: TimerId = 6;
 export const READ_TIMER: TimerId = 7;
 /** Expires when the replica should compare its recent results with those of its peers. */
 export const COMPARISON_TIMER: TimerId = 8;
+/** Expires when a batch has waited too long for readings of clocks. */
+export const READINGS_TIMER: TimerId = 9;
 
 /** The names under which recordings of simulations show these timers, by timer id. */
 export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
@@ -27,4 +29,5 @@ export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
   [TIME_TIMER]: "clock reading",
   [READ_TIMER]: "waiting reads",
   [COMPARISON_TIMER]: "comparison of results",
+  [READINGS_TIMER]: "readings for a batch",
 };

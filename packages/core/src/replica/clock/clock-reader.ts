@@ -11,6 +11,7 @@ import type { CountedReading } from "../execution/time/agreement.ts";
 import { LocalClock, withinRange } from "../execution/time/local-clock.ts";
 import type { Rounds } from "../execution/time/rounds.ts";
 import type { StateQuota } from "../state/quota/state-quota.ts";
+import { ClockWitness } from "./clock-witness.ts";
 import { DiskReporter } from "./disk-reporter.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
 import { StepPace } from "./step-pace.ts";
@@ -107,6 +108,7 @@ export interface TimeStatus {
  * round (docs/adr/agreed-time.md).
  */
 export class ClockReader {
+  readonly witness: ClockWitness;
   readonly #options: ClockReaderOptions;
   /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
   readonly #time: AgreedTime;
@@ -140,6 +142,7 @@ export class ClockReader {
   constructor(options: ClockReaderOptions) {
     this.#options = options;
     this.#time = options.time;
+    this.witness = new ClockWitness(options, () => this.#readForBatch());
     const host = options.hostKeys?.[options.self];
     this.#disk = options.quota && host !== undefined ? new DiskReporter(options.quota, host) : undefined;
     // A new epoch may begin with background work, which should not wait for the first status period.
@@ -168,6 +171,7 @@ export class ClockReader {
    * due.
    */
   renew(): void {
+    this.witness.renew();
     const { diskRoom, isBehind } = this.#options;
     const room = diskRoom?.() ?? null;
     const report = room !== null && this.#time.isAvailable && !isBehind() ? this.#disk?.tick(room) : null;
@@ -191,14 +195,30 @@ export class ClockReader {
     if (clock === null || !time.isAvailable) return;
     this.#learnFromRound(clock);
     this.#sample(clock);
+    if (!rounds.isAwaited) this.#forgetReadings();
     if (!rounds.isAwaited || !clock.isUsable || isBehind()) return this.#cancelTimer();
     const { now } = clock;
     const wait = Math.min(
       rounds.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset }),
       rounds.hasPacedWork ? this.#pace.millisUntilReading(time.round, now) : Number.POSITIVE_INFINITY,
     );
-    if (wait > 0) this.#setTimer(wait);
-    else this.#readIfDue(now);
+    if (wait <= 0) return this.#readIfDue(now);
+    this.#forgetReadings();
+    this.#setTimer(wait);
+  }
+
+  /** Batches can end the need for a round. When it is needed again, the next reading must not wait as a repeat. */
+  #forgetReadings(): void {
+    if (this.#time.comesWithBatches) this.#readingCount = 0;
+  }
+
+  #readForBatch(): CountedReading | null {
+    const [clock, { hasElapsedTime, elapsed }] = [this.#clock, this.#time];
+    if (clock === null) return null;
+    this.#learnFromRound(clock);
+    this.#sample(clock);
+    const offset = (hasElapsedTime ? this.#offset : null) ?? elapsed.offset;
+    return clock.isUsable ? { clock: clock.now, offset } : null;
   }
 
   #readIfDue(now: number): void {

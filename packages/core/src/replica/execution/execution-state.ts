@@ -130,7 +130,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const traits = traitsOf(service, rules);
   const unfinished = new UnfinishedCommand();
   const turns = new WorkTurns(unfinished, rules);
-  const time = new AgreedTime({ faults, parameters, hash, hostKeys, traits, unfinished });
+  const time = new AgreedTime({ ...options, hostKeys, traits, unfinished });
   const sources = readSourcesOf(options, events, unfinished);
   const accounted = { clients, keys, events, shares, schedule: time.commands };
   const quota: StateQuota | undefined = rules.stateQuota

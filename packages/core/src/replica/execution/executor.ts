@@ -234,8 +234,8 @@ export class Executor {
    */
   #runAll(delivery: Delivery): readonly ExecutedRequest[] {
     const { clients, time } = this.#options;
-    const entry: RunningEntry = { delivery, executed: [], bytes: 0 };
     const requests = this.#requestsOf(delivery);
+    const entry = this.#runner.beginEntry(delivery, requests);
     // Latest timestamp of each client within this batch. A batch of one request needs no such map.
     const lastInBatch = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {

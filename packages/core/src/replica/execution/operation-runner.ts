@@ -14,6 +14,7 @@ import type { ResultBudget } from "../../wire/result-budget.ts";
 import { type InvocationOptions, type Occasion, RunningInvocation } from "./invocation/running-invocation.ts";
 import { isKeyed, type KeyedRunner } from "./keyed-runner.ts";
 import { bytesOf } from "./time/deferred-requests.ts";
+import type { TimeReaders } from "./time/time-readers.ts";
 
 /** One run of a command or query. Its arrays are valid only while the observer runs. */
 export interface ObservedCall {
@@ -60,15 +61,17 @@ export class OperationRunner {
   readonly #options: OperationRunnerOptions;
   /** The invocation that the service gets with each operation; undefined below feature level 3. */
   readonly #invocation: RunningInvocation | undefined;
+  readonly #readers: TimeReaders | undefined;
   readonly #operationBytesMax: number;
   readonly #resultBytesMax: number;
   /** What the last operation of `run` waits for, if it has no outcome. */
   #awaited: Awaited = "time";
   #lastEncoded: Uint8Array = new Uint8Array(0);
 
-  constructor(options: OperationRunnerOptions) {
+  constructor(options: OperationRunnerOptions, readers?: TimeReaders) {
     this.#options = options;
     const rules = rulesOf(options.parameters);
+    this.#readers = rules.batchTime ? readers : undefined;
     this.traits = options.traits ?? traitsOf(options.service, rules);
     const large = this.traits.largeBytesMax;
     this.#operationBytesMax = large ?? LIMITS.operationBytesMax;
@@ -178,6 +181,7 @@ export class OperationRunner {
   #callForReceipt(operation: Uint8Array, occasion: Occasion): Outcome | null {
     const { time } = occasion;
     if (operation[0] !== OperationKind.Command && operation[0] !== OperationKind.Query) return MALFORMED;
+    this.#readers?.noteReceipt();
     if (time === null) return null;
     if (typeof time === "string") return { ok: false, code: OutcomeCode.ServiceFailed, text: time };
     const outcome = this.#call(operation, occasion);
@@ -198,6 +202,8 @@ export class OperationRunner {
       result = isCommand ? service.apply(body, invocation) : service.query(body, invocation);
     } catch (error) {
       return this.#endFailed(operation, occasion, error, units);
+    } finally {
+      if (invocation?.hasAskedTime || occasion.time !== null) this.#noteUseOfTime(body, occasion);
     }
     // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
     const outcome: Outcome =
@@ -205,6 +211,10 @@ export class OperationRunner {
       (result.length > this.#resultBytesMax ? TOO_LARGE : { ok: true, result });
     onCall?.({ operation, occasion, outcome, error: undefined });
     return outcome;
+  }
+
+  #noteUseOfTime(body: Uint8Array, { isScheduled }: Occasion): void {
+    if (!isScheduled) this.#readers?.note(body, this.#invocation?.hasAskedTime === true);
   }
 
   /** Ends a run that has thrown. `units` is the work before that run. */

@@ -8,6 +8,7 @@ import type { Request } from "../../wire/request.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
 import type { ClientChange } from "../state/members/client-change.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
+import { takeBatchTime } from "./batch-time.ts";
 import { NO_TIME, type TimeAnswer } from "./invocation/running-invocation.ts";
 import { type Awaited, OperationRunner, type OperationRunnerOptions } from "./operation-runner.ts";
 import { roundTasks, type TaskParts } from "./round-tasks.ts";
@@ -44,6 +45,8 @@ export interface RunningEntry {
   readonly executed: ExecutedRequest[];
   /** The total size of the results in `executed`. */
   bytes: number;
+  /** Whether the batch has brought a time for its requests. */
+  readonly hasTime: boolean;
 }
 
 /** A request with the outcomes of the operations that have run. */
@@ -72,10 +75,11 @@ export class RequestRunner {
   readonly #options: RequestRunnerOptions;
   readonly #operations: OperationRunner;
   #steps = 0;
+  #parts: TaskParts | undefined;
 
   constructor(options: RequestRunnerOptions) {
     this.#options = options;
-    this.#operations = new OperationRunner(options);
+    this.#operations = new OperationRunner(options, options.time?.readers);
     this.rounds = new Rounds(this.#tasks());
   }
 
@@ -90,6 +94,7 @@ export class RequestRunner {
         this.#steps += 1;
       },
     };
+    this.#parts = parts;
     return roundTasks(parts, {
       resumeAll: (entry) => this.#resumeAll(time, entry),
       runTurn: (identity, entry) => this.#runTurn(time, identity, entry),
@@ -99,6 +104,12 @@ export class RequestRunner {
   /** Background steps run since the start. */
   get steps(): number {
     return this.#steps;
+  }
+
+  /** Called before the requests of each entry. */
+  beginEntry(delivery: Delivery, requests: readonly Request[]): RunningEntry {
+    const hasTime = this.#parts !== undefined && takeBatchTime(this.#parts, this.rounds, delivery, requests);
+    return { delivery, executed: [], bytes: 0, hasTime };
   }
 
   /** Executes the request if it is a reading of a replica's clock. Returns whether it is one. */
@@ -120,7 +131,8 @@ export class RequestRunner {
     const { time, taken } = this.#options;
     const results: Uint8Array[] = [];
     const isFirst = time === undefined || time.deferred.of(request.client).length === 0;
-    const answer = time?.isAvailable === true ? null : NO_TIME;
+    const now = entry.hasTime && time?.commands.holdsTime === false ? time.now : null;
+    const answer = time?.isAvailable === true ? now : NO_TIME;
     const freeWork = request.bytes.length / WORK_LIMITS.freeBytesPerUnit;
     const awaited = isFirst ? this.#runOperations({ request, results, freeWork }, entry, answer) : "earlier";
     if (awaited === null)
@@ -128,7 +140,7 @@ export class RequestRunner {
       // time.
       return end(entry, { request, results: results.slice() });
     if (time?.deferred.hasRoom(request, results) === true) {
-      time.defer(request, results, awaited === "time");
+      time.defer(request, results, awaited === "time", entry.hasTime);
       return taken?.(request.client, request.timestamp);
     }
     this.release(request.client, entry);

@@ -48,7 +48,8 @@ export function roundTasks<Entry extends Delivered>(
 function keyExpiry({ keys, time }: TaskParts): RoundTask<unknown> {
   return {
     hasWork: () => !keys.isEmpty,
-    due: (reading) => time.millisUntil(keys.dueTime(time.serviceTime), reading),
+    // Only rounds date keys, because the time of a batch may be older than its execution.
+    due: (reading) => time.millisUntil(keys.dueTime(time.roundServiceTime), reading),
     needsClocks: () => true,
     after: Ending.RoundWithTime,
     step: () => keys.advance(time.serviceTime),
@@ -92,8 +93,9 @@ function scheduledCommands(parts: TaskParts): RoundTask<Delivered> {
   const { time } = parts;
   const { commands, leaseTime } = time;
   return {
-    hasWork: () => time.scheduled > 0,
+    hasWork: () => time.scheduled > 0 || commands.workInBatches > 0,
     due(reading) {
+      if (commands.workInBatches > 0) return 0;
       const { dueTime } = commands;
       if (leaseTime === undefined) return time.millisUntil(dueTime, reading);
       return commands.hasDue ? 0 : time.millisUntil(Math.min(dueTime, leaseTime.nextRound(dueTime)), reading);
@@ -102,7 +104,10 @@ function scheduledCommands(parts: TaskParts): RoundTask<Delivered> {
     isBehind: () => commands.hasDue,
     holdsTime: () => commands.holdsTime,
     after: Ending.Round,
-    step: ({ delivery }) => runDueCommands(parts, delivery),
+    step({ delivery }) {
+      commands.workInBatches = 0;
+      runDueCommands(parts, delivery);
+    },
   };
 }
 

@@ -57,14 +57,16 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
   return true;
 }
 
-/** Runs the scheduled commands that are due, up to the limits of a round. */
-export function runDueCommands(parts: ScheduledParts, delivery: Delivery): void {
+/** Runs the scheduled commands that are due, up to the limits of a round. Returns their number. */
+export function runDueCommands(parts: ScheduledParts, delivery: Delivery): number {
   const { time, turns, operations } = parts;
-  for (let count = 0; time.commands.hasDue; count += 1) {
+  let count = 0;
+  for (; time.commands.hasDue; count += 1) {
     if (count === TIME_LIMITS.scheduledPerEntryMax) break;
     if (turns !== undefined && operations.work.units >= WORK_LIMITS.scheduledMax) break;
     runFirstCommand(parts, delivery);
   }
+  return count;
 }
 
 function runFirstCommand(parts: ScheduledParts, { seq, entry }: Delivery): void {

@@ -1,24 +1,21 @@
 import { BatchPacer } from "../../effects/batch-pacer.ts";
-import type { Port } from "../../effects/port.ts";
+import type { TimerId } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Batches } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
 import { encodeBatch } from "../../wire/batch.ts";
 import type { Request } from "../../wire/request.ts";
-import type { Hash, Value } from "../../wire/value.ts";
+import type { Value } from "../../wire/value.ts";
 import { BATCH_TIMER } from "../base/root-timers.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import { ProposalWindow } from "./proposal-window.ts";
-import type { RequestHandler } from "./request-handler.ts";
+import { TimedBatches, type TimedBatchesOptions } from "./timed-batches.ts";
 
 const LIGHT_BATCH_BYTES = 4_096;
 
-export interface BatchSourceOptions {
-  readonly hash: Hash;
-  readonly handler: RequestHandler;
-  readonly port: Port;
-  readonly parameters: Pick<Parameters, "batchDelay" | "batchBytes">;
+export interface BatchSourceOptions extends TimedBatchesOptions {
+  readonly parameters: Pick<Parameters, "batchDelay" | "batchBytes" | "suspicionDelay">;
   readonly links?: PeerLinks | undefined;
   readonly checkpointer: Pick<Checkpointer, "holds">;
   readonly epoch: Pick<EpochState, "hasEnded">;
@@ -31,6 +28,7 @@ export interface BatchSourceOptions {
 export class BatchSource implements Batches {
   /** Absent if the driver measures no times. */
   readonly window: ProposalWindow | undefined;
+  readonly timed: TimedBatches;
   readonly #options: BatchSourceOptions;
   readonly #pacer: BatchPacer;
   /** Whether the timer has expired since the last search for requests that need not wait for the disk. */
@@ -39,22 +37,45 @@ export class BatchSource implements Batches {
   constructor(options: BatchSourceOptions) {
     this.#options = options;
     this.window = options.links && new ProposalWindow(options.links, options.parameters.batchBytes);
+    this.timed = new TimedBatches(options);
     this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay);
   }
 
-  /** Called when `BATCH_TIMER` expires. */
-  onTimer(): void {
+  /** Begins a status period. */
+  renew(): void {
+    this.window?.forget();
+    this.timed.renew();
+  }
+
+  /** Called when `BATCH_TIMER` or `READINGS_TIMER` expires. */
+  onTimer(timer: TimerId): void {
+    if (timer !== BATCH_TIMER) return this.timed.onTimer();
     this.#pacer.onTimer();
     this.#mayPassDisk = true;
   }
 
   get waiting(): boolean {
-    return this.#options.handler.queuedRequests > 0 && !this.#options.epoch.hasEnded;
+    return (
+      this.#options.handler.queuedRequests + this.timed.waiting.length > 0 && !this.#options.epoch.hasEnded
+    );
   }
 
   next(idle: boolean): Value | null {
-    const { handler, checkpointer, epoch, parameters } = this.#options;
-    while (!epoch.hasEnded) {
+    const { timed } = this;
+    while (!this.#options.epoch.hasEnded) {
+      const holdsSome = timed.waiting.length > 0;
+      const ready = holdsSome && timed.take();
+      if (ready) return this.#propose(ready);
+      const requests = !(holdsSome && timed.isFull) && this.#takeRequests(idle && !holdsSome);
+      if (!requests) break;
+      if (!timed.hold(requests)) return this.#propose(requests);
+    }
+    return null;
+  }
+
+  #takeRequests(idle: boolean): readonly Request[] | null {
+    const { handler, checkpointer, parameters } = this.#options;
+    for (;;) {
       const { queuedRequests: count, hasFullBatch, queuedBytes } = handler;
       const batchBytes = this.window?.batchBytes ?? parameters.batchBytes;
       const held = count > 0 && (checkpointer.holds(queuedBytes) || !this.#hasRoom(queuedBytes, idle));
@@ -62,22 +83,21 @@ export class BatchSource implements Batches {
         return this.#mayPassDisk ? this.#lightBatch() : null;
       const requests = handler.takeBatch(batchBytes);
       this.#pacer.proposed(requests.length);
-      if (requests.length > 0) return this.#propose(requests);
+      if (requests.length > 0) return requests;
     }
-    return null;
   }
 
   /**
    * While the disk holds back the queue, identities with few bytes are still served, once in each batch
    * delay.
    */
-  #lightBatch(): Value | null {
+  #lightBatch(): readonly Request[] | null {
     const { handler, checkpointer } = this.#options;
     this.#mayPassDisk = false;
     if (!checkpointer.holds(handler.queuedBytes) || this.window?.allows(LIGHT_BATCH_BYTES) === false)
       return null;
     const requests = handler.takeBatch(LIGHT_BATCH_BYTES, "takeLight");
-    return requests.length === 0 ? null : this.#propose(requests);
+    return requests.length === 0 ? null : requests;
   }
 
   #propose(requests: readonly Request[]): Value {

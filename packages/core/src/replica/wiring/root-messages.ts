@@ -2,7 +2,9 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import { Anchor, anchorCheck, checkpointCheck } from "../../wire/anchor.ts";
+import { ClockAnswer, ClockAsk } from "../../wire/batch-reading.ts";
 import type { Check } from "../../wire/check.ts";
+import { requestChecks } from "../../wire/client-checks.ts";
 import { Forward, forwardChecks } from "../../wire/forward.ts";
 import { FetchAnchor, HandoverShare } from "../../wire/handover.ts";
 import { ExecProof, ExecSig, type Message } from "../../wire/messages.ts";
@@ -12,7 +14,9 @@ import { CheckpointProof, CheckpointSig, Status } from "../../wire/progress.ts";
 import { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
 import { ResultsAnswer, ResultsAsk } from "../../wire/result-messages.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
+import type { ClockWitness } from "../clock/clock-witness.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
+import type { TimedBatches } from "../intake/timed-batches.ts";
 import type { StatusExchange } from "../peers/status-exchange.ts";
 import type { CertifiedReads } from "../reads/certified-reads.ts";
 import type { Polls } from "../reads/polls.ts";
@@ -24,13 +28,15 @@ export interface RootHandlers {
   readonly status: StatusExchange;
   readonly handler: RequestHandler;
   readonly reads: CertifiedReads;
+  readonly witness: ClockWitness;
+  readonly timed: TimedBatches;
   readonly polls: Polls | undefined;
 }
 
 const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
   ...[ExecSig, ExecProof, Poll, PollAnswer, CheckpointSig, Status, Milestones],
   ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
-  ...[HandoverShare, FetchAnchor, ResultsAsk, ResultsAnswer],
+  ...[HandoverShare, FetchAnchor, ResultsAsk, ResultsAnswer, ClockAsk],
 ]);
 
 /**
@@ -41,6 +47,7 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
   if (message instanceof CheckpointProof) return [checkpointCheck(faults, message)];
   if (message instanceof Anchor) return [anchorCheck(faults, message)];
   if (message instanceof Forward) return forwardChecks(message);
+  if (message instanceof ClockAnswer) return requestChecks(message.reading);
   // The messages in `UNCHECKED_KINDS` need no check on arrival. A share is verified when it is combined, a proof of
   // execution by the client, and a piece of a state against the certified root. For the rest, the
   // authenticated link suffices.
@@ -53,6 +60,8 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
   else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);
   else if (message instanceof Poll) parts.polls?.onPoll(from, message);
   else if (message instanceof PollAnswer) parts.polls?.onAnswer(from, message);
+  else if (message instanceof ClockAsk) parts.witness.onAsk(from, message);
+  else if (message instanceof ClockAnswer) parts.timed.onAnswer(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
   else if (message instanceof ReadAsk) parts.reads.onAsk(from, message);
   else if (message instanceof ReadShare) parts.reads.onShare(from, message);
@@ -68,5 +77,5 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
 export function enablesNothingElse(message: Message): boolean {
   const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
   if (isOfProof || message instanceof ResultsAsk || message instanceof ResultsAnswer) return true;
-  return message instanceof Poll || message instanceof PollAnswer;
+  return message instanceof ClockAsk || message instanceof Poll || message instanceof PollAnswer;
 }

@@ -8,6 +8,7 @@ import type { ExecutionState } from "../execution/execution-state.ts";
 import type { ClientNotices } from "../intake/client-notices.ts";
 import type { ProposalWindow } from "../intake/proposal-window.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
+import type { TimedBatches } from "../intake/timed-batches.ts";
 import { type ClientBalancer, COUNTED_BATCH_BYTES_MIN } from "../peers/client-balancer.ts";
 import type { CertifiedReads } from "../reads/certified-reads.ts";
 import type { StateQueries } from "../reads/state-queries.ts";
@@ -23,6 +24,7 @@ export interface SuperiorParts {
   readonly history: HistoryObserver | undefined;
   readonly handler: RequestHandler;
   readonly window: ProposalWindow | undefined;
+  readonly timed: TimedBatches;
   readonly proofs: ExecutionProofs;
   readonly notices: ClientNotices;
   readonly balancer: ClientBalancer | undefined;
@@ -71,7 +73,10 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
       window?.remove(value);
       handler.onDropped(requestsOf(value, options.hash));
     },
-    moved: () => partsOf().handler.onMoved(),
+    moved: () => {
+      partsOf().timed.onMoved();
+      partsOf().handler.onMoved();
+    },
   };
 }
 

@@ -6,6 +6,7 @@ import type { Service } from "../service.ts";
 import type { CommandSteps, KeptHistory, ServiceTraits } from "../traits/service-traits.ts";
 import { RESERVED } from "./bytes.ts";
 import { earlyCheckOf } from "./early-check.ts";
+import { ETCD_TAG } from "./etcd/requests.ts";
 import { DELETION_LIMITS, LEASE_LIMITS } from "./limits.ts";
 import { DELETION_KEY, DELETION_STEP_TAG } from "./pending-deletion.ts";
 import { StoreDraft } from "./store-draft.ts";
@@ -19,6 +20,7 @@ export function storeTraits(service: Service, rules: Rules): Partial<ServiceTrai
   };
   return {
     clock: clockOf(rules),
+    kindOf: (call) => (call[0] === ETCD_TAG ? 256 + (call[1] ?? 0) : (call[0] ?? 0)),
     largeBytesMax: rules.largeValues ? LIMITS.largeBytesMax : undefined,
     suitsOldLibrary: rules.oldLibraryReads ? isUtf8 : undefined,
     // Each lease has one check. The store's own limit must be reached first, also beside checks that a

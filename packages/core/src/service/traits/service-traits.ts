@@ -40,6 +40,8 @@ export interface ServiceTraits {
    * and the `lease` time also leaves out outages.
    */
   readonly clock: "agreed" | "elapsed" | "lease";
+  /** A number that calls of the same function share. It decides no result, only which batches get a time. */
+  readonly kindOf: (call: Uint8Array) => number;
   /** Replaces the usual limits on the size of an operation, a result and an event. */
   readonly largeBytesMax?: number | undefined;
   /** Whether a library before 0.5.0 gets the events with this key. It gets all if this is absent. */

@@ -5,6 +5,7 @@ import { needsOwnRequest } from "../key-value/refusal.ts";
 import { storeTraits } from "../key-value/traits.ts";
 import { isKeyValue } from "../key-value.ts";
 import type { Service } from "../service.ts";
+import { kindOfCall } from "./call-kind.ts";
 import type { ServiceTraits } from "./service-traits.ts";
 import { isTemporary } from "./temporary-outcome.ts";
 
@@ -15,6 +16,7 @@ import { isTemporary } from "./temporary-outcome.ts";
 export function traitsOf(service: Service, rules: Rules): ServiceTraits {
   const usual: ServiceTraits = {
     clock: "agreed",
+    kindOf: kindOfCall,
     hasPureQueries: rules.plainReferences,
     hasBackgroundWork: false,
     isData: () => true,

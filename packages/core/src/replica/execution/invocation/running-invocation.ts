@@ -80,6 +80,8 @@ const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
 export class RunningInvocation implements Invocation {
   readonly work: WorkMeter;
   isBundled = false;
+  /** Whether this operation has called `now`. */
+  hasAskedTime = false;
   readonly #options: InvocationOptions;
   readonly #eventsBytesMax: number;
   #occasion: Occasion = NO_OCCASION;
@@ -148,6 +150,7 @@ export class RunningInvocation implements Invocation {
     this.#occasion = occasion;
     this.isBundled = isBundled;
     this.#operationIndex = index;
+    this.hasAskedTime = false;
     this.#needsTime = false;
     this.#repetition = "none";
   }
@@ -220,6 +223,7 @@ export class RunningInvocation implements Invocation {
   }
 
   now(): number {
+    this.hasAskedTime = true;
     const { time, serviceTime } = this.#occasion;
     if (typeof time === "number") return serviceTime ?? time;
     if (time !== null) throw new Error(time);

@@ -11,6 +11,7 @@ export interface AgreedTimeOptions {
   readonly hash: Hash;
   /** The public host key of each replica, indexed by replica id. Empty in a cluster without agreed time. */
   readonly hostKeys: readonly Digest[];
+  readonly epoch?: { readonly number: number } | undefined;
   readonly traits: ServiceTraits;
   readonly unfinished: UnfinishedCommand;
 }

@@ -9,10 +9,13 @@ import { readRecord, writeRecord } from "../../state/tree/long-record.ts";
 import { type DirectPart, Part } from "../../state/tree/tree-parts.ts";
 import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import { agreementOf, type CountedReading } from "./agreement.ts";
+import type { BatchRule } from "./batch-clock.ts";
 import { CommandScheduler } from "./command-scheduler.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
 import { ElapsedTime } from "./elapsed-time.ts";
 import { LeaseTime } from "./lease-time.ts";
+import { withinRange } from "./local-clock.ts";
+import { TimeReaders } from "./time-readers.ts";
 import { decodeTime, encodeTime, type TimeParts } from "./time-record.ts";
 
 /** What the agreement asks about the work that waits for rounds. */
@@ -27,6 +30,9 @@ export interface RoundDemand {
   readonly pausesLeases: boolean;
 }
 
+/** The round of a deferred request whose batch had a time. The request may use that time or any later one. */
+const BATCH_ROUND = 0;
+
 /** What has ended: an entry, also a round, or a round that has given a new time. */
 export const Ending = { Entry: 0, Round: 1, RoundWithTime: 2 } as const;
 export type Ending = (typeof Ending)[keyof typeof Ending];
@@ -35,7 +41,8 @@ export type Ending = (typeof Ending)[keyof typeof Ending];
  * The replicated state of the agreed time (docs/adr/agreed-time.md): the current round with its readings, the
  * deferred requests and the scheduled commands.
  *
- * A command that reads the time is deferred by `RequestRunner`, which begins a round. Each replica's
+ * A batch usually brings its time (`takeBatchTime`). Without one, a command that reads the time is deferred
+ * by `RequestRunner`, which begins a round. Each replica's
  * `ClockReader` then submits a reading of its clock as an ordered request. The round ends when f + 1 readings
  * lie within the tolerance. The lowest of these readings becomes the time, and `Rounds` runs the work that
  * has waited.
@@ -44,6 +51,7 @@ export class AgreedTime implements DirectPart {
   readonly part: Part = Part.Time;
   readonly commands: CommandScheduler;
   readonly elapsed: ElapsedTime;
+  readonly readers: TimeReaders;
   /** Present if it is the service's clock. */
   readonly leaseTime: LeaseTime | undefined;
   readonly toleranceMillis: number;
@@ -58,6 +66,7 @@ export class AgreedTime implements DirectPart {
   #deferred: DeferredRequests;
   #now = 0;
   #round = 1;
+  #roundServiceTime = 0;
   /** The round whose readings gave `#now`. */
   #agreedRound = 0;
   /** The newest reading of each replica in this round. */
@@ -84,6 +93,7 @@ export class AgreedTime implements DirectPart {
     this.commands = new CommandScheduler(options, this);
     this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     this.elapsed = new ElapsedTime(this.toleranceMillis);
+    this.readers = new TimeReaders(options.traits.kindOf);
     this.hasElapsedTime = options.traits.clock !== "agreed";
     this.leaseTime = options.traits.clock === "lease" ? new LeaseTime(this.toleranceMillis) : undefined;
     this.#deferred = this.#noDeferredRequests();
@@ -94,7 +104,23 @@ export class AgreedTime implements DirectPart {
     return this.#entries !== null;
   }
 
-  /** The agreed time in milliseconds since 1970; 0 until the first round has ended. */
+  /** Whether batches can carry readings. */
+  get comesWithBatches(): boolean {
+    return this.isAvailable && rulesOf(this.#options.parameters).batchTime;
+  }
+
+  get batchRule(): BatchRule {
+    const { hostKeys, epoch } = this.#options;
+    const { readingsNeeded: needed, toleranceMillis } = this;
+    return { needed, toleranceMillis, offset: this.elapsed.offset, hostKeys, epoch: epoch?.number ?? 0 };
+  }
+
+  /** The service's time at the end of the last round. */
+  get roundServiceTime(): number {
+    return this.comesWithBatches ? this.#roundServiceTime : this.serviceTime;
+  }
+
+  /** The agreed time in milliseconds since 1970; 0 until there is one. */
   get now(): number {
     return this.#now;
   }
@@ -192,8 +218,24 @@ export class AgreedTime implements DirectPart {
     this.#hasNewReading = true;
   }
 
-  /** Defers a request until the end of a round whose readings are all taken after the current entry. */
-  defer(request: Request, results: readonly Uint8Array[], needsTime: boolean): void {
+  /** Applies the clock of a batch. Returns false if a round must first account for a step or an outage. */
+  advanceByBatch(clock: number): boolean {
+    if (this.hasElapsedTime) {
+      const elapsed = withinRange(clock - this.elapsed.offset);
+      if (this.elapsed.isSetBack(elapsed)) return false;
+      if (this.leaseTime?.advanceByBatch(elapsed, this.commands.dueTime) === false) return false;
+      this.elapsed.follow(clock);
+    }
+    this.#now = Math.max(this.#now, clock);
+    this.#changeCount += 1;
+    return true;
+  }
+
+  /**
+   * Defers a request. Unless its batch had a time, it gets one from a round whose readings are all taken after
+   * the current entry.
+   */
+  defer(request: Request, results: readonly Uint8Array[], needsTime: boolean, hadTime = false): void {
     // A client can empty the deferred requests at will, by exceeding its limit. If every restart were allowed, no round would end.
     const mayRestart = !(this.#isRoundRestarted && rulesOf(this.#options.parameters).protectedRounds);
     if (this.#deferred.size === 0 && mayRestart) {
@@ -203,7 +245,7 @@ export class AgreedTime implements DirectPart {
       this.#isRoundRestarted = true;
     }
     const round = this.#isRoundNew ? this.#round : this.#round + 1;
-    this.#deferred.add({ request, round, results, needsTime });
+    this.#deferred.add({ request, round: hadTime ? BATCH_ROUND : round, results, needsTime });
     this.#changeCount += 1;
   }
 
@@ -235,6 +277,7 @@ export class AgreedTime implements DirectPart {
     if (demand.pausesLeases) this.leaseTime?.standStill(this.elapsed.now);
     else this.leaseTime?.advance(this.elapsed.now, this.commands.pending?.due ?? Number.POSITIVE_INFINITY);
     this.#agreedRound = this.#round;
+    this.#roundServiceTime = this.serviceTime;
     this.#lastAgreement = { round: this.#round, clock: agreed.clock };
   }
 
@@ -249,8 +292,7 @@ export class AgreedTime implements DirectPart {
 
   /** What the readings of the current round agree on. */
   agreement(): ReturnType<typeof agreementOf> {
-    const { readingsNeeded: needed, toleranceMillis } = this;
-    return agreementOf(this.#readings.values(), { needed, toleranceMillis, offset: this.elapsed.offset });
+    return agreementOf(this.#readings.values(), this.batchRule);
   }
 
   /**
@@ -260,6 +302,9 @@ export class AgreedTime implements DirectPart {
   forgetAgreedTime(): void {
     this.#now = 0;
     this.#agreedRound = 0;
+    this.#roundServiceTime = 0;
+    for (const deferred of this.#deferred.all())
+      if (deferred.round === BATCH_ROUND) deferred.round = this.#round + 1;
     this.#changeCount += 1;
   }
 
@@ -283,6 +328,10 @@ export class AgreedTime implements DirectPart {
     const counters = decodeTime(record, this.#parts);
     [this.#now, this.#round, this.#agreedRound] = [counters.now, counters.round, counters.agreedRound];
     [this.commands.lastNumber, this.#isRoundRestarted] = [counters.lastNumber, counters.isRoundRestarted];
+    [this.commands.workInBatches, this.#roundServiceTime] = [
+      counters.workInBatches,
+      counters.roundServiceTime,
+    ];
     this.#changeCount += 1;
     this.#flushedChanges = this.#changeCount;
   }
@@ -294,9 +343,18 @@ export class AgreedTime implements DirectPart {
   flush(): void {
     if (this.#entries === null || this.#flushedChanges === this.#changeCount) return;
     this.#flushedChanges = this.#changeCount;
-    const { now, round, agreedRound } = this;
-    const { lastNumber } = this.commands;
-    const counters = { now, round, agreedRound, lastNumber, isRoundRestarted: this.#isRoundRestarted };
+    const { now, round, agreedRound, roundServiceTime } = this;
+    const { lastNumber, workInBatches } = this.commands;
+    const isRoundRestarted = this.#isRoundRestarted;
+    const counters = {
+      now,
+      round,
+      agreedRound,
+      lastNumber,
+      isRoundRestarted,
+      roundServiceTime,
+      workInBatches,
+    };
     writeRecord(this.#entries, encodeTime(counters, this.#parts, rulesOf(this.#options.parameters)));
   }
 
@@ -312,6 +370,7 @@ export class AgreedTime implements DirectPart {
 
   #beginRound(): void {
     this.#round += 1;
+    this.elapsed.atRoundStart = this.elapsed.now;
     this.#isRoundRestarted = false;
     this.#readings.clear();
   }

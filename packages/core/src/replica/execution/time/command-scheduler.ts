@@ -22,6 +22,8 @@ export class CommandScheduler implements ScheduleSink {
   pending: Schedule | null = null;
   /** `AgreedTime` saves and loads this number with its own state. */
   lastNumber = 0;
+  /** The work of the commands that batches have made due since the last round. It is saved likewise. */
+  workInBatches = 0;
   readonly #options: AgreedTimeOptions;
   readonly #time: SchedulerTime;
 

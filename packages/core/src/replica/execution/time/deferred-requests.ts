@@ -18,7 +18,7 @@ export interface Deferred {
    * The first round that began after the request was ordered. The request may use the time of this round or a
    * later one.
    */
-  readonly round: number;
+  round: number;
   /** The results of the operations that have run. */
   results: readonly Uint8Array[];
   /**

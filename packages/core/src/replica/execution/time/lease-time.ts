@@ -19,6 +19,8 @@ const GRACE_MILLIS_MAX = 10_000;
  * `due` is the time of the first scheduled check, or infinite.
  */
 export class LeaseTime {
+  /** The latest time that a batch has given. Intervals and outages count from the last round, `#now`. */
+  ofBatches = 0;
   readonly #delayMillisMax: number;
   #now = 0;
   #pausedMillis = 0;
@@ -30,7 +32,7 @@ export class LeaseTime {
   }
 
   get now(): number {
-    return this.#now;
+    return Math.max(this.#now, this.ofBatches);
   }
 
   /** The sum of all outages, their grace periods and large deletions. */
@@ -50,7 +52,7 @@ export class LeaseTime {
    * cannot stop the time.
    */
   advance(elapsed: number, due: number): void {
-    const expected = Math.max(this.nextRound(due), this.#now + this.#allowedMillis);
+    const expected = this.#expected(due);
     const delay = elapsed - this.#pausedMillis - expected;
     this.#allowedMillis = 0;
     if (delay > this.#delayMillisMax) {
@@ -58,12 +60,32 @@ export class LeaseTime {
         this.#pausedMillis + delay + Math.min(delay, GRACE_MILLIS_MAX),
         COUNTER_MAX,
       );
-      this.#now = expected;
-    } else this.#now = Math.max(this.#now, elapsed - this.#pausedMillis);
+      this.#now = Math.max(expected, this.ofBatches);
+    } else this.#now = Math.max(this.now, elapsed - this.#pausedMillis);
+  }
+
+  /**
+   * Applies the elapsed time of a batch, unless a round at that time would show an outage. Batches do not put
+   * off the next round, because replicas also sign readings for batches during an outage.
+   */
+  advanceByBatch(elapsed: number, due: number): boolean {
+    const [reached, expected] = [elapsed - this.#pausedMillis, this.#expected(due)];
+    if (reached - expected > this.#delayMillisMax) return false;
+    this.ofBatches = Math.max(this.now, reached);
+    if (due === Number.POSITIVE_INFINITY) [this.#now, this.#allowedMillis] = [this.ofBatches, 0];
+    // The batch may grant a short lease, whose shorter interval must not make the next round seem late.
+    const allowed = Math.min(expected, this.ofBatches + INTERVAL_MILLIS_MIN) - this.#now;
+    this.#allowedMillis = Math.max(this.#allowedMillis, allowed);
+    return true;
+  }
+
+  #expected(due: number): number {
+    return Math.max(this.nextRound(due), this.#now + this.#allowedMillis);
   }
 
   /** Takes the place of {@link advance} while renewals may wait for a deletion. */
   standStill(elapsed: number): void {
+    this.#now = this.now;
     this.#pausedMillis = Math.max(this.#pausedMillis, elapsed - this.#now);
   }
 

@@ -14,6 +14,8 @@ interface TimeCounters {
   readonly agreedRound: number;
   readonly lastNumber: number;
   readonly isRoundRestarted: boolean;
+  readonly roundServiceTime: number;
+  readonly workInBatches: number;
 }
 
 /** The objects of the agreed time's state. */
@@ -38,6 +40,10 @@ export function encodeTime(counters: TimeCounters, parts: TimeParts, rules: Rule
     for (const [, { offset }] of readings) writeSigned(out, offset);
   }
   parts.leaseTime?.write(out);
+  if (rules.batchTime) {
+    out.u48(counters.roundServiceTime).u48(counters.workInBatches);
+    out.u48(parts.elapsed.atRoundStart).u48(parts.leaseTime?.ofBatches ?? 0);
+  }
   return out.finish();
 }
 
@@ -57,8 +63,14 @@ export function decodeTime(record: Uint8Array, parts: TimeParts): TimeCounters {
   for (const [replica, clock] of clocks)
     parts.readings.set(replica, { clock, offset: isOld ? 0 : readSigned(input) });
   parts.leaseTime?.read(input, parts.elapsed.now);
+  // A record below feature level 6 ends here.
+  const next = (absent: number): number => (input.remaining === 0 ? absent : input.u48());
+  const [roundServiceTime, workInBatches] = [next(0), next(0)];
+  parts.elapsed.atRoundStart = next(parts.elapsed.now);
+  const ofBatches = next(0);
+  if (parts.leaseTime !== undefined) parts.leaseTime.ofBatches = ofBatches;
   input.end();
-  return { now, round, agreedRound, lastNumber, isRoundRestarted };
+  return { now, round, agreedRound, lastNumber, isRoundRestarted, roundServiceTime, workInBatches };
 }
 
 /** Writes a number for each of some replicas, in the order of their ids. */

@@ -1,0 +1,62 @@
+import type { Jobs } from "../../effects/jobs.ts";
+import type { Port } from "../../effects/port.ts";
+import type { Digest, ReplicaId } from "../../kernel/ids.ts";
+import { batchReadingFields, ClockAnswer, type ClockAsk } from "../../wire/batch-reading.ts";
+import type { Request } from "../../wire/request.ts";
+import type { Hash } from "../../wire/value.ts";
+import { signHostRequest } from "../base/sign-host-request.ts";
+import type { AgreedTime } from "../execution/time/agreed-time.ts";
+import type { CountedReading } from "../execution/time/agreement.ts";
+import { withinRange } from "../execution/time/local-clock.ts";
+
+/** The most readings that one peer gets in a status period. */
+export const ANSWERS_MAX = 2_048;
+
+interface ClockWitnessOptions {
+  readonly self: ReplicaId;
+  readonly hash: Hash;
+  readonly port: Port;
+  readonly jobs: Jobs;
+  readonly time: AgreedTime;
+}
+
+/** Signs readings of this replica's clock for batches (docs/adr/agreed-time.md). */
+export class ClockWitness {
+  readonly #options: ClockWitnessOptions;
+  readonly #read: () => CountedReading | null;
+  readonly #answers = new Map<ReplicaId, number>();
+
+  /** `read` returns null while the replica does not believe its clock. */
+  constructor(options: ClockWitnessOptions, read: () => CountedReading | null) {
+    this.#options = options;
+    this.#read = read;
+  }
+
+  /** Calls back with a signed reading, or with null if there is none. */
+  sign(subject: Digest, then: (reading: Request | null) => void): void {
+    const { self, time } = this.#options;
+    const { hostKeys, epoch } = time.batchRule;
+    const [host, shown] = [hostKeys[self], time.comesWithBatches ? this.#read() : null];
+    if (host === undefined || shown === null) return then(null);
+    const { clock, offset } = shown;
+    const fields = batchReadingFields(host, { epoch, clock, elapsed: withinRange(clock - offset), subject });
+    const onSigned = (request: Request): void => {
+      request.valid = true;
+      then(request);
+    };
+    signHostRequest(this.#options, fields, onSigned, () => then(null));
+  }
+
+  onAsk(from: ReplicaId, { subject }: ClockAsk): void {
+    const count = this.#answers.get(from) ?? 0;
+    if (count === ANSWERS_MAX) return;
+
+    this.#answers.set(from, count + 1);
+    this.sign(subject, (reading) => reading && this.#options.port.send(from, new ClockAnswer({ reading })));
+  }
+
+  /** Begins a status period. */
+  renew(): void {
+    this.#answers.clear();
+  }
+}

@@ -1,0 +1,38 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import { batchReadingOf, isBatchReading } from "../../../wire/batch-reading.ts";
+import type { Request } from "../../../wire/request.ts";
+import type { AgreementRule } from "./agreement.ts";
+
+/** What the readings for a batch must satisfy. */
+export interface BatchRule extends AgreementRule {
+  readonly hostKeys: readonly Digest[];
+  readonly epoch: number;
+}
+
+/**
+ * Finds the highest f + 1 readings of different hosts for this subject that lie within the tolerance, and
+ * returns them with the lowest of their clocks. A reading that reports a step of its clock does not count,
+ * because only a round may change the offset.
+ */
+export function batchClockOf(
+  requests: readonly Request[],
+  subject: Digest,
+  rule: BatchRule,
+): { readonly clock: number; readonly readings: readonly Request[] } | null {
+  const byHost = new Map<Digest, { readonly clock: number; readonly request: Request }>();
+  for (const request of requests.filter(isBatchReading)) {
+    if (request.valid !== true || !rule.hostKeys.includes(request.client)) continue;
+    const { clock, elapsed, ...named } = batchReadingOf(request);
+    const hasStepped = Math.abs(clock - elapsed - rule.offset) > rule.toleranceMillis;
+    if (named.subject === subject && named.epoch === rule.epoch && !hasStepped)
+      byHost.set(request.client, { clock, request });
+  }
+  const descending = [...byHost.values()].sort((a, b) => b.clock - a.clock);
+  for (const [first, highest] of descending.entries()) {
+    const lowest = descending[first + rule.needed - 1];
+    if (lowest === undefined || highest.clock - lowest.clock > rule.toleranceMillis) continue;
+    const group = descending.slice(first, first + rule.needed);
+    return { clock: lowest.clock, readings: group.map(({ request }) => request) };
+  }
+  return null;
+}

@@ -1,0 +1,143 @@
+import type { Port } from "../../effects/port.ts";
+import type { Digest, ReplicaId } from "../../kernel/ids.ts";
+import type { Orderer } from "../../ordering/orderer.ts";
+import type { Parameters } from "../../parameters.ts";
+import { batchBytesOf } from "../../wire/batch.ts";
+import { batchReadingOf, type ClockAnswer, ClockAsk, subjectOf } from "../../wire/batch-reading.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import type { Request } from "../../wire/request.ts";
+import type { Hash } from "../../wire/value.ts";
+import { READINGS_TIMER } from "../base/root-timers.ts";
+import type { AgreedTime } from "../execution/time/agreed-time.ts";
+import { batchClockOf } from "../execution/time/batch-clock.ts";
+import type { RequestHandler } from "./request-handler.ts";
+
+/** While this many batches wait, or the bytes of the largest batch, further requests stay in the queue. */
+const WAITING_MAX = 16;
+/** A batch waits for readings for this part of `suspicionDelay`. */
+const WAIT_SHARE = 1 / 4;
+/** After a wait in vain, batches get no readings for this many status periods. */
+const PAUSE_PERIODS = 5;
+
+export interface TimedBatchesOptions {
+  readonly self: ReplicaId;
+  readonly hash: Hash;
+  readonly port: Port;
+  readonly parameters: Pick<Parameters, "suspicionDelay">;
+  readonly time: AgreedTime;
+  readonly orderer: Pick<Orderer, "routing">;
+  readonly handler: RequestHandler;
+  readonly witness: { sign(subject: Digest, then: (reading: Request | null) => void): void };
+}
+
+interface WaitingBatch {
+  requests: readonly Request[];
+  /** Null once the batch may be proposed. */
+  subject: Digest | null;
+  readonly answers: Map<ReplicaId, Request | null>;
+}
+
+/**
+ * Holds a batch that will probably read the time until f + 1 replicas have read their clocks for it
+ * (docs/adr/agreed-time.md). Later batches wait behind it, so that a client's requests stay in order.
+ */
+export class TimedBatches {
+  readonly waiting: WaitingBatch[] = [];
+  readonly #options: TimedBatchesOptions;
+  /** The batch for which the timer runs: the oldest that lacks readings. */
+  #timed: WaitingBatch | undefined;
+  #pausedPeriods = 0;
+
+  constructor(options: TimedBatchesOptions) {
+    this.#options = options;
+  }
+
+  get isFull(): boolean {
+    const bytes = this.waiting.reduce((sum, { requests }) => sum + batchBytesOf(requests), 0);
+    return this.waiting.length >= WAITING_MAX || bytes >= LIMITS.batchBytesMax;
+  }
+
+  /** Takes a new batch. Returns false if the batch need not wait. */
+  hold(requests: readonly Request[]): boolean {
+    const { self, time, hash, port, witness } = this.#options;
+    const needsTime = time.readers.areAmong(requests) && time.comesWithBatches && this.#pausedPeriods === 0;
+    if (!needsTime && this.waiting.length === 0) return false;
+
+    const subject = needsTime ? subjectOf(requests, hash) : null;
+    const batch = { requests, subject, answers: new Map() };
+    this.waiting.push(batch);
+    if (subject === null) return true;
+    if (time.readingsNeeded > 1) port.broadcast(new ClockAsk({ subject }));
+    witness.sign(subject, (reading) => this.#add(batch, self, reading));
+    this.#updateTimer();
+    return true;
+  }
+
+  /** Removes and returns the oldest batch, if it may be proposed. */
+  take(): readonly Request[] | undefined {
+    return this.waiting[0]?.subject === null ? this.waiting.shift()?.requests : undefined;
+  }
+
+  /** Whether an answer is still worth the check of its signature. */
+  awaits(from: ReplicaId, answer: ClockAnswer): boolean {
+    return this.#batchFor(from, answer) !== undefined;
+  }
+
+  onAnswer(from: ReplicaId, answer: ClockAnswer): void {
+    const batch = this.#batchFor(from, answer);
+    if (batch !== undefined) this.#add(batch, from, answer.reading);
+  }
+
+  /** Called when `READINGS_TIMER` expires. Leaves the time of all waiting batches to rounds. */
+  onTimer(): void {
+    for (const batch of this.waiting) batch.subject = null;
+    this.#timed = undefined;
+    this.#pausedPeriods = PAUSE_PERIODS;
+  }
+
+  /** Begins a status period. */
+  renew(): void {
+    this.#pausedPeriods = Math.max(0, this.#pausedPeriods - 1);
+  }
+
+  /** Gives the waiting requests back when a view or turn begins, in which another replica may have to propose them. */
+  onMoved(): void {
+    const { orderer, handler } = this.#options;
+    if (this.waiting.length === 0 || orderer.routing.partitioned) return;
+    handler.onDropped(this.waiting.splice(0).flatMap(({ requests }) => requests));
+    this.#updateTimer();
+  }
+
+  #batchFor(from: ReplicaId, { reading }: ClockAnswer): WaitingBatch | undefined {
+    if (reading.client !== this.#options.time.batchRule.hostKeys[from]) return undefined;
+    const { subject } = batchReadingOf(reading);
+    return this.waiting.find((batch) => batch.subject === subject && !batch.answers.has(from));
+  }
+
+  #add(batch: WaitingBatch, from: ReplicaId, reading: Request | null): void {
+    if (batch.subject === null) return;
+    const rule = this.#options.time.batchRule;
+    batch.answers.set(from, reading);
+    if (batch.answers.size < rule.needed) return;
+    const readings = [...batch.answers.values()].filter((each) => each !== null);
+    const agreed = batchClockOf(readings, batch.subject, rule);
+    const asked = rule.needed > 1 ? rule.hostKeys.length : 1;
+    if (agreed !== null || batch.answers.size >= asked) this.#release(batch, agreed?.readings ?? []);
+  }
+
+  #release(batch: WaitingBatch, readings: readonly Request[]): void {
+    const requests = [...batch.requests, ...readings];
+    if (batchBytesOf(requests) <= LIMITS.batchBytesMax) batch.requests = requests;
+    batch.subject = null;
+    this.#updateTimer();
+  }
+
+  #updateTimer(): void {
+    const { port, parameters } = this.#options;
+    const oldest = this.waiting.find(({ subject }) => subject !== null);
+    if (oldest === this.#timed) return;
+    this.#timed = oldest;
+    if (oldest === undefined) port.cancelTimer(READINGS_TIMER);
+    else port.setTimer(READINGS_TIMER, Math.ceil(WAIT_SHARE * parameters.suspicionDelay));
+  }
+}

@@ -1,0 +1,12 @@
+const NAME_BYTES_MAX = 96;
+const [LIST, LIST_END, OBJECT, COMMA] = [0x5b, 0x5d, 0x7b, 0x2c];
+
+/** The usual `ServiceTraits.kindOf`: a hash of JSON's first member, which names the function, or else the first byte. */
+export function kindOfCall(body: Uint8Array): number {
+  let kind = body[0] ?? 0;
+  if (kind !== LIST && kind !== OBJECT) return kind;
+  const end = Math.min(body.length, NAME_BYTES_MAX);
+  for (let at = 1; at < end && body[at] !== COMMA && body[at] !== LIST_END; at += 1)
+    kind = (kind * 31 + (body[at] as number)) & 0xff_ffff;
+  return kind;
+}
