@@ -69,6 +69,18 @@ test("costly calls of one request all succeed in their order, and another client
   await cluster.converged();
 });
 
+test("calls whose results are far above their bundle's budget run once and in order", async () => {
+  await worker.put("workers/large", "x".repeat(250_000));
+  const fresh = await connect(cluster.local.directory, { key: SEED });
+  const made = Array.from({ length: 14 }, (_, i) => [
+    fresh.get("workers/large").then((value) => value?.length),
+    fresh.put(`workers/once/${i}`, "set"),
+    fresh.get(`workers/once/${i + 1}`),
+  ]);
+  const results = await Promise.all(made.flat()).finally(() => fresh.close());
+  expect(results).toEqual(made.flatMap(() => [250_000, false, undefined]));
+});
+
 test("the rules hold for the library, for a gateway, and for proofs of entries", async () => {
   await expect(worker.get("secret")).rejects.toMatchObject({ code: "ACCESS_DENIED" });
   await expect(worker.watch().next()).rejects.toMatchObject({ code: "ACCESS_DENIED" });

@@ -25,7 +25,7 @@ import {
   type ServiceDefinition,
 } from "@destiny/core/service/define-service";
 import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/event-kinds";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/operation";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { Compatibility, Signatures } from "@destiny/core/service/versions/from-previous";
 import { revertedDefinition } from "@destiny/core/service/versions/reverted-definition";
@@ -106,9 +106,15 @@ function callableService(
   if ([...commands, ...queries].includes("then")) {
     throw new TypeError(`${definition.name} has a function called then: await would take it for a promise`);
   }
-  const operationOf = (kind: OperationKind, call: Uint8Array): Operation => ({
-    bytes: encodeOperation(kind, withVersion(call, defined.version)),
-  });
+  const tag = withVersion(new Uint8Array(0), defined.version);
+  const operationOf = (kind: OperationKind, call: Uint8Array): Operation => {
+    // One array is made, because allocating it is the largest cost of encoding a short call.
+    const bytes = new Uint8Array(1 + call.length + tag.length);
+    bytes[0] = kind;
+    bytes.set(call, 1);
+    bytes.set(tag, 1 + call.length);
+    return { bytes };
+  };
   const bind = (connection: Pick<Connection, "execute">, options?: CallOptions): object => {
     const calls = (names: readonly string[], kind: OperationKind, encode: typeof defined.command) =>
       names.map((name) => [

@@ -45,6 +45,21 @@ test.each([
   expect(new Set((await Promise.all(made)).map(({ reply }) => reply)).size).toBe(requests);
 });
 
+test("a steady load on a long link does not stand still at a full pipeline", async () => {
+  const { cluster, call, finish } = begin(1);
+  const { timing } = cluster;
+  void call(put("key"));
+  await finish();
+  const times: number[] = [];
+  for (let count = 0; count < 150; count += 1) {
+    const began = timing.runningMillis();
+    void call(put("key")).then(() => times.push(timing.runningMillis() - began));
+    await timing.run(5_000);
+  }
+  await finish();
+  expect(Math.max(...times) - Math.min(...times)).toBeLessThan(100);
+});
+
 test.each(Array.from({ length: IS_FULL_RUN ? 40 : 2 }, (_, seed) => seed))(
   "calls run once, in order, and get results that are far above their budget, despite losses and a crash: seed %i",
   async (seed) => {

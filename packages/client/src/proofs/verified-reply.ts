@@ -60,5 +60,7 @@ export function toVerifiedReply(reply: ProvenReply | PlainReply, proof: ReplyPro
 
 function decodeCopy(bytes: Uint8Array): Outcome {
   const outcome = decodeOutcome(bytes);
-  return outcome.ok ? { ...outcome, result: new Uint8Array(outcome.result) } : outcome;
+  if (!outcome.ok) return outcome;
+  const result = new Uint8Array(outcome.result);
+  return (outcome.stamp ?? outcome.first) === undefined ? { ok: true, result } : { ...outcome, result };
 }

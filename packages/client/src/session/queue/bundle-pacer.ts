@@ -1,10 +1,15 @@
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
 
 /**
- * Longest time for which an operation waits for the reply to an earlier request. A cluster in one data centre
- * answers sooner. A distant cluster gets several requests at once.
+ * Usual limit on the time for which an operation waits for the reply to an earlier request. A cluster in
+ * one data centre answers sooner. A distant cluster gets several requests at once.
  */
 export const HOLD_MILLIS = 20;
+/**
+ * With this many requests in flight, an operation waits for this share of the time of a reply. A steady load
+ * would otherwise fill the pipeline long before the first reply of a distant cluster, and then stand still.
+ */
+const LONG_HOLD = { inFlightMin: 4, share: 1 / 9, millisMax: 100 };
 /**
  * After this time, operations that still arrive in every turn of the event loop no longer delay a request.
  */
@@ -25,6 +30,13 @@ export function returningBytesOf(operations: number, bytes: number): number {
   return operations >= RETURN.operationsMin || bytes >= RETURN.bytesMin ? RETURN.share * bytes : 0;
 }
 
+/** How long an operation may wait for further ones. `replyMicros` is that of the `SendWindow`. */
+export function holdMillisOf(inFlight: number, replyMicros: number): number {
+  if (inFlight < LONG_HOLD.inFlightMin) return HOLD_MILLIS;
+  const millis = Math.ceil((LONG_HOLD.share * replyMicros) / 1000);
+  return Math.min(Math.max(millis, HOLD_MILLIS), LONG_HOLD.millisMax);
+}
+
 /**
  * Decides when a lane sends its queued operations. A request costs a signature and usually a slot, however
  * few operations it has. So operations wait while a request is in flight, and the callers that a reply has
@@ -32,6 +44,7 @@ export function returningBytesOf(operations: number, bytes: number): number {
  */
 export class BundlePacer {
   readonly #timing: Omit<Timing, "inBackground">;
+  readonly #holdMillis: () => number;
   readonly #send: () => void;
   /** Whether a microtask or a coming turn of the event loop will send. */
   #isScheduled = false;
@@ -41,7 +54,12 @@ export class BundlePacer {
   #awaitedBytes = 0;
   #returnWait: Pick<Countdown, "stop"> | undefined;
 
-  constructor(timing: Omit<Timing, "inBackground">, send: () => void) {
+  constructor(
+    timing: Omit<Timing, "inBackground">,
+    send: () => void,
+    holdMillis = (): number => HOLD_MILLIS,
+  ) {
+    this.#holdMillis = holdMillis;
     this.#timing = timing;
     this.#send = send;
   }
@@ -60,7 +78,7 @@ export class BundlePacer {
     }
     if (this.#isScheduled) return;
     if (mayWait) {
-      this.#hold ??= new this.#timing.Countdown(HOLD_MILLIS, this.#release);
+      this.#hold ??= new this.#timing.Countdown(this.#holdMillis(), this.#release);
       return;
     }
     this.#markScheduled();

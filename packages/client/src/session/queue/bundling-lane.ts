@@ -8,7 +8,7 @@ import { DeadlineError, OverloadedError, SupersededError } from "../../client-er
 import type { VerifiedReply } from "../../proofs/verified-reply.ts";
 import type { Settlement } from "../session-port.ts";
 import { SHORT_BYTES_MAX } from "../submission.ts";
-import { BundlePacer, returningBytesOf } from "./bundle-pacer.ts";
+import { BundlePacer, holdMillisOf, returningBytesOf } from "./bundle-pacer.ts";
 import { type LaneName, type OperationCall, rejectCall } from "./call.ts";
 import { type Bundle, Lane } from "./lane.ts";
 import { nextBundle, type PackedCalls, packCalls } from "./next-bundle.ts";
@@ -73,10 +73,11 @@ export class BundlingLane extends Lane<OperationCall> {
     super(takers);
     this.#name = name;
     this.#policy = policy;
-    this.#pacer = new BundlePacer(timing, () => {
+    const send = (): void => {
       this.#isDue = true;
       if (this.waiting.size > 0) this.offer(timing.runningMillis() * 1000);
-    });
+    };
+    this.#pacer = new BundlePacer(timing, send, () => holdMillisOf(this.#inFlight.size, takers.replyMicros));
   }
 
   get hasShortCall(): boolean {
