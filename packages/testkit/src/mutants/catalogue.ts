@@ -4,6 +4,7 @@ import { APPROVAL_BUGS } from "./bugs/approvals.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
 import { CLIENT_CHANGE_BUGS } from "./bugs/client-changes.ts";
 import { CLIENT_BUGS } from "./bugs/clients.ts";
+import { COLLECTION_BUGS } from "./bugs/collections.ts";
 import { COMPOSITION_BUGS } from "./bugs/composition.ts";
 import { DISPEL_BUGS } from "./bugs/dispel.ts";
 import { EMBEDDED_SIGNER_BUGS } from "./bugs/embedded-signer.ts";
@@ -53,6 +54,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CLIENT_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
+  ...COLLECTION_BUGS,
   ...STATE_TRANSFER_BUGS,
   ...EPOCH_BUGS,
   ...CLIENT_CHANGE_BUGS,
