@@ -5,6 +5,7 @@ import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { INIT, MixedCluster, STEP_MILLIS } from "../support/mixed-cluster.ts";
+import { installParcels, PARCELS_QUOTA } from "../support/parcels.ts";
 import { CURRENT, RELEASES, releasedBuild } from "../support/released-builds.ts";
 import { run } from "../support/shell.ts";
 
@@ -16,9 +17,40 @@ const CLUSTERS = [
   { protocol: "destiny", n: 3 },
   { protocol: "dqpbft", n: 4 },
 ];
+const CASES = RELEASES.flatMap((release) => CLUSTERS.map((cluster) => ({ ...release, ...cluster })));
 
-/** Raises the level, and connects further clients of both versions with the new `client.json`. */
-async function raiseLevel(upgrade: MixedCluster, cluster: LocalCluster, released: string): Promise<void> {
+function statusesOf(cluster: LocalCluster) {
+  return Promise.all(cluster.genesis.replicas.map(({ id }) => cluster.status(id)));
+}
+
+/** Restarts one replica at a time with this checkout, and these options of `destiny start`. */
+async function replaceEach(
+  upgrade: MixedCluster,
+  cluster: LocalCluster,
+  ...options: string[]
+): Promise<void> {
+  for (const { id, http } of cluster.genesis.replicas) {
+    await upgrade.stopReplica(id);
+    await upgrade.expectService(`with ${id} replicas upgraded and one down`);
+    upgrade.startReplica(id, CURRENT, ...options);
+    await upgrade.waitUntil(
+      `replica ${id} is ready`,
+      async () => http !== null && (await fetch(`${urlOf(http)}/readyz`)).ok,
+    );
+  }
+  await upgrade.expectService("after the upgrade");
+}
+
+async function awaitEqualStates(upgrade: MixedCluster, cluster: LocalCluster): Promise<void> {
+  await upgrade.waitUntil("all replicas have the same state", async () => {
+    const states = (await statusesOf(cluster)).map(({ executed, checkpoint }) =>
+      JSON.stringify([executed, checkpoint]),
+    );
+    return new Set(states).size === 1;
+  });
+}
+
+async function raiseLevel(upgrade: MixedCluster, cluster: LocalCluster): Promise<void> {
   await run(
     upgrade.folder,
     process.execPath,
@@ -28,12 +60,9 @@ async function raiseLevel(upgrade: MixedCluster, cluster: LocalCluster, released
     "cluster",
   );
   expect(cluster.genesis.parameters.featureLevel).toBe(NEWEST_FEATURE_LEVEL);
-  upgrade.startLibraryWriter("old-late", released);
-  upgrade.startLibraryWriter("new-late", CURRENT);
-  await upgrade.expectService("at the newest level");
 }
 
-test.for(RELEASES.flatMap((release) => CLUSTERS.map((cluster) => ({ ...release, ...cluster }))))(
+test.for(CASES)(
   "$protocol of version $version serves old and new clients at every step of a rolling upgrade",
   { timeout: HANG_MILLIS },
   async ({ version, commit, protocol, n }) => {
@@ -43,10 +72,12 @@ test.for(RELEASES.flatMap((release) => CLUSTERS.map((cluster) => ({ ...release, 
     await run(upgrade.folder, ...upgrade.script("init", released, INIT), protocol, `${n}`);
     const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
     const { replicas } = cluster.genesis;
-    const statuses = () => Promise.all(replicas.map(({ id }) => cluster.status(id)));
 
     for (const { id } of replicas) upgrade.startReplica(id, released);
-    await upgrade.waitUntil("the released replicas run", async () => (await statuses()).length === n);
+    await upgrade.waitUntil(
+      "the released replicas run",
+      async () => (await statusesOf(cluster)).length === n,
+    );
     upgrade.startWriter("old", released);
     upgrade.startWriter("new", CURRENT);
     const isRaised = version >= "0.4.0";
@@ -55,27 +86,56 @@ test.for(RELEASES.flatMap((release) => CLUSTERS.map((cluster) => ({ ...release, 
       upgrade.startLibraryWriter("new-library", CURRENT);
     }
     await upgrade.expectService("before the upgrade");
-    for (const { id, http } of replicas) {
-      await upgrade.stopReplica(id);
-      await upgrade.expectService(`with ${id} replicas upgraded and one down`);
-      upgrade.startReplica(id, CURRENT);
-      await upgrade.waitUntil(
-        `replica ${id} is ready`,
-        async () => http !== null && (await fetch(`${urlOf(http)}/readyz`)).ok,
-      );
+    await replaceEach(upgrade, cluster);
+    if (isRaised) {
+      await raiseLevel(upgrade, cluster);
+      // These clients connect with the new `client.json`.
+      upgrade.startLibraryWriter("old-late", released);
+      upgrade.startLibraryWriter("new-late", CURRENT);
+      await upgrade.expectService("at the newest level");
     }
-    await upgrade.expectService("after the upgrade");
-    if (isRaised) await raiseLevel(upgrade, cluster, released);
 
     const keys = await upgrade.stopWriters();
     const db = await connect(cluster.directory, { timeoutMillis: STEP_MILLIS });
     onTestFinished(() => db.close());
     expect(await Promise.all(keys.map((key) => db.get(key)))).toEqual(keys);
-    await upgrade.waitUntil("all replicas have the same state", async () => {
-      const states = (await statuses()).map(({ executed, checkpoint }) =>
-        JSON.stringify([executed, checkpoint]),
-      );
-      return new Set(states).size === 1;
-    });
+    await awaitEqualStates(upgrade, cluster);
+  },
+);
+
+test.for(CASES.filter(({ version }) => version >= "0.5.0"))(
+  "a service with indexes, the time and a quota loses nothing while $protocol of version $version is upgraded",
+  { timeout: HANG_MILLIS },
+  async ({ commit, protocol, n }) => {
+    const released = await releasedBuild(commit);
+    const upgrade = new MixedCluster();
+    onTestFinished(() => upgrade.close());
+    const before = installParcels(join(upgrade.folder, "before"), released);
+    const after = installParcels(join(upgrade.folder, "after"), CURRENT);
+    const init = `init --dir cluster --protocol ${protocol} --replicas ${n} --quota ${PARCELS_QUOTA}`;
+    const main = join(released, "packages/cli/dist/main.js");
+    await run(upgrade.folder, process.execPath, main, ...init.split(" "), "--program", before.service);
+    const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
+
+    for (const { id } of cluster.genesis.replicas) upgrade.startReplica(id, released);
+    await upgrade.waitUntil(
+      "the released replicas run",
+      async () => (await statusesOf(cluster)).length === n,
+    );
+    upgrade.startOwnWriter("old", before.writer);
+    upgrade.startOwnWriter("new", after.writer);
+    await upgrade.expectService("before the upgrade");
+    await replaceEach(upgrade, cluster, "--program", after.service);
+    await raiseLevel(upgrade, cluster);
+    upgrade.startOwnWriter("old-late", before.writer);
+    await upgrade.expectService("at the newest level");
+
+    // The writers' next comparisons read what the disks hold.
+    await Promise.all(cluster.genesis.replicas.map(({ id }) => upgrade.stopReplica(id)));
+    for (const { id } of cluster.genesis.replicas)
+      upgrade.startReplica(id, CURRENT, "--program", after.service);
+    await upgrade.expectService("after a restart of all replicas");
+    await upgrade.stopWriters();
+    await awaitEqualStates(upgrade, cluster);
   },
 );

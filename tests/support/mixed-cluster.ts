@@ -71,9 +71,9 @@ export class MixedCluster {
     return [process.execPath, `${name}.mjs`];
   }
 
-  startReplica(id: number, checkout: string): void {
+  startReplica(id: number, checkout: string, ...options: string[]): void {
     const main = join(checkout, "packages/cli/dist/main.js");
-    const command = [process.execPath, main, "start", "--config", `cluster/replica-${id}`];
+    const command = [process.execPath, main, "start", "--config", `cluster/replica-${id}`, ...options];
     this.#replicas.set(id, new Program(this.folder, command));
   }
 
@@ -92,6 +92,11 @@ export class MixedCluster {
   startLibraryWriter(name: string, checkout: string): void {
     const body = libraryWriter(pathToFileURL(join(checkout, "packages/destiny/dist/index.js")).href);
     this.#writers.push(new Program(this.folder, [...this.script(name, checkout, body), name]));
+  }
+
+  /** Starts a program that prints `acknowledged KEY` for each write, and ends at a failure. */
+  startOwnWriter(name: string, file: string): void {
+    this.#writers.push(new Program(this.folder, [process.execPath, file, name]));
   }
 
   /** Waits for a condition. Fails at once, with its output, if a process has ended by itself. */
