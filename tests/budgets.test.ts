@@ -1,10 +1,11 @@
 import { readFileSync } from "node:fs";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { programOf } from "../benchmarks/applications/application-client.ts";
 import { rounded, sumOf } from "../benchmarks/cluster/statistics.ts";
 import { CountedCluster } from "../benchmarks/counts/counted-cluster.ts";
 import { parseLoad } from "../benchmarks/counts/loads.ts";
-import { PAGE, renewedPage } from "../benchmarks/page/speed-page.ts";
+import { renewedPages } from "../benchmarks/page/speed-page.ts";
 
 // The most work that three replicas together may do for one command, without the work of an idle cluster. The margins are wider with
 // many clients, because a busy machine changes the size of the batches. `npm run bench:counts -- LOAD --top 30` shows where the calls are.
@@ -21,6 +22,13 @@ const GATEWAY_BUDGETS = [
   { load: "gateway-get-64", calls: 1_050 },
   { load: "grpc-put-64", calls: 450 },
   { load: "grpc-range-64", calls: 700 },
+];
+
+// The most for one payment. Calls and bytes are counted as above, and the others at one backup.
+// `npm run bench:counts -- pay-1 pay-64` prints the counts.
+const PAY_BUDGETS = [
+  { load: "pay-1", slots: 4, runs: 2.1, treeAccesses: 21, hashes: 72, calls: 50_000, bytesWritten: 38_000 },
+  { load: "pay-64", slots: 0.2, runs: 1.2, treeAccesses: 19, hashes: 33, calls: 9_900, bytesWritten: 3_500 },
 ];
 
 describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
@@ -56,6 +64,21 @@ describe.runIf(process.platform === "linux")("a cluster with the defaults of des
   );
 });
 
+test.runIf(process.platform === "linux")("a payment stays within its budgets", async ({ annotate }) => {
+  const program = programOf("payments");
+  const cluster = await CountedCluster.start({ protocol: "destiny", replicas: 3, program });
+  onTestFinished(() => cluster.stop());
+  for (const { load, ...budget } of PAY_BUDGETS) {
+    const { steps, withoutIdle } = await cluster.count(parseLoad(load));
+    const counts: Record<string, number> = { ...steps, ...withoutIdle };
+    await annotate(JSON.stringify({ load, ...counts }));
+    for (const [name, most] of Object.entries(budget)) {
+      expect.soft(counts[name], `${load}: benchmarks/counts/steps.ts finds ${name}`).toBeGreaterThan(0);
+      expect.soft(counts[name], `${load}: ${name}`).toBeLessThanOrEqual(most);
+    }
+  }
+});
+
 test("the page on speed shows the recorded runs: npm run results:performance writes it anew", () => {
-  expect(readFileSync(PAGE, "utf8")).toBe(renewedPage());
+  for (const [file, text] of renewedPages()) expect(readFileSync(file, "utf8")).toBe(text);
 });

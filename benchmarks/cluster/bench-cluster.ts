@@ -18,6 +18,8 @@ export interface ClusterPlan {
   readonly hasExternalSigners?: boolean | undefined;
   /** Each client's share, such as `16MiB`. It needs embedded signers. */
   readonly share?: string | undefined;
+  /** The file of a service, in place of the key-value store. It needs embedded signers. */
+  readonly program?: string | undefined;
   /** The built checkout whose `destiny` makes and runs the cluster; this checkout if absent. */
   readonly checkout?: string | undefined;
   /** Options of Node for the replicas and `destiny gateway`, which run in {@link BenchCluster.folder}. */
@@ -99,10 +101,22 @@ export class BenchCluster {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
   };
 
-  async #start({ protocol, replicas, hasExternalSigners, nodeOptions, share }: ClusterPlan): Promise<void> {
+  async #start({
+    protocol,
+    replicas,
+    hasExternalSigners,
+    nodeOptions,
+    share,
+    program,
+  }: ClusterPlan): Promise<void> {
     const limits = share === undefined ? "" : ` --share ${share}`;
+    const service = program === undefined ? [] : ["--program", program];
     if (hasExternalSigners) await this.#foundWithSigners(protocol);
-    else await this.#run(`init --protocol ${protocol} --replicas ${replicas} --dir cluster${limits}`);
+    else
+      await this.#run(
+        `init --protocol ${protocol} --replicas ${replicas} --dir cluster${limits}`,
+        ...service,
+      );
     this.#replicaFolders = this.#ids.map((id) => `${hasExternalSigners ? "" : "cluster/"}replica-${id}`);
     this.replicaPids = await Promise.all(
       this.#replicaFolders.map((folder) => this.#serve(`start --config ${folder}`, nodeOptions)),
@@ -142,8 +156,8 @@ export class BenchCluster {
   }
 
   /** Runs a command of `destiny` to its end, and returns its standard output. */
-  async #run(line: string): Promise<string> {
-    const args = [this.#program, ...line.split(" ")];
+  async #run(line: string, ...more: string[]): Promise<string> {
+    const args = [this.#program, ...line.split(" "), ...more];
     return (await promisify(execFile)(process.execPath, args, { cwd: this.folder })).stdout;
   }
 

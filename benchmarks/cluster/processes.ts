@@ -40,3 +40,9 @@ export function inputOutputOf(pids: readonly number[]): InputOutput {
     sumOf(files.map((text) => Number(new RegExp(`^${field}: (\\d+)`, "m").exec(text)?.[1])));
   return { reads: total("syscr"), writes: total("syscw"), bytesWritten: total("wchar") };
 }
+
+/** The highest resident size that a process has had. */
+export function peakMegabytesOf(pid: number): number {
+  const [, kibibytes] = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
+  return (Number(kibibytes) * 1_024) / 1e6;
+}

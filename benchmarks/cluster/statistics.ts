@@ -18,3 +18,8 @@ export function rounded(value: number): number {
 export function numberText(value: number): string {
   return Number.isNaN(value) ? "" : value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
 }
+
+/** The largest of any number of values; NaN if there are none. */
+export function largest(values: readonly number[]): number {
+  return values.reduce((most, value) => Math.max(most, value), values[0] ?? Number.NaN);
+}

@@ -8,16 +8,10 @@ import { type InputOutput, inputOutputOf } from "../cluster/processes.ts";
 import { sumOf } from "../cluster/statistics.ts";
 import { sourceAt } from "../parts/code-map.ts";
 import type { Load } from "./loads.ts";
+import { type FunctionCalls, type Steps, stepsOf } from "./steps.ts";
 
 /** The work of all replicas together. Calls are those of their main threads; the other counts include all threads and the signers. */
 export interface Work extends InputOutput {
-  readonly calls: number;
-}
-
-/** How often one function was called. */
-export interface FunctionCalls {
-  readonly file: string;
-  readonly name: string;
   readonly calls: number;
 }
 
@@ -39,6 +33,8 @@ export interface Counts {
   readonly gateway: readonly FunctionCalls[];
   /** How many different functions the backup calls in at least every second round of the clients. */
   readonly backupFunctions: number;
+  /** The steps of the backup, if the load has a service. */
+  readonly steps?: Steps;
 }
 
 /** The output of `bench:counts --json`. */
@@ -106,6 +102,7 @@ export class CountedCluster {
         backup: backup.map(perCommand),
         gateway: gateway.map(perCommand),
         backupFunctions: backup.filter(({ calls }) => calls >= rounds / 2).length,
+        ...(load.program !== undefined && { steps: stepsOf(backup.map(perCommand), slots / commands) }),
       };
     } finally {
       await clients.close();

@@ -1,6 +1,9 @@
+import { ApplicationClient, programOf } from "../applications/application-client.ts";
 import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import { type Clients, HTTP_CALLS, type HttpCall, httpClients, signingClients } from "../cluster/clients.ts";
 import { grpcClients } from "../cluster/grpc-clients.ts";
+
+const ACCOUNTS = 2_000;
 
 /** A closed-loop load: each client sends its next request when it has the answer. */
 export interface Load {
@@ -9,6 +12,8 @@ export interface Load {
   readonly bundle: number;
   /** The requests of each client that take a few seconds together. */
   readonly rounds: number;
+  /** The service that the cluster must run, if not the key-value store. */
+  readonly program?: string | undefined;
   connect(cluster: BenchCluster): Promise<Clients>;
 }
 
@@ -22,6 +27,7 @@ export function parseLoad(name: string): Load {
   }
   const [, verified, call = "", connections] = /^(gateway-)?(.+)-([1-9]\d*)$/.exec(name) ?? [];
   const count = Number(connections);
+  if (name === `pay-${count}`) return payLoad(name, count);
   if (call === "grpc-put" || call === "grpc-range") {
     const method = call === "grpc-put" ? "Put" : "Range";
     return {
@@ -32,10 +38,23 @@ export function parseLoad(name: string): Load {
     };
   }
   if (!Object.hasOwn(HTTP_CALLS, call))
-    throw new Error(`${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1, grpc-put-64`);
+    throw new Error(
+      `${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1, grpc-put-64, pay-64`,
+    );
   const connect: Load["connect"] = (cluster) =>
     httpClients(cluster, count, call as HttpCall, verified !== undefined);
   return { name, bundle: 1, rounds: roundsOf(count), connect };
+}
+
+function payLoad(name: string, callsUnderWay: number): Load {
+  const connect: Load["connect"] = async (cluster) => {
+    const client = await ApplicationClient.connect(cluster, ACCOUNTS);
+    if ((await client.countPayments()) === 0) await client.fill("payments");
+    const pay = async (): Promise<void> => void (await client.calls.pay());
+    return { senders: Array.from({ length: callsUnderWay }, () => pay), close: () => client.close() };
+  };
+  // The rounds are few, so that CI can count the same. The counts grow with the stored payments.
+  return { name, bundle: 1, rounds: callsUnderWay < 16 ? 24 : 8, program: programOf("payments"), connect };
 }
 
 function roundsOf(commandsPerRound: number): number {

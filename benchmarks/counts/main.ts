@@ -3,18 +3,14 @@ import { whole } from "@destiny/cli/commands/options";
 import { formatTable, printJson, printLine } from "@destiny/cli/output/print";
 import { Command, Option } from "commander";
 import { rounded, sumOf } from "../cluster/statistics.ts";
-import {
-  CountedCluster,
-  type Counts,
-  type CountsRecord,
-  type FunctionCalls,
-  type Work,
-} from "./counted-cluster.ts";
+import { CountedCluster, type Counts, type CountsRecord, type Work } from "./counted-cluster.ts";
 import { parseLoad } from "./loads.ts";
+import { type FunctionCalls, stepsTable } from "./steps.ts";
 
 const ABOUT = `
 A load is CLIENTSxBUNDLE, or CALL-CONNECTIONS for the gateway: 1x1, 64x1, 16x200, put-64, get-64, local-get-1. Values have 512 bytes.
 gateway-put-64, gateway-get-64, grpc-put-64 and grpc-range-64 go through destiny gateway, whose work is counted too.
+pay-1 and pay-64 call a service, with so many calls under way on one connection. A further table has the steps of one backup.
 Name the loads of gRPC last, because the store keeps a history from their first call on.
 The loads run one after the other on one new cluster. Counts are for one command, and for all replicas together.
 Calls are those of the replicas' main threads. Reads, writes and bytes include all threads and the signers' processes.
@@ -40,7 +36,7 @@ const command: Command = new Command("bench:counts")
   .option("--external-signers", "give each replica an external signer")
   .addOption(new Option("--share <size>", "give each client this share").conflicts("externalSigners"))
   .option("--build <folder>", "count the replicas of another built checkout")
-  .option("--rounds <n>", "requests of each client (default: 256, 64 or 8, by the load)", whole(1, 1e6))
+  .option("--rounds <n>", "requests of each client (default: 8 to 256, by the load)", whole(1, 1e6))
   .option("--top <n>", "list the files and the functions with the most calls", whole(0, 1e4), 0)
   .option("--json", "one JSON value instead of tables")
   .addHelpText("after", ABOUT)
@@ -51,7 +47,19 @@ await command.parseAsync().catch((error: Error) => command.error(`error: ${error
 async function run(names: readonly string[], options: Options): Promise<void> {
   const loads = names.map(parseLoad);
   const { protocol, replicas, externalSigners: hasExternalSigners, build: checkout, share } = options;
-  const cluster = await CountedCluster.start({ protocol, replicas, hasExternalSigners, checkout, share });
+  const [program, ...others] = new Set(loads.map((load) => load.program));
+  if (others.length > 0)
+    throw new Error("pay needs a cluster with its service: count the other loads in another run");
+  if (program !== undefined && (hasExternalSigners || checkout !== undefined))
+    throw new Error("pay cannot be counted with --external-signers or --build");
+  const cluster = await CountedCluster.start({
+    protocol,
+    replicas,
+    hasExternalSigners,
+    checkout,
+    share,
+    program,
+  });
   const counted = new Map<string, Counts>();
   for (const load of loads) counted.set(load.name, await cluster.count(load, options.rounds));
   const idlePerSecond = await cluster.idleWork();
@@ -60,6 +68,8 @@ async function run(names: readonly string[], options: Options): Promise<void> {
   if (options.json) return printJson(recordOf(counted, idlePerSecond));
   if (options.top > 0) for (const [name, counts] of counted) printCallers(name, counts, options.top);
   printLine(summaryOf(counted, idlePerSecond));
+  if (program !== undefined)
+    printLine(`\n${formatTable(...stepsTable(recordOf(counted, idlePerSecond).loads))}`);
 }
 
 function recordOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): CountsRecord {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { decimal, whole } from "@destiny/cli/commands/options";
 import { printLine } from "@destiny/cli/output/print";
 import { Argument, Command } from "commander";
-import { PAGE, renewedPage } from "../page/speed-page.ts";
+import { renewedPages } from "../page/speed-page.ts";
 import { etcdVersion } from "../peers/etcd-cluster.ts";
 import { type Choice, plansOf } from "./plans.ts";
 import { plotOf } from "./plot.ts";
@@ -67,7 +67,7 @@ const points = [...runs.values()].filter(
   ({ scenario, mbit }) => scenario === "throughput" && mbit === options.mbit,
 );
 writeFileSync(out === RECORD ? PLOT : `${out}.svg`, plotOf(points, options.mbit));
-if (out === RECORD) writeFileSync(PAGE, renewedPage());
+if (out === RECORD) for (const [page, text] of renewedPages()) writeFileSync(page, text);
 
 /** Runs a plan in new namespaces, which have no route to the machine's networks. The kernel removes all of it when the run ends. */
 async function runAlone(plan: Plan): Promise<Run> {

@@ -1,5 +1,5 @@
-// Writes the tables of docs/performance.md anew from the records in benchmarks/results. Usage: npm run results:performance
+// Writes the tables of docs/performance.md and the README anew from the records in benchmarks/results. Usage: npm run results:performance
 import { writeFileSync } from "node:fs";
-import { PAGE, renewedPage } from "./speed-page.ts";
+import { renewedPages } from "./speed-page.ts";
 
-writeFileSync(PAGE, renewedPage());
+for (const [file, text] of renewedPages()) writeFileSync(file, text);

@@ -1,16 +1,16 @@
-// The parts of docs/performance.md that follow from the records in benchmarks/results.
+// The parts of docs/performance.md and the README that follow from the records in benchmarks/results.
 import { existsSync, readFileSync } from "node:fs";
+import { type Comparison, detailTables, paymentsTable } from "../applications/record.ts";
 import { numberText } from "../cluster/statistics.ts";
 import type { CountsRecord } from "../counts/counted-cluster.ts";
+import { stepsTable } from "../counts/steps.ts";
 import type { Run } from "../links/record.ts";
 import { conditionsOf, scenarioTexts, throughputTable } from "../links/report.ts";
 import { type PeersRecord, ratiosTable, speedTable, type Table } from "../peers/record.ts";
 import { type WorkloadRecord, workloadTable } from "../peers/workload-record.ts";
 
-export const PAGE: URL = new URL("../../docs/performance.md", import.meta.url);
-
-/** The page with its generated parts written anew. Each part stands between `<!-- NAME -->` and `<!-- /NAME -->`. */
-export function renewedPage(): string {
+/** Each page with its generated parts written anew. Each part stands between `<!-- NAME -->` and `<!-- /NAME -->`. */
+export function renewedPages(): [URL, string][] {
   const parts = {
     links: partOf("links", linksPart),
     peers: partOf("peers", peersPart),
@@ -19,15 +19,25 @@ export function renewedPage(): string {
       record.conditions,
       markdownOf(workloadTable(record)),
     ]),
+    applications: partOf("applications", (record: Comparison[]) =>
+      detailTables(record).flatMap(([caption, table]) => [caption, markdownOf(table)]),
+    ),
     counts: partOf("counts", countsPart),
+    "pay-counts": partOf("pay-counts", ({ loads }: CountsRecord) => [markdownOf(stepsTable(loads))]),
   };
-  let page = readFileSync(PAGE, "utf8");
+  const payments = partOf("applications", (record: Comparison[]) => [markdownOf(paymentsTable(record))]);
+  return [renewed("docs/performance.md", parts), renewed("README.md", { payments })];
+}
+
+function renewed(path: string, parts: Readonly<Record<string, string>>): [URL, string] {
+  const file = new URL(`../../${path}`, import.meta.url);
+  let page = readFileSync(file, "utf8");
   for (const [name, text] of Object.entries(parts)) {
     const place = new RegExp(`(?<=<!-- ${name} -->).*(?=<!-- /${name} -->)`, "s");
-    if (!place.test(page)) throw new Error(`docs/performance.md has no part ${name}`);
+    if (!place.test(page)) throw new Error(`${path} has no part ${name}`);
     page = page.replace(place, () => `\n\n${text}\n\n`);
   }
-  return page;
+  return [file, page];
 }
 
 function partOf<T>(name: string, describe: (record: T) => string[]): string {

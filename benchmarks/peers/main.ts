@@ -1,10 +1,11 @@
-// Compares Destiny with etcd and with another build on this machine. Usage: npm run bench:peers -- --help
+// Compares Destiny with etcd, PostgreSQL and another build on this machine. Usage: npm run bench:peers -- --help
 import { writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { decimal, whole } from "@destiny/cli/commands/options";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
 import { VERSION } from "@destiny/cli/version";
 import { Command, Option } from "commander";
+import { applicationsCommand } from "../applications/command.ts";
 import type { ClusterPlan } from "../cluster/bench-cluster.ts";
 import { HTTP_CALLS } from "../cluster/clients.ts";
 import { startDestiny } from "./destiny-system.ts";
@@ -59,6 +60,7 @@ const command: Command = new Command("bench:peers")
   .addHelpText("after", ABOUT)
   .enablePositionalOptions()
   .addCommand(workloadsCommand())
+  .addCommand(applicationsCommand())
   .action(run);
 // The clusters end in handlers of "exit".
 process.on("SIGINT", () => process.exit(1)).on("SIGTERM", () => process.exit(1));

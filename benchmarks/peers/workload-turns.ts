@@ -1,12 +1,12 @@
 // The measurements of `bench:peers workloads`.
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "destiny";
 import { Etcd3 } from "etcd3";
 import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import { VALUE_BYTES } from "../cluster/clients.ts";
+import { peakMegabytesOf } from "../cluster/processes.ts";
 import { median, sumOf } from "../cluster/statistics.ts";
 import type { ApiServer } from "./api-server.ts";
 import { PUTS_PER_SECOND, WATCHES, type WorkloadFigures } from "./workload-record.ts";
@@ -90,8 +90,7 @@ export async function rangeTurn(cluster: BenchCluster, megabytes: number): Promi
       const bytes = sumOf(kvs.map((kv) => kv.value.length));
       if (bytes !== megabytes * 1e6) throw new Error(`a range of ${megabytes} MB has ${bytes} bytes`);
     });
-    const [, peakKib] = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8")) ?? [];
-    return { range, memory: (Number(peakKib) * 1_024) / 1e6 };
+    return { range, memory: peakMegabytesOf(pid) };
   } finally {
     client.close();
     await db.close();
