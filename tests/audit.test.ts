@@ -21,6 +21,12 @@ test("a follower keeps the history when a replica or the follower is killed, and
       for (let i = 0; i < 5; i += 1) await service.call(client, i === 3 ? "edited" : "count");
     };
     await work();
+    // Replica 0 asks its peers for readings, and adds its own to the references of replica 1. A round takes more slots.
+    for (const each of [client, await cluster.client({ seed: cluster.seedAt(1) })]) {
+      const before = (await cluster.converged()).executed;
+      for (let i = 0; i < 6; i += 1) await service.call(each, "edited");
+      expect((await cluster.converged()).executed - before).toBeLessThan(12);
+    }
     await until("the follower has commands", () => follower.stderr.includes("has the history up to slot"));
     await local.kill(2);
     await work();

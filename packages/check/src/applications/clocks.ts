@@ -1,4 +1,4 @@
-import { COUNTER_MAX, type Digest, type Micros, ROOT } from "@destiny/core/kernel/ids";
+import { COUNTER_MAX, type Micros, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -12,6 +12,7 @@ import type { ClockDecision, ClockJumpDecision, ClockLie, LyingClockDecision } f
 import { encodeKeyed } from "../plan/operations.ts";
 import { oneOf } from "../plan/plan.ts";
 import type { Tally } from "../run/tally.ts";
+import { hostSigner, misuseReadings } from "./lying-proposer.ts";
 
 const HOUR_MILLIS = 3_600_000;
 /** A lie of this size lies within the tolerance of a right clock. */
@@ -44,6 +45,7 @@ export function applyClocks(harness: Harness, time: TimeSoFar, tally: Tally): vo
     if (decision.kind !== "lying-clock") continue;
     lie(harness, decision, time, tally);
     if (decision.lie === "forging") forgeReadings(harness, decision, () => time.round, tally);
+    misuseReadings(harness, decision, tally);
     if (decision.lie === "bursting") sendBursts(harness, decision, tally);
   }
 }
@@ -139,10 +141,7 @@ function forgeReadings(
   const { world, faults } = harness;
   const random = new Random(seed).fork(1);
   const client = present(harness.allHostKeys[replica], "a host key");
-  const sign = (digest: Digest): Uint8Array => {
-    const result = world.trust.certify(replica, world.host(replica).subsystem, { type: "request", digest });
-    return present(result.type === "certified" ? result.certificate : undefined, "a host's signature");
-  };
+  const sign = hostSigner(harness, replica);
   const forge = (timestamp: number): void => {
     const reading = {
       round: round() + random.below(4) - 1,

@@ -47,6 +47,7 @@ const APPLICATION_FAULTS = [
   "wrong clock",
   "lying clock",
   "forged reading",
+  "misused readings of a batch",
   "lying event source",
   "jump of all clocks",
   "burst of requests for the time",

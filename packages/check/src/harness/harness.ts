@@ -289,8 +289,8 @@ export class Harness extends ReplicaCluster<KeyValue> {
   protected create(self: ReplicaId, outbox: Outbox, identities?: Identities): Driven {
     const ordering = watchedOrdering(this.protocol.ordering, this.#markers, this.told, (orderer) => {
       this.partitioned = orderer.routing.partitioned;
-      const censor = this.censors.get(self);
-      if (censor !== undefined) censorBatches(orderer, censor);
+      if (this.faulty.has(self) || this.censors.has(self))
+        censorBatches(orderer, (batch) => this.censors.get(self)?.(batch) ?? batch);
     });
     const service = new WatchedStore({ pageCount: PAGES });
     const replica = this.createMember({ ...this.#partsOf(self, outbox, identities, service), ordering });

@@ -14,6 +14,7 @@ export type LogEntry =
       readonly entry: number;
       readonly coordinator: ReplicaId;
       readonly value: Value;
+      readonly reading?: Delivery["reading"];
     }
   | {
       readonly type: "assign";
@@ -61,8 +62,8 @@ export class GlobalLog implements Observer {
     this.#cursors.set(replica, this.#endOf(seq));
   }
 
-  delivered(replica: ReplicaId, { seq, entry, coordinator, value }: Delivery): void {
-    this.#execute(replica, { type: "batch", seq, entry, coordinator, value });
+  delivered(replica: ReplicaId, { seq, entry, coordinator, value, reading }: Delivery): void {
+    this.#execute(replica, { type: "batch", seq, entry, coordinator, value, reading });
   }
 
   assigned(replica: ReplicaId, { client, coordinator, nonce, valid }: AssignRequest): void {
@@ -111,6 +112,7 @@ export class GlobalLog implements Observer {
       );
     }
     const place = a.seq === b.seq && a.entry === b.entry && a.value.digest === b.value.digest;
+    if (a.reading?.digest !== b.reading?.digest) return false;
     return place && (a.coordinator === b.coordinator || !this.#options.partitioned());
   }
 

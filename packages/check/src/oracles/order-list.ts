@@ -7,11 +7,12 @@ export type ListedEntry =
   | { readonly type: "assign"; readonly client: Digest; readonly nonce: number };
 
 const REFERENCE_BYTES = 9;
+const WITH_READING_BYTES = REFERENCE_BYTES + 165;
 const ASSIGN_BYTES = 1 + 32 + 2 + 6 + 64;
 const SESSION_BYTES = 16;
 
 /**
- * An O-value read by hand (dqbft.md 2): a count, then entries of three kinds. Bytes that are no list are the
+ * An O-value read by hand (dqbft.md 2): a count, then entries of four kinds. Bytes that are no list are the
  * empty list.
  */
 export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
@@ -23,7 +24,11 @@ export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
   for (let i = 0; i < count; i += 1) {
     const size = sizeAt(view, at);
     if (size === 0) return [];
-    entries.push(size === REFERENCE_BYTES ? readReference(view, at + 1) : readAssign(view, at + 1, size));
+    entries.push(
+      [REFERENCE_BYTES, WITH_READING_BYTES].includes(size)
+        ? readReference(view, at + 1)
+        : readAssign(view, at + 1, size),
+    );
     at += size;
   }
   return at === bytes.length ? entries : [];
@@ -32,7 +37,9 @@ export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
 /** Bytes of the entry that begins there; 0 if none does. */
 function sizeAt(view: DataView, at: number): number {
   if (at >= view.byteLength) return 0;
-  const size = [0, REFERENCE_BYTES, ASSIGN_BYTES, ASSIGN_BYTES + SESSION_BYTES][view.getUint8(at)] ?? 0;
+  const size =
+    [0, REFERENCE_BYTES, ASSIGN_BYTES, ASSIGN_BYTES + SESSION_BYTES, WITH_READING_BYTES][view.getUint8(at)] ??
+    0;
   return at + size > view.byteLength ? 0 : size;
 }
 

@@ -101,7 +101,7 @@ export class SequentialModel implements Observer {
   #batch(batch: LogEntry & { type: "batch" }): void {
     const { epoch } = this.#options;
     const requests = requestsOf(batch.value, digestOf);
-    this.time.beginEntry(requests);
+    this.time.beginEntry(batch.reading === undefined ? requests : [...requests, batch.reading]);
     for (const [index, request] of requests.entries()) {
       this.#request(batch, request);
       if (epoch?.hasEnded === true) return epoch.cut(requests.slice(index + 1));

@@ -41,6 +41,8 @@ export interface Delivery {
   /** The replica whose instance disseminated the batch, and the first collector of its proof of execution. */
   readonly coordinator: ReplicaId;
   readonly value: Value;
+  /** A reading of a clock that was ordered beside the batch, with its signature checked. */
+  readonly reading?: Request | undefined;
 }
 
 /**
@@ -92,6 +94,8 @@ export interface OrdererSuperior {
    * executes.
    */
   disseminated?(value: Value): void;
+  /** Signs a reading of this replica's clock for a batch. `then` gets null if there is none. */
+  readClock?(subject: Digest, then: (reading: Request | null) => void): void;
   /** Called when a view was entered, which may have changed the coordinators of clients. */
   moved(): void;
 }
@@ -171,6 +175,8 @@ export interface Routing {
    * The coordinators that currently cannot propose new commands, because a substitute leads their instance.
    */
   readonly away: readonly ReplicaId[];
+  /** The replica that orders the batches of others and adds a reading of its clock, if the protocol has one. */
+  readonly orderPrimary?: ReplicaId;
   /**
    * Starts waiting for the coordinator to propose a request that this replica holds. Called again when the
    * client's coordinator changes.

@@ -41,6 +41,16 @@ export function isBatchReading({ timestamp, soleOperation, client, identity }: R
   return soleOperation?.length === OPERATION_BYTES && soleOperation[0] === Control.Reading;
 }
 
+/** Whether the batch's proposer has left the second reading to the O-primary of DQBFT. */
+export function endsWithOneReading(requests: readonly Request[]): boolean {
+  const { length } = requests;
+  return (
+    length > 1 &&
+    isBatchReading(requests[length - 1] as Request) &&
+    !isBatchReading(requests[length - 2] as Request)
+  );
+}
+
 /** Decodes a request for which {@link isBatchReading} holds. */
 export function batchReadingOf({ soleOperation }: Request): BatchReading {
   const input = new Reader((soleOperation as Uint8Array).subarray(1));
@@ -57,6 +67,9 @@ export function subjectOf(requests: readonly Request[], hash: Hash): Digest {
     if (!isBatchReading(request)) out.digest(request.digest).raw(request.signature);
   return hash(out.finish());
 }
+
+/** The size of {@link SIGNED_READING}. */
+export const SIGNED_READING_BYTES = 165;
 
 /** A signed reading outside a batch. */
 export const SIGNED_READING: Field<Request> = {

@@ -46,13 +46,13 @@ export function batchBytesOf(requests: readonly Request[]): number {
   return size;
 }
 
-/** Encodes requests as one batch. */
-export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
+/** Encodes requests as one batch. Unless the batch is dropped soon, the requests become views of it. */
+export function encodeBatch(requests: readonly Request[], hash: Hash, isKept = true): Value {
   const bytes = new Uint8Array(batchBytesOf(requests));
   const out = new Writer(bytes).u32(requests.length);
   for (const request of requests) {
     out.bytes(request.bytes);
-    request.moveInto(bytes, out.length - request.bytes.length);
+    if (isKept) request.moveInto(bytes, out.length - request.bytes.length);
   }
   const batch = new Batch(requests, true);
   const value = hash.toValue?.(bytes, batch) ?? Value.of(bytes, hash);

@@ -7,7 +7,7 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import { decodeOutcome } from "@destiny/core/wire/reply";
 import { describe, expect, test } from "vitest";
 import { Simulation, type SimulationOptions } from "../simulation.ts";
-import { request, Stage } from "./stage.ts";
+import { request, Stage, timed } from "./stage.ts";
 
 const SECOND = 1_000_000;
 const HOUR = 3_600_000;
@@ -312,5 +312,58 @@ describe("in the replicated state", () => {
     const { lease } = present(call(old, { type: "grant", ttlMillis: HOUR }, START), "a lease");
     const stage = storeOf(4, { after: old, epoch: { number: 1, slotsBefore: 2 } });
     expect(call(stage, { type: "timeToLive", lease }, START + 60_000)?.remainingMillis).toBe(HOUR - 60_000);
+  });
+});
+
+describe("with the time of batches", () => {
+  let timestamp = 0;
+  function call(stage: Stage, millis: number, body: StoreRequest): ReturnType<typeof leaseIn> | undefined {
+    timestamp += 1;
+    const [results] = stage.execute(...timed(START + millis, request("a", timestamp, commandOf(body))));
+    return results && leaseIn(results);
+  }
+  const restarted = (after: Stage): Stage => new Stage({}, { service: new KeyValue(), after });
+  function withLease(ttlMillis: number): { stage: Stage; ask: StoreRequest } {
+    const stage = new Stage({}, { service: new KeyValue() });
+    const { lease } = present(call(stage, 0, { type: "grant", ttlMillis }), "a lease");
+    return { stage, ask: { type: "timeToLive", lease } };
+  }
+
+  test("a lease is granted, counts down and ends without a round", () => {
+    const { stage, ask } = withLease(2_000);
+    expect(call(stage, 1_500, ask)?.remainingMillis).toBe(500);
+    expect(call(restarted(stage), 1_000, ask)?.remainingMillis).toBe(500);
+    expect(call(stage, 2_000, ask)).toBeNull();
+  });
+
+  test("readings that were collected during an outage do not hide it", () => {
+    const { stage, ask } = withLease(8_000);
+    for (let millis = 1_000; millis <= 20_000; millis += 1_000) stage.execute(...timed(START + millis));
+    stage.execute(...stage.readings(START + 20_000));
+    expect(call(stage, 20_000, ask)?.remainingMillis).toBe(5_000);
+  });
+
+  test("a round that batches have overtaken is no step of the clocks", () => {
+    const { stage, ask } = withLease(HOUR);
+    const early = stage.readings(START + 1_000);
+    call(stage, 9_000, ask);
+    const next = restarted(stage);
+    next.execute(...early);
+    expect(next.state.time.round).toBe(2);
+    expect(call(next, 9_000, ask)?.remainingMillis).toBe(HOUR - 9_000);
+  });
+
+  test("clocks that were set back unnoticed need a round, after which leases count on", () => {
+    const { stage, ask } = withLease(8_000);
+    expect(call(stage, -HOUR, ask)).toBeUndefined();
+    stage.execute(...stage.readings(START - HOUR));
+    expect(stage.state.time.elapsed.offset).toBe(-HOUR);
+  });
+
+  test("a short lease late in a long interval shows no outage", () => {
+    const { stage } = withLease(HOUR);
+    call(stage, 9_000, { type: "grant", ttlMillis: 2_000 });
+    stage.execute(...stage.readings(START + 9_500));
+    expect(stage.state.time.leaseTime).toMatchObject({ now: START + 9_500, pausedMillis: 0 });
   });
 });

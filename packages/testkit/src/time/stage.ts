@@ -12,6 +12,7 @@ import type { Service } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { encodeBatch } from "@destiny/core/wire/batch";
+import { type BatchReading, batchReadingFields, subjectOf } from "@destiny/core/wire/batch-reading";
 import { type ClockReading, encodeReading } from "@destiny/core/wire/clock-reading";
 import type { Epoch } from "@destiny/core/wire/handover";
 import { Request } from "@destiny/core/wire/request";
@@ -30,6 +31,22 @@ export function request(name: string, timestamp: number, operations: readonly Ui
   );
   made.valid = true;
   return made;
+}
+
+/** A host's reading of its clock for a batch of these requests. */
+export function readingFor(
+  requests: readonly Request[],
+  host: string,
+  clock: number,
+  fields: Partial<BatchReading> = {},
+): Request {
+  const reading = { epoch: 0, clock, elapsed: clock, subject: subjectOf(requests, digestOf), ...fields };
+  return request(host, 0, batchReadingFields(keyOf(host), reading).operations);
+}
+
+/** The requests, and two readings that give them this time. */
+export function timed(clock: number, ...requests: Request[]): Request[] {
+  return [...requests, ...["host 0", "host 1"].map((host) => readingFor(requests, host, clock))];
 }
 
 interface StageOptions {

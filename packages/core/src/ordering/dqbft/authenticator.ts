@@ -3,7 +3,7 @@ import type { InstanceId } from "../../kernel/ids.ts";
 import { violated } from "../../kernel/invariant.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { Check } from "../../wire/check.ts";
-import { assignCheck } from "../../wire/client-checks.ts";
+import { addRequestChecks, assignCheck } from "../../wire/client-checks.ts";
 import { Contradiction, contradictionChecks } from "../../wire/contradiction.ts";
 import { AssignRequest, type Evidence, type Message, Proposal, Pull } from "../../wire/messages.ts";
 import { Challenge, Health, Reinstate, Rejoin, reinstateCheck } from "../../wire/reinstatement.ts";
@@ -11,7 +11,7 @@ import type { Hash } from "../../wire/value.ts";
 import { batchChecks, valueIn } from "../batch-gate.ts";
 import { COMPOSITION, type OrdererContext } from "../orderer.ts";
 import { HeaderRelay, Need } from "./messages.ts";
-import { orderListOf } from "./order-value.ts";
+import { type Entry, orderListOf } from "./order-value.ts";
 import { lowIn } from "./orderer-part.ts";
 
 /**
@@ -104,10 +104,15 @@ export class Authenticator {
       if (about === null) return null;
       checks.push(...about);
     }
-    for (const entry of orderListOf(value).entries) {
-      if (entry.type === "assign" && entry.request.valid === null) checks.push(assignCheck(entry.request));
-    }
+    for (const entry of orderListOf(value).entries) this.#addEntryChecks(entry, checks);
     return checks;
+  }
+
+  #addEntryChecks(entry: Entry, checks: Check[]): void {
+    if (entry.type === "reference") {
+      const reading = entry.reading?.decode(this.#hash);
+      if (reading !== undefined) addRequestChecks(reading, checks);
+    } else if (entry.request.valid === null) checks.push(assignCheck(entry.request));
   }
 
   #evidenceChecks(evidence: Evidence): readonly Check[] | null {

@@ -78,6 +78,9 @@ class Dqbft implements Orderer {
     this.routing = {
       partitioned: true,
       coordinatorOf: (_client, assigned) => assigned,
+      get orderPrimary() {
+        return state.instances.order.primary;
+      },
       get away() {
         return router.away;
       },
@@ -118,20 +121,22 @@ class Dqbft implements Orderer {
 
   /** Proposes batches in this replica's own D-instance while the replica is its primary. */
   propose(batches: Batches): void {
-    let { waiting } = batches;
-    if (!waiting && !this.#hasBatchInFlight) return;
+    if (this.#orderPrimary.readings.hasNews) this.#router.settle(null);
+    if (batches.waiting || this.#hasBatchInFlight) this.#proposeBatches(batches);
+  }
+
+  #proposeBatches(batches: Batches): void {
     const { instances, submissions } = this.#state;
     const { self } = this.#context;
     const { own } = instances;
     for (;;) {
       const idle = (this.#sequencer.cut[self] ?? 0) >= own.nextSlot - 1;
-      if (!(idle || waiting) || !own.mayPropose || own.view % this.#n !== 0) return;
+      if (!(idle || batches.waiting) || !own.mayPropose || own.view % this.#n !== 0) return;
       const value = batches.next(idle);
       this.#hasBatchInFlight = value !== null || (this.#hasBatchInFlight && !idle);
       if (value === null) return;
       submissions.add(own.propose(value, []), value);
       this.#router.settle(self);
-      ({ waiting } = batches);
     }
   }
 

@@ -29,6 +29,10 @@ export class Headers {
     return this.#bySlot[instance]?.get(seq)?.header;
   }
 
+  batchOf(instance: ReplicaId, seq: SequenceNumber): Value | null {
+    return this.#bySlot[instance]?.get(seq)?.value ?? null;
+  }
+
   /** The size of a slot's batch; 0 if the batch is not here. */
   bytesOf(instance: ReplicaId, seq: SequenceNumber): number {
     return this.#bySlot[instance]?.get(seq)?.value?.bytes.length ?? 0;

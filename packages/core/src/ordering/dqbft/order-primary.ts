@@ -8,6 +8,7 @@ import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 import { OrderQueue } from "./order-queue.ts";
 import { encodeOrderValue, type OrderList, orderListOf } from "./order-value.ts";
+import { ReferenceReadings } from "./reference-readings.ts";
 
 export interface OrderPrimaryOptions {
   readonly context: OrdererContext;
@@ -30,6 +31,7 @@ export interface OrderPrimaryOptions {
  * O-primary, the primary of the ordering instance (dqbft.md 4.2). Every replica has this object.
  */
 export class OrderPrimary {
+  readonly readings: ReferenceReadings;
   readonly #options: OrderPrimaryOptions;
   readonly #queue: OrderQueue;
   readonly #pacer: BatchPacer;
@@ -38,6 +40,7 @@ export class OrderPrimary {
     this.#options = options;
     const { context, port, timer, instances, headers, isSlow, assignments, log } = options;
     const { parameters, faults } = context;
+    this.readings = new ReferenceReadings(context, headers);
     this.#pacer = new BatchPacer(port, timer, parameters.orderBatchDelay);
     this.#queue = new OrderQueue(
       { n: faults.n, entriesMax: parameters.orderEntriesMax, ...parameters },
@@ -50,6 +53,7 @@ export class OrderPrimary {
           headers.get(instance, seq) ??
           (instance === context.self ? instances.of(instance).draft?.(seq) : null),
         isSlow,
+        readings: this.readings,
       },
       assignments,
     );
@@ -62,6 +66,7 @@ export class OrderPrimary {
 
   /** Proposes one O-value if the pacer allows, and records it as accepted. Returns its entries, or null. */
   propose(): OrderList | null {
+    this.readings.hasNews = false;
     const { context, instances, log } = this.#options;
     const { order } = instances;
     if (!order.mayPropose) return null;

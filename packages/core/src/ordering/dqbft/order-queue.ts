@@ -1,10 +1,13 @@
 import type { Agreement } from "../../agreement/agreement.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+import { SIGNED_READING } from "../../wire/batch-reading.ts";
+import { encoded } from "../../wire/fields.ts";
 import type { Evidence, Proposal } from "../../wire/messages.ts";
 import type { Assignments } from "./assignments.ts";
 import { isPessimistic } from "./gate.ts";
 import type { OrderLog } from "./order-log.ts";
-import type { Entry } from "./order-value.ts";
+import { CarriedReading, type Entry, type Reference } from "./order-value.ts";
+import type { ReferenceReadings } from "./reference-readings.ts";
 
 /** The next proposal of the ordering instance: its entries, and one item of evidence per reference. */
 export interface OrderProposal {
@@ -29,6 +32,7 @@ export interface Disseminators {
   readonly log: Pick<OrderLog, "acceptedCut">;
   /** The header of the slot's proposal in the D-instance's current view, if this replica has it. */
   header(instance: ReplicaId, seq: SequenceNumber): Proposal | null | undefined;
+  readonly readings?: Pick<ReferenceReadings, "of">;
   /** Whether the D-instance decides much later than the others (dqbft.md H35). */
   isSlow(instance: ReplicaId, seq: SequenceNumber): boolean;
 }
@@ -65,11 +69,22 @@ export class OrderQueue {
     const entries: Entry[] = moves.map((request) => ({ type: "assign", request }));
     const evidence = this.#orderable(entriesMax - moves.length);
     for (const { instance, message } of evidence) {
-      entries.push({ type: "reference", instance, seq: message.seq });
+      entries.push(this.#reference(instance, message.seq));
       // If the proposal is full, the next one begins with the D-instances that had no turn.
       if (entries.length === entriesMax) this.#nextInstance = (instance + 1) % n;
     }
     return { entries, evidence };
+  }
+
+  #reference(instance: ReplicaId, seq: SequenceNumber): Reference {
+    const request = this.#disseminators.readings?.of(instance, seq) ?? null;
+    if (request === null || request === "signing") return { type: "reference", instance, seq };
+    return {
+      type: "reference",
+      instance,
+      seq,
+      reading: new CarriedReading(encoded(SIGNED_READING, request), request),
+    };
   }
 
   /**
@@ -101,6 +116,7 @@ export class OrderQueue {
    * Backups always accept a certificate.
    */
   #evidence(instance: ReplicaId, seq: SequenceNumber): Evidence | null {
+    if (this.#disseminators.readings?.of(instance, seq) === "signing") return null;
     const header = this.#disseminators.header(instance, seq);
     if (header && !isPessimistic(header) && this.#mayOrderOptimistically(instance, seq)) {
       return { instance, message: header };

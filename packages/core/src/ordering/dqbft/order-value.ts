@@ -1,14 +1,17 @@
 import type { InstanceId, SequenceNumber } from "../../kernel/ids.ts";
 import type { Rules } from "../../kernel/rules.ts";
+import { SIGNED_READING, SIGNED_READING_BYTES } from "../../wire/batch-reading.ts";
 import { clientIdOf, hasSession, identityOf, SESSION_BYTES, sessionOf } from "../../wire/client-id.ts";
 import { AssignRequest } from "../../wire/messages.ts";
 import { DecodeError, Reader, unlessMalformed } from "../../wire/reader.ts";
+import type { Request } from "../../wire/request.ts";
 import { type Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
 const REFERENCE = 1;
 const ASSIGN = 2;
 const ASSIGN_SESSION = 3;
+const REFERENCE_WITH_READING = 4;
 const SIGNATURE_BYTES = 64;
 const ENTRY_BYTES_MIN = 9;
 
@@ -20,6 +23,26 @@ export interface Reference {
   readonly type: "reference";
   readonly instance: InstanceId;
   readonly seq: SequenceNumber;
+  /** The O-primary's reading of its clock for the slot's batch, from feature level 6. */
+  readonly reading?: CarriedReading;
+}
+
+/** A signed reading inside an O-value. */
+export class CarriedReading {
+  readonly bytes: Uint8Array;
+  /** Undefined until {@link decode} is called, and if the bytes are no reading. */
+  request: Request | undefined;
+
+  constructor(bytes: Uint8Array, request?: Request) {
+    this.bytes = bytes;
+    this.request = request;
+  }
+
+  /** Called when the O-value is authenticated. */
+  decode(hash: Hash): Request | undefined {
+    this.request ??= unlessMalformed(() => SIGNED_READING.read(new Reader(this.bytes), hash)) ?? undefined;
+    return this.request;
+  }
 }
 
 /** An entry that moves a client to another coordinator (DQBFT paper, 3.2.6). */
@@ -60,7 +83,7 @@ export class OrderList {
 export function encodeOrderValue(entries: readonly Entry[], hash: Hash): Value {
   const out = new Writer(16 + entries.length * 16).u32(entries.length);
   for (const entry of entries) {
-    if (entry.type === "reference") out.u8(REFERENCE).u16(entry.instance).u48(entry.seq);
+    if (entry.type === "reference") writeReference(out, entry);
     else {
       const { client, coordinator, nonce, signature } = entry.request;
       out.u8(hasSession(client) ? ASSIGN_SESSION : ASSIGN).digest(identityOf(client));
@@ -72,15 +95,27 @@ export function encodeOrderValue(entries: readonly Entry[], hash: Hash): Value {
   return value;
 }
 
+function writeReference(out: Writer, { instance, seq, reading }: Reference): void {
+  out
+    .u8(reading === undefined ? REFERENCE : REFERENCE_WITH_READING)
+    .u16(instance)
+    .u48(seq);
+  if (reading !== undefined) out.raw(reading.bytes);
+}
+
 /**
  * Decodes the entries of an O-value and caches the result in the value. Earlier versions cannot decode the
- * assignment of a client session, so under their `rules` a value with such an entry is malformed.
+ * assignment of a client session or a reading, so under their `rules` a value with one is malformed.
  */
 export function orderListOf(value: Value, rules?: Rules): OrderList {
   const list = value.meaning instanceof OrderList ? value.meaning : parse(value.bytes);
   value.meaning = list;
-  if (rules === undefined || rules.clientSessions) return list;
-  const isTooNew = list.entries.some((entry) => entry.type === "assign" && hasSession(entry.request.client));
+  if (rules === undefined || rules.batchTime) return list;
+  const isTooNew = list.entries.some((entry) =>
+    entry.type === "assign"
+      ? !rules.clientSessions && hasSession(entry.request.client)
+      : entry.reading !== undefined,
+  );
   return isTooNew ? new OrderList([], false) : list;
 }
 
@@ -123,6 +158,13 @@ function readEntry(input: Reader): Entry {
   switch (input.u8()) {
     case REFERENCE:
       return { type: "reference", instance: input.u16(), seq: input.u48() };
+    case REFERENCE_WITH_READING:
+      return {
+        type: "reference",
+        instance: input.u16(),
+        seq: input.u48(),
+        reading: new CarriedReading(input.raw(SIGNED_READING_BYTES)),
+      };
     case ASSIGN:
       return readAssign(input.digest(), input);
     case ASSIGN_SESSION:

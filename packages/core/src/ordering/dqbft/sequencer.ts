@@ -131,7 +131,8 @@ export class Sequencer {
     if (!this.#rule.admits(reference)) return true; // Skipped at every replica (dqbft.md H7, H21).
     invariant(value !== undefined, "a reference that executes must be decided");
     const [seq, entry] = [this.#executed + 1, this.#entriesDone];
-    this.#options.superior.execute({ seq, entry, coordinator: reference.instance, value });
+    const reading = reference.reading?.request;
+    this.#options.superior.execute({ seq, entry, coordinator: reference.instance, value, reading });
     this.#rule.take(reference);
     batches.delete(reference.seq);
     const advance = reference.seq - (this.#checkpoint.cut[reference.instance] ?? 0);

@@ -3,7 +3,13 @@ import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
 import { batchBytesOf } from "../../wire/batch.ts";
-import { batchReadingOf, type ClockAnswer, ClockAsk, subjectOf } from "../../wire/batch-reading.ts";
+import {
+  batchReadingOf,
+  type ClockAnswer,
+  ClockAsk,
+  endsWithOneReading,
+  subjectOf,
+} from "../../wire/batch-reading.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import type { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
@@ -18,6 +24,8 @@ const WAITING_MAX = 16;
 const WAIT_SHARE = 1 / 4;
 /** After a wait in vain, batches get no readings for this many status periods. */
 const PAUSE_PERIODS = 5;
+/** After a reference has not completed the readings of a batch, the peers are asked for this many status periods. */
+const ASKING_PERIODS = 30;
 
 export interface TimedBatchesOptions {
   readonly self: ReplicaId;
@@ -43,13 +51,16 @@ interface WaitingBatch {
  */
 export class TimedBatches {
   readonly waiting: WaitingBatch[] = [];
+  readonly witness: TimedBatchesOptions["witness"];
   readonly #options: TimedBatchesOptions;
   /** The batch for which the timer runs: the oldest that lacks readings. */
   #timed: WaitingBatch | undefined;
   #pausedPeriods = 0;
+  #askingPeriods = 0;
 
   constructor(options: TimedBatchesOptions) {
     this.#options = options;
+    this.witness = options.witness;
   }
 
   get isFull(): boolean {
@@ -67,10 +78,31 @@ export class TimedBatches {
     const batch = { requests, subject, answers: new Map() };
     this.waiting.push(batch);
     if (subject === null) return true;
-    if (time.readingsNeeded > 1) port.broadcast(new ClockAsk({ subject }));
-    witness.sign(subject, (reading) => this.#add(batch, self, reading));
+    if (this.#needsOnlyOwnReading)
+      witness.sign(subject, (reading) => this.#release(batch, reading ? [reading] : []));
+    else {
+      port.broadcast(new ClockAsk({ subject }));
+      witness.sign(subject, (reading) => this.#add(batch, self, reading));
+    }
     this.#updateTimer();
     return true;
+  }
+
+  /** Where two readings suffice, the O-primary's is the second, and travels with the reference. */
+  get #needsOnlyOwnReading(): boolean {
+    const { self, time, orderer } = this.#options;
+    const isOrderedByPeer = (orderer.routing.orderPrimary ?? self) !== self && this.#askingPeriods === 0;
+    return time.readingsNeeded <= (isOrderedByPeer ? 2 : 1);
+  }
+
+  /** Called with the requests of an own batch as it was proposed, and as it has executed. */
+  onDelivered(proposed: readonly Request[], executed: readonly Request[]): void {
+    const { time, hash } = this.#options;
+    if (
+      endsWithOneReading(proposed) &&
+      batchClockOf(executed, subjectOf(proposed, hash), time.batchRule) === null
+    )
+      this.#askingPeriods = ASKING_PERIODS;
   }
 
   /** Removes and returns the oldest batch, if it may be proposed. */
@@ -97,6 +129,7 @@ export class TimedBatches {
 
   /** Begins a status period. */
   renew(): void {
+    this.#askingPeriods = Math.max(0, this.#askingPeriods - 1);
     this.#pausedPeriods = Math.max(0, this.#pausedPeriods - 1);
   }
 
@@ -121,11 +154,12 @@ export class TimedBatches {
     if (batch.answers.size < rule.needed) return;
     const readings = [...batch.answers.values()].filter((each) => each !== null);
     const agreed = batchClockOf(readings, batch.subject, rule);
-    const asked = rule.needed > 1 ? rule.hostKeys.length : 1;
-    if (agreed !== null || batch.answers.size >= asked) this.#release(batch, agreed?.readings ?? []);
+    if (agreed !== null || batch.answers.size === rule.hostKeys.length)
+      this.#release(batch, agreed?.readings ?? []);
   }
 
   #release(batch: WaitingBatch, readings: readonly Request[]): void {
+    if (batch.subject === null) return;
     const requests = [...batch.requests, ...readings];
     if (batchBytesOf(requests) <= LIMITS.batchBytesMax) batch.requests = requests;
     batch.subject = null;

@@ -1,5 +1,7 @@
 import type { Delivery, Orderer, OrdererSuperior } from "../../ordering/orderer.ts";
-import { requestsOf } from "../../wire/batch.ts";
+import { batchBytesOf, encodeBatch, requestsOf } from "../../wire/batch.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import type { Hash } from "../../wire/value.ts";
 import type { HistoryObserver } from "../base/history-observer.ts";
 import type { CheckpointWork } from "../checkpoints/checkpoint-work.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
@@ -73,11 +75,21 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
       window?.remove(value);
       handler.onDropped(requestsOf(value, options.hash));
     },
+    readClock: (subject, then) => partsOf().timed.witness.sign(subject, then),
     moved: () => {
       partsOf().timed.onMoved();
       partsOf().handler.onMoved();
     },
   };
+}
+
+/** Appends a delivery's reading to its batch, so that the history and its audit need nothing but batches. */
+function withReading(ordered: Delivery, hash: Hash): Delivery {
+  if (ordered.reading === undefined) return ordered;
+  const requests = [...requestsOf(ordered.value, hash), ordered.reading];
+  return batchBytesOf(requests) > LIMITS.batchBytesMax
+    ? ordered
+    : { ...ordered, value: encodeBatch(requests, hash, false) };
 }
 
 // Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
@@ -87,7 +99,8 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   if (epoch.hasEnded) return;
   parts.pump.onExecuted();
   parts.window?.onTaken(ordered.value);
-  const delivery = fromGenesis(ordered, epoch);
+  const whole = withReading(ordered, options.hash);
+  const delivery = fromGenesis(whole, epoch);
   const { commands, steps, checkpointRequests } = executor;
   const execution = executor.execute(delivery);
   parts.work.add(
@@ -97,7 +110,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
     ordered.seq,
   );
   if (executor.checkpointRequests > checkpointRequests) parts.work.request();
-  parts.history?.onExecuted(ordered, execution?.root ?? null);
+  parts.history?.onExecuted(whole, execution?.root ?? null);
   parts.proofs.comparison?.onExecuted(delivery, execution?.root ?? null);
   if (execution !== null) {
     const waiting = handler.onExecuted(execution.answered);
@@ -112,6 +125,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
     parts.balancer?.onExecuted(delivery.coordinator, requestsOf(delivery.value, options.hash));
   if (delivery.coordinator !== options.self) return;
   const requests = requestsOf(delivery.value, options.hash);
+  parts.timed.onDelivered(requestsOf(ordered.value, options.hash), requests);
   handler.onDelivered(requests);
   parts.notices.onDelivered(requests);
 }
