@@ -17,7 +17,7 @@ test("a small campaign with applications shows no violation, and has seen all th
   const tally = new Tally();
   expect(missingInApplications(tally)).toContain("time rounds");
   for (const result of [
-    ...[4, 5, 16, 24].map((seed) => playSeeds(DESTINY, { first: seed, last: seed })),
+    ...[1, 4, 5, 16, 24].map((seed) => playSeeds(DESTINY, { first: seed, last: seed })),
     playSeeds(DQPBFT, { first: 2, last: 2 }),
   ]) {
     expect(result.failures).toEqual([]);
