@@ -27,8 +27,8 @@ const GATEWAY_BUDGETS = [
 // The most for one payment. Calls and bytes are counted as above, and the others at one backup.
 // `npm run bench:counts -- pay-1 pay-64` prints the counts.
 const PAY_BUDGETS = [
-  { load: "pay-1", slots: 4, runs: 2.1, treeAccesses: 21, hashes: 72, calls: 50_000, bytesWritten: 38_000 },
-  { load: "pay-64", slots: 0.2, runs: 1.2, treeAccesses: 19, hashes: 33, calls: 9_900, bytesWritten: 3_500 },
+  { load: "pay-1", slots: 2, runs: 1.5, treeAccesses: 15, hashes: 40, calls: 27_000, bytesWritten: 17_000 },
+  { load: "pay-64", slots: 0.2, runs: 1.2, treeAccesses: 14, hashes: 26, calls: 9_000, bytesWritten: 2_000 },
 ];
 
 describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
