@@ -18,12 +18,12 @@ const get = (key: string): Uint8Array => encodeOperation(OperationKind.Query, en
 const put = (key: string, bytes = 1): Uint8Array =>
   encodeOperation(OperationKind.Command, encodePut(key, new Uint8Array(bytes)));
 
-/** Sites that are 100 ms apart, and a client whose calls state no limit for their results. */
-function begin(seed: number, featureLevel = 6) {
+/** Distant sites, and a client whose calls state no limit for their results. */
+function begin(seed: number, featureLevel = 6, oneWayMicros = 50_000) {
   const cluster = new LinkedCluster({
     ...{ protocol: present(findProtocol("destiny"), "a protocol"), n: N, seed, delays: DELAYS },
     parameters: newClusterParameters(N, { replies: "proven", featureLevel }),
-    latency: () => constantLatency(50_000),
+    latency: () => constantLatency(oneWayMicros),
   });
   cluster.world.start();
   cluster.run(1e6);
@@ -46,7 +46,7 @@ test.each([
 });
 
 test("a steady load on a long link does not stand still at a full pipeline", async () => {
-  const { cluster, call, finish } = begin(1);
+  const { cluster, call, finish } = begin(1, 6, 80_000);
   const { timing } = cluster;
   void call(put("key"));
   await finish();
@@ -57,7 +57,7 @@ test("a steady load on a long link does not stand still at a full pipeline", asy
     await timing.run(5_000);
   }
   await finish();
-  expect(Math.max(...times) - Math.min(...times)).toBeLessThan(100);
+  expect(Math.max(...times) - Math.min(...times)).toBeLessThan(130);
 });
 
 test.each(Array.from({ length: IS_FULL_RUN ? 40 : 2 }, (_, seed) => seed))(

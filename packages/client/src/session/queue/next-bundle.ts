@@ -2,7 +2,6 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Submission } from "../submission.ts";
 import type { OperationCall } from "./call.ts";
-import type { ResultWindow } from "./result-window.ts";
 
 /** Upper bounds on the encoding overhead of a request and of each operation. */
 const REQUEST_OVERHEAD_BYTES = 256;
@@ -12,6 +11,10 @@ const OPERATION_OVERHEAD_BYTES = 8;
  * replicas keep with small bundles too.
  */
 const EXPECTED_BYTES_MAX = { each: 4_096, all: 262_144 };
+
+interface Estimates {
+  expectedBytesOf(call: OperationCall): number;
+}
 
 /** The calls of a bundle, and their request. */
 export interface PackedCalls {
@@ -34,7 +37,7 @@ export function nextBundle(
   queue: Iterable<OperationCall>,
   bundleBytes: number,
   bytesMax: number,
-  estimates?: ResultWindow,
+  estimates?: Estimates,
 ): readonly OperationCall[] {
   let room = bytesMax;
   let bytes = REQUEST_OVERHEAD_BYTES;
@@ -67,7 +70,7 @@ function travelsAlone({ receipt, operation, resultBytes }: OperationCall): boole
 }
 
 /** The expected size of the call's result if that is small, and otherwise infinity. */
-function smallBytesOf(call: OperationCall, estimates: ResultWindow | undefined): number {
+function smallBytesOf(call: OperationCall, estimates: Estimates | undefined): number {
   const bytes = estimates?.expectedBytesOf(call) ?? Number.POSITIVE_INFINITY;
   return bytes > EXPECTED_BYTES_MAX.each ? Number.POSITIVE_INFINITY : bytes;
 }

@@ -60,8 +60,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "names no predecessor, so a later request overtakes a lost one",
     source: "docs/adr/call-order.md",
     file: "packages/client/src/session/submissions.ts",
-    find: "newest === 0 ?",
-    replace: "newest >= 0 ?",
+    find: "return newest === 0",
+    replace: "return newest >= 0",
     test: [ORDER_TEST, "lost messages"],
   },
   "client-bundles-out-of-order": {
