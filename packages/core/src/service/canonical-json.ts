@@ -34,15 +34,20 @@ export function jsonText(value: unknown, dropsUndefined = false): string {
   return stringify(value, 0, dropsUndefined);
 }
 
-/** A text as JSON. It uses no regular expression, because those are slow with frozen built-ins. */
+/** A text as JSON. */
 export function quote(text: string): string {
+  return needsCare(text) ? JSON.stringify(text) : `"${text}"`;
+}
+
+/** Whether a text may have escapes or surrogates. A regular expression would be slow with frozen built-ins. */
+function needsCare(text: string): boolean {
   const { length } = text;
-  if (length > SHORT_TEXT) return JSON.stringify(text);
+  if (length > SHORT_TEXT) return true;
   for (let i = 0; i < length; i += 1) {
     const unit = charCodeAt.call(text, i);
-    if (unit < 0x20 || unit === 0x22 || unit === 0x5c || unit >= 0xd800) return JSON.stringify(text);
+    if (unit < 0x20 || unit === 0x22 || unit === 0x5c || unit >= 0xd800) return true;
   }
-  return `"${text}"`;
+  return false;
 }
 
 /** Parses JSON, which need not be canonical, into plain data. Throws {@link DecodeError}. */
@@ -137,7 +142,7 @@ export function checkKey(key: string): string {
 }
 
 function stringify(value: unknown, depth: number, dropsUndefined: boolean): string {
-  if (typeof value === "string") return quote(checkScalar(value) as string);
+  if (typeof value === "string") return needsCare(value) ? JSON.stringify(checkScalar(value)) : `"${value}"`;
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(checkScalar(value));
   if (typeof value !== "object" || value === null) return JSON.stringify(checkScalar(value));
   checkContainer(value, depth);

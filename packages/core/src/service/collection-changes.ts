@@ -1,3 +1,5 @@
+import { Scratch } from "../wire/scratch.ts";
+import { pooledUtf8, utf8Length } from "../wire/utf8.ts";
 import { PlainDataError, StateOutsideCommandError } from "./data-errors.ts";
 import type { OpenValues } from "./open-values.ts";
 import { WORK, type WorkMeter } from "./work.ts";
@@ -6,6 +8,7 @@ import { WORK, type WorkMeter } from "./work.ts";
 export interface EntryMap {
   /** As `Entries.get`. */
   get(name: string, isBrief?: boolean): Uint8Array | undefined;
+  /** A view of a larger buffer is valid only during the call. */
   put(name: string, value: Uint8Array): void;
   delete(name: string): void;
   /** Changes with every change of the entries. Without it, nothing stays decoded between calls. */
@@ -14,7 +17,7 @@ export interface EntryMap {
 
 /** Records of the engine, such as the nodes of an index, which a command changes in decoded form. */
 export interface OpenRecords {
-  /** Passes the changed records to `setRecord`. */
+  /** Passes the changed records to `saveRecord`. */
   save(): void;
   /** Called when the command has ended. */
   close?(isSaved: boolean): void;
@@ -22,6 +25,7 @@ export interface OpenRecords {
 
 /** About 32 MB of branches. */
 const HELD_NODES_MAX = 16_384;
+const VALUE = new Scratch(2_048);
 
 /**
  * The entries of all collections of a service, by entry name. A command's writes are buffered until the
@@ -41,7 +45,7 @@ export class CollectionChanges {
   recordBytesPerUnit: number = WORK.decodedBytesPerUnit;
   readonly #saved: EntryMap;
   /** The buffered writes of the running command, null outside a command. Null marks a deletion. */
-  #changes: Map<string, Uint8Array | null> | null = null;
+  #changes: Map<string, string | null> | null = null;
   #records: OpenRecords[] = [];
   /** The revision of the saved entries to which the decoded nodes belong. */
   #revision: number | undefined;
@@ -64,7 +68,7 @@ export class CollectionChanges {
    * Runs a function that may write, and applies its writes. If the function throws, the writes are discarded.
    */
   change<Result>(run: () => Result, open: OpenValues | null): Result {
-    const changes = new Map<string, Uint8Array | null>();
+    const changes = new Map<string, string | null>();
     this.#changes = changes;
     this.open = open;
     let isSaved = false;
@@ -73,8 +77,8 @@ export class CollectionChanges {
       open?.save();
       if (open?.changedLate && [...open.changedLate].some((name) => !changes.has(name)))
         throw new StateOutsideCommandError();
-      for (const records of this.#records) records.save();
       changes.forEach(this.#apply);
+      for (const records of this.#records) records.save();
       this.#revision = this.#saved.revision;
       isSaved = true;
       return result;
@@ -87,14 +91,15 @@ export class CollectionChanges {
     }
   }
 
-  readonly #apply = (value: Uint8Array | null, name: string): void => {
+  readonly #apply = (value: string | null, name: string): void => {
     if (value === null) this.#saved.delete(name);
-    else this.#saved.put(name, value);
+    else this.#saved.put(name, VALUE.encode(value));
   };
 
   has(name: string): boolean {
     this.work.units += WORK.read;
-    return this.#find(name) !== undefined;
+    const changed = this.#changes?.get(name);
+    return changed === undefined ? this.#saved.get(name, true) !== undefined : changed !== null;
   }
 
   /** The encoded value, as a view that must not be changed, written or kept beyond the call. */
@@ -104,10 +109,10 @@ export class CollectionChanges {
     return bytes;
   }
 
-  /** Buffers a write. `bytes` must encode plain data, and is retained without copying. */
-  set(name: string, bytes: Uint8Array): void {
-    this.checkWritable().set(name, bytes);
-    this.work.units += WORK.write + bytes.length / WORK.decodedBytesPerUnit;
+  /** Buffers a write. */
+  set(name: string, text: string): void {
+    this.checkWritable().set(name, text);
+    this.work.units += WORK.write + utf8Length(text) / WORK.decodedBytesPerUnit;
   }
 
   delete(name: string): void {
@@ -127,10 +132,12 @@ export class CollectionChanges {
     this.work.units += WORK.read + bytes / this.recordBytesPerUnit;
   }
 
-  /** As {@link set}, for a record of the engine. */
-  setRecord(name: string, bytes: Uint8Array): void {
-    this.checkWritable().set(name, bytes);
+  /** Writes a record of a command that has succeeded, and returns the record's size. */
+  saveRecord(name: string, json: string | Uint8Array): number {
+    const bytes = typeof json === "string" ? VALUE.encode(json) : json;
+    this.#saved.put(name, bytes);
     this.work.units += WORK.write + bytes.length / this.recordBytesPerUnit;
+    return bytes.length;
   }
 
   /** Has records saved when the running command succeeds. */
@@ -147,13 +154,14 @@ export class CollectionChanges {
   }
 
   /** Throws outside a command. Returns the command's writes. */
-  checkWritable(): Map<string, Uint8Array | null> {
+  checkWritable(): Map<string, string | null> {
     if (this.#changes === null) throw new PlainDataError("a query does not change the state");
     return this.#changes;
   }
 
   #find(name: string): Uint8Array | undefined {
     const changed = this.#changes?.get(name);
-    return changed === undefined ? this.#saved.get(name, true) : (changed ?? undefined);
+    if (changed === undefined) return this.#saved.get(name, true);
+    return changed === null ? undefined : pooledUtf8(changed);
   }
 }

@@ -1,7 +1,8 @@
 import { invariant } from "../kernel/invariant.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
-import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed, pooledUtf8 } from "../wire/utf8.ts";
+import { Scratch } from "../wire/scratch.ts";
+import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../wire/utf8.ts";
 import { Writer } from "../wire/writer.ts";
 import { RESERVED } from "./key-value/bytes.ts";
 import { MalformedOperation, type PagedState } from "./service.ts";
@@ -11,6 +12,7 @@ type Key = string | Uint8Array;
 
 /** Default number of pages. With 100,000 entries, a page holds about 400. */
 const PAGES = 256;
+const KEY = new Scratch(512);
 
 interface CopyInProgress {
   readonly entries: Entries;
@@ -229,7 +231,7 @@ function isText(key: Key): boolean {
 }
 
 function bytesOf(key: Key): Uint8Array {
-  return typeof key === "string" ? pooledUtf8(key) : key;
+  return typeof key === "string" ? KEY.encode(key) : key;
 }
 
 function textOf(key: Key): string {

@@ -2,6 +2,7 @@ import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "../wire/value.ts";
 import { Branch, decodeRecord, encodeBranch, encodedIn, encodeRecord, type Node, Page } from "./node.ts";
 import type { NodeStore } from "./node-store.ts";
+import { BUFFER_BYTES } from "./page-bytes.ts";
 
 /** Default capacity of the cache of nodes that are also on disk: 96 MiB. */
 const HOT_BYTES_MAX = 100_663_296;
@@ -238,5 +239,6 @@ export function measure(branch: Branch, cells: readonly Node[]): void {
 }
 
 function estimatedBytes(node: Node): number {
-  return node instanceof Page ? node.length + PAGE_OVERHEAD : BRANCH_OVERHEAD;
+  if (!(node instanceof Page)) return BRANCH_OVERHEAD;
+  return PAGE_OVERHEAD + (node.bytes?.buffer.byteLength === BUFFER_BYTES ? BUFFER_BYTES : node.length);
 }

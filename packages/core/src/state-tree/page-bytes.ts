@@ -42,17 +42,14 @@ export function hasBytesAt(page: Uint8Array, start: number, bytes: Uint8Array): 
   return true;
 }
 
-/** Where {@link changed} puts a page. */
-export interface Placing {
-  /** Whether the page has its buffer to itself, and its entries may move within that buffer. */
-  readonly mayMove: boolean;
-  /** Room after a new page that is longer than the old one. */
-  readonly spareBytes: number;
-}
+/** The size of the buffer of a page that grows, so that the page is not copied again before it is divided. */
+export const BUFFER_BYTES = 4_096;
 
-const EXACT_COPY: Placing = { mayMove: false, spareBytes: 0 };
-/** A page that shrinks by more gets a smaller buffer. */
-const UNUSED_BYTES_MAX = 2_048;
+/**
+ * Where {@link changed} puts a page: into an array of its size, into one with room to grow, or if possible into
+ * the buffer that the page has to itself.
+ */
+export type Placing = "exact" | "roomy" | "in place";
 
 /** The page with this entry, or for null with none, at the place that {@link findEntry} gave. */
 export function changed(page: Uint8Array, found: number, entry: Entry | null, placing: Placing): Uint8Array {
@@ -71,14 +68,14 @@ export function changed(page: Uint8Array, found: number, entry: Entry | null, pl
 /** The page with its bytes from `rest` on moved to `end`. */
 function withRestAt(page: Uint8Array, rest: number, end: number, placing: Placing): Uint8Array {
   const length = page.length - rest + end;
-  const unused = placing.mayMove ? page.buffer.byteLength - length : -1;
-  if (unused >= 0 && unused <= UNUSED_BYTES_MAX) {
+  const unused = placing === "in place" ? page.buffer.byteLength - length : -1;
+  if (unused >= 0 && unused < BUFFER_BYTES) {
     const resized = new Uint8Array(page.buffer, 0, length);
     (end > rest ? resized : page).copyWithin(end, rest, page.length);
     return resized;
   }
   if (end === rest) return new Uint8Array(page);
-  const copy = new Uint8Array(new ArrayBuffer(end > rest ? length + placing.spareBytes : length), 0, length);
+  const copy = placing === "exact" ? new Uint8Array(length) : roomy(length);
   copy.set(page.subarray(0, Math.min(rest, end)));
   copy.set(page.subarray(rest), end);
   return copy;
@@ -86,12 +83,12 @@ function withRestAt(page: Uint8Array, rest: number, end: number, placing: Placin
 
 /** A new page with this entry, at the place that {@link findEntry} gave. */
 export function withEntry(page: Uint8Array, found: number, entry: Entry): Uint8Array {
-  return changed(page, found, entry, EXACT_COPY);
+  return changed(page, found, entry, "exact");
 }
 
 /** A copy of the page without the entry at offset `at`. */
 export function withoutEntry(page: Uint8Array, at: number): Uint8Array {
-  return changed(page, at, null, EXACT_COPY);
+  return changed(page, at, null, "exact");
 }
 
 /** Whether there is at most one entry: such a page cannot be divided. */
@@ -147,10 +144,18 @@ export function checkPage(page: Uint8Array): void {
   }
 }
 
+function roomy(length: number): Uint8Array {
+  return new Uint8Array(
+    new ArrayBuffer(length === FIRST ? length : Math.max(length, BUFFER_BYTES)),
+    0,
+    length,
+  );
+}
+
 function pageOf(runs: readonly Uint8Array[]): Uint8Array {
   let length = FIRST;
   for (const run of runs) length += run.length;
-  const page = new Uint8Array(length);
+  const page = roomy(length);
   page[0] = Leaf.TreePage;
   let at = FIRST;
   for (const run of runs) {

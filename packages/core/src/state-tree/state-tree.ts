@@ -26,10 +26,6 @@ import { type ScannedPage, scanPage } from "./scan.ts";
  */
 export const PAGE_BYTES_MAX = 4_032;
 
-/** A page that has grown gets spare room, by which it can grow further without being copied. */
-const IN_COPY: pageBytes.Placing = { mayMove: false, spareBytes: 384 };
-const IN_PLACE: pageBytes.Placing = { ...IN_COPY, mayMove: true };
-
 /** A map from bytes to bytes. */
 export interface Entries {
   /**
@@ -151,7 +147,7 @@ export class StateTree implements Entries {
     const found = pageBytes.findEntry(bytes, key);
     if (this.#overwrite(page, bytes, found, value)) return found >= 0;
     const mayMove = page.owner === this.#owner && !page.hasViews;
-    const next = pageBytes.changed(bytes, found, value && { key, value }, mayMove ? IN_PLACE : IN_COPY);
+    const next = pageBytes.changed(bytes, found, value && { key, value }, mayMove ? "in place" : "roomy");
     const growth = next.length - bytes.length;
     (this.#partBytes[partOf(key)] as number) += growth;
     const first = cell & ~(spanOf(branch.depth, page.depth) - 1);

@@ -5,7 +5,7 @@ import { DecodeError } from "./reader.ts";
 // The platform's codecs are deterministic, but the core's types have only the language.
 declare const TextEncoder: new () => {
   encode(text: string): Uint8Array;
-  encodeInto(text: string, bytes: Uint8Array): { written: number };
+  encodeInto(text: string, bytes: Uint8Array): { read: number; written: number };
 };
 declare const TextDecoder: new (
   encoding: "utf-8",
@@ -15,7 +15,7 @@ declare const TextDecoder: new (
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Up to these lengths, a loop over ASCII is faster than a call of the platform. */
-const SHORT = { encoded: 32, pooled: 96, decoded: 12 };
+const SHORT = { encoded: 32, decoded: 12 };
 /** Copying from this buffer costs less than the buffer that `encode` makes for each text. */
 const SCRATCH = new Uint8Array(12_288);
 const { charCodeAt, isWellFormed: hasNoLoneSurrogate } = String.prototype as string & {
@@ -44,31 +44,37 @@ export function encodeUtf8(text: string): Uint8Array {
   return ascii;
 }
 
-/** As {@link encodeUtf8}, into {@link pooledBytes}. */
-export function pooledUtf8(text: string): Uint8Array {
+/** Writes a well-formed text to the start of `bytes`, and returns its size; -1 if the text does not fit. */
+export function writeUtf8(text: string, bytes: Uint8Array): number {
   const { length } = text;
-  if (length <= SHORT.pooled) {
-    const ascii = pooledBytes(length);
+  if (length > bytes.length) return -1;
+  if (length <= SHORT.encoded) {
     let all = 0;
     for (let i = 0; i < length; i += 1) {
       const unit = charCodeAt.call(text, i);
-      ascii[i] = unit;
+      bytes[i] = unit;
       all |= unit;
     }
-    if (all <= 0x7f) return ascii;
+    if (all <= 0x7f) return length;
   }
-  if (3 * length > SCRATCH.length) return encodeLong(text);
-  const bytes = pooledBytes(ENCODER.encodeInto(text, SCRATCH).written);
-  invariant(bytes.length === length || isWellFormed(text), "only well-formed text is encoded");
-  bytes.set(SCRATCH.subarray(0, bytes.length));
+  const { read, written } = ENCODER.encodeInto(text, bytes);
+  invariant(written === read || isWellFormed(text), "only well-formed text is encoded");
+  return read === length ? written : -1;
+}
+
+/** As {@link encodeUtf8}, into {@link pooledBytes}. */
+export function pooledUtf8(text: string): Uint8Array {
+  const length = writeUtf8(text, SCRATCH);
+  if (length < 0) return encodeLong(text);
+  const bytes = pooledBytes(length);
+  bytes.set(SCRATCH.subarray(0, length));
   return bytes;
 }
 
 /** The size of a well-formed text in UTF-8. */
 export function utf8Length(text: string): number {
-  return 3 * text.length > SCRATCH.length
-    ? ENCODER.encode(text).length
-    : ENCODER.encodeInto(text, SCRATCH).written;
+  const length = writeUtf8(text, SCRATCH);
+  return length < 0 ? ENCODER.encode(text).length : length;
 }
 
 /** Whether the UTF-8 of a well-formed text is longer than this. */

@@ -60,8 +60,9 @@ class SavedEntries implements SavedState {
     const written: Values = new Map();
     const read = (name: string) => (written.has(name) ? written.get(name) : this.#savedValue(name));
     const write = (key: Uint8Array, value?: Uint8Array): boolean => {
-      const existed = read(decodeUtf8(key)) !== undefined;
-      written.set(decodeUtf8(key), value);
+      const name = decodeUtf8(key);
+      const existed = read(name) !== undefined;
+      written.set(name, value && new Uint8Array(value));
       return existed;
     };
     copy.moveInto?.({ get: (key) => read(decodeUtf8(key)), put: write, delete: write, entries: () => [] });

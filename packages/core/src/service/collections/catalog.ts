@@ -1,7 +1,7 @@
 import { rulesOf } from "../../kernel/rules.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { IndexChange } from "../background-work.ts";
-import { encodeJson, parseStored } from "../canonical-json.ts";
+import { jsonText, parseStored } from "../canonical-json.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { KeyIndex } from "./index/key-index.ts";
 import type { CollectionRules, LayoutRules } from "./layout-rules.ts";
@@ -93,7 +93,7 @@ export class Catalog {
   readonly #rules: LayoutRules;
   readonly #upgrade: LayoutUpgrade | undefined;
   #record: CatalogRecord = { layouts: [], dropped: [], nextIndexId: 1 };
-  readonly #saving = { save: () => this.#changes.setRecord(CATALOG_NAME, encodeJson(this.#record)) };
+  readonly #saving = { save: () => this.#changes.saveRecord(CATALOG_NAME, jsonText(this.#record)) };
   #layouts = new Map<string, Layout>();
   /** Whether the fitting has changed the record since it was last stored. */
   #isUnsaved = false;

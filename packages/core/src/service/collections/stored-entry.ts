@@ -1,4 +1,4 @@
-import { decodeUtf8, pooledUtf8 } from "../../wire/utf8.ts";
+import { decodeUtf8 } from "../../wire/utf8.ts";
 import { jsonText, parseStored } from "../canonical-json.ts";
 
 /**
@@ -55,10 +55,10 @@ export function jsonOfGeneration(bytes: Uint8Array, generation: number): Uint8Ar
   return found === generation ? bytes.subarray(bytes.indexOf(HEADER_END) + 1) : undefined;
 }
 
-/** The bytes under which an entry is stored. */
-export function encodeEntry({ generation, indexKeys, failure, json }: StoredEntry): Uint8Array {
+/** The text under which an entry is stored. */
+export function encodeEntry({ generation, indexKeys, failure, json }: StoredEntry): string {
   const keys = jsonText(indexKeys);
-  if (failure !== undefined) return pooledUtf8(`@[${generation},${keys},${jsonText(failure)}]\n${json}`);
-  if (keys !== "{}") return pooledUtf8(`@[${generation},${keys}]\n${json}`);
-  return pooledUtf8(generation === 0 ? json : `@[${generation}]\n${json}`);
+  if (failure !== undefined) return `@[${generation},${keys},${jsonText(failure)}]\n${json}`;
+  if (keys !== "{}") return `@[${generation},${keys}]\n${json}`;
+  return generation === 0 ? json : `@[${generation}]\n${json}`;
 }

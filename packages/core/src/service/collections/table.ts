@@ -76,7 +76,7 @@ export class Table {
   write(key: string, json: string, isNew: boolean, name: string): void {
     if (this.rules.schema) this.#isolated(() => checkValue(this.name, this.rules, key, json));
     const { layout } = this;
-    if (layout === undefined) this.#changes.set(name, pooledUtf8(json));
+    if (layout === undefined) this.#changes.set(name, json);
     else {
       this.#changes.checkWritable();
       this.#replace(layout, key, isNew ? undefined : this.#entry(key), this.#upToDate(layout, key, json));

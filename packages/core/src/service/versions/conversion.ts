@@ -141,7 +141,7 @@ export class PendingEntries implements EntryMap {
   }
 
   put(name: string, value: Uint8Array): void {
-    this.#write(name, value);
+    this.#write(name, new Uint8Array(value));
   }
 
   delete(name: string): void {

@@ -9,6 +9,7 @@ import { type Entries, type Replaced, StateTree, type TreeView } from "../../../
 import { type Anchor, pageLeaf } from "../../../wire/anchor.ts";
 import { MerkleTree } from "../../../wire/merkle.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
+import { Scratch } from "../../../wire/scratch.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { StateParts } from "../../execution/execution-state.ts";
 import {
@@ -18,7 +19,6 @@ import {
   findPart,
   PagedPart,
   Part,
-  partKey,
 } from "../../state/tree/tree-parts.ts";
 import type { Collecting } from "../transfer/collecting.ts";
 import type { Snapshot } from "../transfer/snapshots.ts";
@@ -46,7 +46,7 @@ const SEALED_PER_CHANGED = 2;
 /** Entries copied per slice during the migration from the flat form: a few milliseconds of work. */
 const ENTRIES_PER_SLICE = 256;
 
-const REUSED_KEY_BYTES_MAX = 256;
+const KEY = new Scratch(512);
 /**
  * The maximum size of a service's key and value below feature level 5. A larger entry fails its command, so
  * the limit decides results.
@@ -306,8 +306,6 @@ export class PartEntries implements Entries {
   readonly #tree: StateTree;
   readonly #part: Part;
   readonly #entryBytesMax: number;
-  /** One array for each length of a short key, because making an array takes longer than filling it. */
-  readonly #reusedKeys = new Array<Uint8Array | undefined>(REUSED_KEY_BYTES_MAX + 1);
 
   constructor(tree: StateTree, part: Part, entryBytesMax: number = Number.POSITIVE_INFINITY) {
     this.#tree = tree;
@@ -340,10 +338,9 @@ export class PartEntries implements Entries {
    * it keeps.
    */
   #keyOf(key: Uint8Array): Uint8Array {
-    if (key.length > REUSED_KEY_BYTES_MAX) return partKey(this.#part, key);
-    const full = this.#reusedKeys[key.length] ?? partKey(this.#part, key);
-    this.#reusedKeys[key.length] = full;
-    for (let i = 0; i < key.length; i += 1) full[1 + i] = key[i] as number;
+    const full = KEY.view(1 + key.length);
+    full[0] = this.#part;
+    full.set(key, 1);
     return full;
   }
 }

@@ -1,4 +1,4 @@
-import { decodeUtf8, pooledUtf8 } from "../../../wire/utf8.ts";
+import { decodeUtf8, utf8Length } from "../../../wire/utf8.ts";
 import { parseStored, quote } from "../../canonical-json.ts";
 
 /** An inner node of an index. Its JSON lists, for each child, the lower bound of its keys and its id. */
@@ -11,7 +11,7 @@ export class Branch {
   constructor(bounds: string[], ids: number[], length?: number) {
     this.bounds = bounds;
     this.ids = ids;
-    this.length = length ?? this.json.length;
+    this.length = length ?? utf8Length(this.json);
   }
 
   static decode(json: Uint8Array): Branch {
@@ -23,8 +23,8 @@ export class Branch {
     );
   }
 
-  get json(): Uint8Array {
-    return pooledUtf8(JSON.stringify(this.bounds.map((bound, at) => [bound, this.ids[at]])));
+  get json(): string {
+    return JSON.stringify(this.bounds.map((bound, at) => [bound, this.ids[at]]));
   }
 
   get isEmpty(): boolean {
@@ -66,6 +66,6 @@ export class Branch {
   }
 
   #sizeOf(at: number): number {
-    return pooledUtf8(`[${quote(this.bounds[at] as string)},${this.ids[at]}],`).length;
+    return utf8Length(`[${quote(this.bounds[at] as string)},${this.ids[at]}],`);
   }
 }

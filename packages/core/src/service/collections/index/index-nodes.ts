@@ -1,5 +1,5 @@
 import { present } from "../../../kernel/invariant.ts";
-import { decodeUtf8, pooledUtf8 } from "../../../wire/utf8.ts";
+import { decodeUtf8 } from "../../../wire/utf8.ts";
 import { parseStored } from "../../canonical-json.ts";
 import type { CollectionChanges, OpenRecords } from "../../collection-changes.ts";
 import { Branch } from "./branch.ts";
@@ -17,7 +17,7 @@ export interface Head {
   readonly size: number;
 }
 
-type Content = Head | Branch | Leaf;
+type Content = Head | Branch;
 
 interface Held {
   readonly id: number;
@@ -43,6 +43,8 @@ export class IndexNodes implements OpenRecords {
   readonly #prefix: string;
   readonly #held = new Map<number, Held>();
   #opened: Held[] = [];
+  /** The leaves that the running command has changed. Adding and deleting them would often rebuild `#held`. */
+  #leaves: Map<number, Leaf> | null = null;
 
   constructor(changes: CollectionChanges, prefix: string) {
     this.#changes = changes;
@@ -61,14 +63,17 @@ export class IndexNodes implements OpenRecords {
   }
 
   leaf(id: number): Leaf {
-    return (
-      (this.#held.get(id)?.content as Leaf | undefined) ?? new Leaf(this.#changes.record(this.#nameOf(id)))
-    );
+    return this.#leaves?.get(id) ?? new Leaf(this.#changes.record(this.#nameOf(id)));
   }
 
   /** The content is encoded when the command succeeds. */
-  write(id: number, content: Content): void {
-    this.#changes.checkWritable();
+  write(id: number, content: Content | Leaf): void {
+    this.#changes.include(this);
+    if (content instanceof Leaf) {
+      this.#leaves ??= new Map();
+      this.#leaves.set(id, content);
+      return;
+    }
     const node = this.#held.get(id) ?? this.#hold(id, content, 0);
     this.#open(node);
     node.content = content;
@@ -77,26 +82,30 @@ export class IndexNodes implements OpenRecords {
 
   delete(id: number): void {
     this.#changes.delete(this.#nameOf(id));
+    this.#leaves?.delete(id);
     const node = this.#held.get(id);
     if (node !== undefined) this.#drop(node);
   }
 
   save(): void {
+    this.#leaves?.forEach((leaf, id) => {
+      this.#changes.saveRecord(this.#nameOf(id), leaf.json);
+      leaf.release();
+    });
     for (const node of this.#opened) {
       if (node.state !== "changed") continue;
-      const json = encodeNode(node.content);
-      node.bytes = json.length;
-      this.#changes.setRecord(this.#nameOf(node.id), json);
+      node.bytes = this.#changes.saveRecord(this.#nameOf(node.id), encodeNode(node.content));
     }
   }
 
   close(isSaved: boolean): void {
     for (const node of this.#opened) {
       if (node.state === "deleted") continue;
-      if (isSaved && !(node.content instanceof Leaf)) node.state = "kept";
+      if (isSaved) node.state = "kept";
       else this.#drop(node);
     }
     this.#opened = [];
+    this.#leaves = null;
   }
 
   /** Drops the nodes that were not used since the last call. To be called between commands. */
@@ -145,8 +154,8 @@ export class IndexNodes implements OpenRecords {
   }
 }
 
-function encodeNode(content: Content): Uint8Array {
-  if (content instanceof Leaf || content instanceof Branch) return content.json;
+function encodeNode(content: Content): string {
+  if (content instanceof Branch) return content.json;
   const { height, next, root, size } = content;
-  return pooledUtf8(`{"height":${height},"next":${next},"root":${root},"size":${size}}`);
+  return `{"height":${height},"next":${next},"root":${root},"size":${size}}`;
 }

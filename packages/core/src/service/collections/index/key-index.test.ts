@@ -15,7 +15,7 @@ function run(forgets: boolean) {
       return saved.get(name);
     },
     ...(!forgets && { revision: 0 }),
-    put: (name, value) => saved.set(name, value),
+    put: (name, value) => saved.set(name, value.slice()),
     delete: (name) => saved.delete(name),
   });
   const index = new KeyIndex(changes, "#");

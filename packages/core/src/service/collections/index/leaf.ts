@@ -1,11 +1,17 @@
-import { pooledBytes } from "../../../wire/pooled-bytes.ts";
-import { decodeUtf8, pooledUtf8 } from "../../../wire/utf8.ts";
+import { Scratch } from "../../../wire/scratch.ts";
+import { decodeUtf8 } from "../../../wire/utf8.ts";
 import { parseStored, quote } from "../../canonical-json.ts";
 
-const [QUOTE, COMMA, BACKSLASH] = [0x22, 0x2c, 0x5c];
+const QUOTE = 0x22;
+const COMMA = 0x2c;
+const BACKSLASH = 0x5c;
 /** From this byte on, the order of UTF-8 differs from the order of UTF-16 code units. */
 const REORDERED = 0xee;
 const EMPTY_LIST = Uint8Array.of(0x5b, 0x5d);
+const ITEM = new Scratch(512);
+/** Buffers of saved leaves, which the next changed leaves take. */
+const FREE: Uint8Array[] = [];
+const [FREE_MAX, BUFFER_BYTES] = [64, 1_536];
 
 /** A leaf of an index: the JSON of a sorted list of keys, which is searched and changed without being parsed. */
 export class Leaf {
@@ -39,7 +45,7 @@ export class Leaf {
 
   /** Adds a key that the leaf lacks. */
   add(key: string): void {
-    const item = pooledUtf8(quote(key));
+    const item = ITEM.encode(quote(key));
     const at = this.#seek(key, 1, item);
     if (this.isEmpty) return this.#resize(at, 0, item.length).set(item, at);
     // The last item has its comma before it, and any other after it.
@@ -69,13 +75,18 @@ export class Leaf {
     return { first, half };
   }
 
+  /** Gives up the leaf's buffer. The leaf must not be used afterwards. */
+  release(): void {
+    if (this.#isOwn && this.#bytes.length === BUFFER_BYTES && FREE.length < FREE_MAX) FREE.push(this.#bytes);
+  }
+
   /** The offset that an item after the last would have. */
   get #end(): number {
     return this.isEmpty ? 1 : this.length;
   }
 
   /** The offset of the first item from `from` on that is not below `key`. */
-  #seek(key: string, from = 1, item: Uint8Array = pooledUtf8(quote(key))): number {
+  #seek(key: string, from = 1, item: Uint8Array = ITEM.encode(quote(key))): number {
     const bytes = this.#bytes;
     const end = this.#end;
     let at = from;
@@ -101,9 +112,9 @@ export class Leaf {
   /** Replaces `removed` bytes at `at` by room for `added` bytes. */
   #resize(at: number, removed: number, added: number): Uint8Array {
     const length = this.length - removed + added;
-    if (!this.#isOwn || length > this.#bytes.length) {
-      const copy = pooledBytes(this.#isOwn ? 2 * length : Math.max(length, this.length));
-      copy.set(this.#bytes);
+    if (!this.#isOwn || length >= this.#bytes.length) {
+      const copy = bufferFor(Math.max(length, this.length));
+      copy.set(this.json);
       this.#bytes = copy;
       this.#isOwn = true;
     }
@@ -113,6 +124,10 @@ export class Leaf {
   }
 }
 
+function bufferFor(length: number): Uint8Array {
+  return length < BUFFER_BYTES ? (FREE.pop() ?? new Uint8Array(BUFFER_BYTES)) : new Uint8Array(2 * length);
+}
+
 /** Whether a byte of JSON is ordered as its character is. */
 function isOrdered(byte: number): boolean {
   return byte !== BACKSLASH && byte < REORDERED;
@@ -120,7 +135,11 @@ function isOrdered(byte: number): boolean {
 
 /** The offset of the next item, given an offset between an item's quotes that is inside no escape. */
 function nextItem(bytes: Uint8Array, inside: number): number {
-  let at = inside;
-  while (at < bytes.length && bytes[at] !== QUOTE) at += bytes[at] === BACKSLASH ? 2 : 1;
-  return at + 2;
+  const { length } = bytes;
+  for (let at = inside; at < length; at += 1) {
+    const byte = bytes[at] as number;
+    if (byte === QUOTE) return at + 2;
+    if (byte === BACKSLASH) at += 1;
+  }
+  return length;
 }
