@@ -17,7 +17,10 @@ export function freezeBuiltIns(builtIns: Iterable<object>, isRealm = false): voi
         shadowableAccessor(object, "constructor", () => type),
       );
     }
-    freeze(object);
+    // Freezing this prototype slows `list[list.length] = item` in the realm. Redefining its members would slow `map`,
+    // `slice` and spreads tenfold in the whole process.
+    if (isRealm && object === Array.prototype) Object.freeze(object);
+    else freeze(object);
     restoreFastAccess(object);
   }
 }

@@ -1,0 +1,9 @@
+import { execFileSync } from "node:child_process";
+import { expect, test } from "vitest";
+
+test("a realm ends none of V8's fast paths for the process", () => {
+  const built = new URL("../../../dist/service/realm/realm.js", import.meta.url);
+  const code = `const { Realm } = await import("${built}"); console.log("loaded"); new Realm(true); new Realm(false);`;
+  const options = ["--trace-protector-invalidation", "--input-type=module", "-e", code];
+  expect(String(execFileSync(process.execPath, options))).toBe("loaded\n");
+});
