@@ -235,7 +235,7 @@ const FIRST_LEVEL = {
    * and the parameter `retention`. An identity above its share of events, history or log is slowed.
    */
   storageAccount: 6,
-  /** The nodes of an index count as the work of searching them, not of parsing them. */
+  /** The nodes of an index count as the work of searching them, not of parsing them, and new bounds in branches are short. */
   searchedNodes: 6,
   /** A version of a service has rules of its own, which a higher level leaves as they are (`service-rules.ts`). */
   versionRules: 6,

@@ -15,6 +15,9 @@ const DEPTH_MAX = 64;
 /** Up to this length, a loop finds faster than `JSON.stringify` that a text needs no escapes. */
 const SHORT_TEXT = 128;
 const SHORT_LIST = 16;
+/** Most objects have the same few keys. */
+const LABELS = new Map<string, readonly [string, string]>();
+const LABELS_MAX = 1_024;
 const { charCodeAt } = String.prototype;
 
 /** Parses JSON that {@link encodeJson} has made, and that therefore needs no checks. */
@@ -156,12 +159,22 @@ function stringifyObject(value: object, depth: number, dropsUndefined: boolean):
     const member = (value as Record<string, unknown>)[key];
     if (member === undefined && dropsUndefined) continue;
     try {
-      text += `${text === "" ? "" : ","}${quote(key)}:${stringify(member, depth + 1, dropsUndefined)}`;
+      text += labelOf(key)[text === "" ? 0 : 1] + stringify(member, depth + 1, dropsUndefined);
     } catch (error) {
       throw PlainDataError.within(key, error);
     }
   }
-  return `{${text}}`;
+  return text === "" ? "{}" : `${text}}`;
+}
+
+/** What precedes a member's value if the member is the first, and if it is a later one. */
+function labelOf(key: string): readonly [string, string] {
+  const known = LABELS.get(key);
+  if (known !== undefined) return known;
+  const labels = [`{${quote(key)}:`, `,${quote(key)}:`] as const;
+  if (LABELS.size >= LABELS_MAX) LABELS.clear();
+  if (key.length <= SHORT_TEXT) LABELS.set(key, labels);
+  return labels;
 }
 
 function stringifyList(list: readonly unknown[], depth: number, dropsUndefined: boolean): string {
@@ -202,6 +215,6 @@ function keysOf(value: object): string[] {
     for (; at > 0 && key < (keys[at - 1] as string); at -= 1) keys[at] = keys[at - 1] as string;
     keys[at] = key;
   }
-  for (const key of keys) checkKey(key);
+  for (const key of keys) if (!LABELS.has(key)) checkKey(key);
   return keys;
 }

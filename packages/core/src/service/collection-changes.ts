@@ -23,7 +23,7 @@ export interface OpenRecords {
   close?(isSaved: boolean): void;
 }
 
-/** About 32 MB of branches. */
+/** About 50 MB of branches. */
 const HELD_NODES_MAX = 16_384;
 const VALUE = new Scratch(2_048);
 
@@ -42,7 +42,8 @@ export class CollectionChanges {
   open: OpenValues | null = null;
   /** The meter of the running command or query. */
   work: WorkMeter = { units: 0 };
-  recordBytesPerUnit: number = WORK.decodedBytesPerUnit;
+  /** The rule `searchedNodes`. */
+  searchesNodes = false;
   readonly #saved: EntryMap;
   /** The buffered writes of the running command, null outside a command. Null marks a deletion. */
   #changes: Map<string, string | null> | null = null;
@@ -129,14 +130,14 @@ export class CollectionChanges {
 
   /** Counts the read of a record of this size. */
   countRecord(bytes: number): void {
-    this.work.units += WORK.read + bytes / this.recordBytesPerUnit;
+    this.work.units += WORK.read + bytes / this.#recordBytesPerUnit;
   }
 
   /** Writes a record of a command that has succeeded, and returns the record's size. */
   saveRecord(name: string, json: string | Uint8Array): number {
     const bytes = typeof json === "string" ? VALUE.encode(json) : json;
     this.#saved.put(name, bytes);
-    this.work.units += WORK.write + bytes.length / this.recordBytesPerUnit;
+    this.work.units += WORK.write + bytes.length / this.#recordBytesPerUnit;
     return bytes.length;
   }
 
@@ -157,6 +158,10 @@ export class CollectionChanges {
   checkWritable(): Map<string, string | null> {
     if (this.#changes === null) throw new PlainDataError("a query does not change the state");
     return this.#changes;
+  }
+
+  get #recordBytesPerUnit(): number {
+    return this.searchesNodes ? WORK.readBytesPerUnit : WORK.decodedBytesPerUnit;
   }
 
   #find(name: string): Uint8Array | undefined {

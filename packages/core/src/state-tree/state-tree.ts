@@ -213,8 +213,9 @@ export class StateTree implements Entries {
     }
   }
 
-  #pathOf(key: Uint8Array): Digest {
-    return pathOf(key, this.#nodes.hash(key));
+  #bitOf(key: Uint8Array, depth: number): number {
+    const digest = this.#nodes.hash(key);
+    return bitOf(depth < BRANCH_BITS ? pathOf(key, digest) : digest, depth);
   }
 
   /**
@@ -302,7 +303,7 @@ export class StateTree implements Entries {
     const parent = isFull ? this.#branch(depth) : branch;
     if (isFull) (branch.cells as Node[])[cell] = parent;
     const first = isFull ? 0 : cell;
-    const [zeros, ones] = pageBytes.divide(bytes, (key) => bitOf(this.#pathOf(key), depth) === 1);
+    const [zeros, ones] = pageBytes.divide(bytes, (key) => this.#bitOf(key, depth) === 1);
     this.#storeSplitting(parent, first, { depth: depth + 1, bytes: zeros, former });
     this.#storeSplitting(parent, first + spanOf(parent.depth, depth + 1), {
       depth: depth + 1,

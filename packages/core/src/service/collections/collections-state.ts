@@ -9,7 +9,6 @@ import { PagedMap } from "../paged-map.ts";
 import type { PagedState } from "../service.ts";
 import { type ServiceRules, serviceRulesOf } from "../service-rules.ts";
 import type { StateView } from "../state-view.ts";
-import { WORK } from "../work.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import { collectionHandle } from "./handles.ts";
@@ -69,9 +68,7 @@ export class CollectionsState<State> implements HeldState<State> {
 
   setFeatureLevel(featureLevel: number): void {
     this.levelRules = serviceRulesOf(featureLevel, this.rules.set);
-    this.#storage.changes.recordBytesPerUnit = this.levelRules.searchedNodes
-      ? WORK.readBytesPerUnit
-      : WORK.decodedBytesPerUnit;
+    this.#storage.changes.searchesNodes = this.levelRules.searchedNodes;
     if (this.levelRules.largeCollections) return;
     for (const { name, rules } of this.#tables.values()) {
       if (rules.indexes.size + rules.conversions.size === 0) continue;

@@ -1,30 +1,35 @@
-import { decodeUtf8, utf8Length } from "../../../wire/utf8.ts";
+import { utf8Length } from "../../../wire/utf8.ts";
 import { parseStored, quote } from "../../canonical-json.ts";
 
 /** An inner node of an index. Its JSON lists, for each child, the lower bound of its keys and its id. */
 export class Branch {
   readonly bounds: string[];
   readonly ids: number[];
-  /** The size of the JSON. */
-  length: number;
+  #json: string | undefined;
 
-  constructor(bounds: string[], ids: number[], length?: number) {
+  constructor(bounds: string[], ids: number[], json?: string) {
     this.bounds = bounds;
     this.ids = ids;
-    this.length = length ?? utf8Length(this.json);
+    this.#json = json;
   }
 
-  static decode(json: Uint8Array): Branch {
-    const children = parseStored(decodeUtf8(json)) as [string, number][];
+  static decode(json: string): Branch {
+    const children = parseStored(json) as [string, number][];
     return new Branch(
       children.map((child) => child[0]),
       children.map((child) => child[1]),
-      json.length,
+      json,
     );
   }
 
   get json(): string {
-    return JSON.stringify(this.bounds.map((bound, at) => [bound, this.ids[at]]));
+    this.#json ??= JSON.stringify(this.bounds.map((bound, at) => [bound, this.ids[at]]));
+    return this.#json;
+  }
+
+  /** The size of the JSON. */
+  get length(): number {
+    return utf8Length(this.json);
   }
 
   get isEmpty(): boolean {
@@ -44,14 +49,20 @@ export class Branch {
     return low;
   }
 
+  /** Adds a child after the first. */
   insert(at: number, bound: string, id: number): void {
+    // The end of the previous child shows the place in the JSON, unless a key has the same characters.
+    const [json, mark] = [this.json, `",${this.ids[at - 1]}]`];
+    const end = json.indexOf(mark) + mark.length;
+    this.#json = json.includes(mark, end)
+      ? undefined
+      : `${json.slice(0, end)},[${quote(bound)},${id}]${json.slice(end)}`;
     this.bounds.splice(at, 0, bound);
     this.ids.splice(at, 0, id);
-    this.length += this.#sizeOf(at);
   }
 
   remove(at: number): void {
-    this.length -= this.#sizeOf(at);
+    this.#json = undefined;
     this.bounds.splice(at, 1);
     this.ids.splice(at, 1);
   }
@@ -61,11 +72,7 @@ export class Branch {
     if (this.ids.length < childrenMin) return null;
     const middle = this.ids.length >> 1;
     const half = new Branch(this.bounds.splice(middle), this.ids.splice(middle));
-    this.length -= half.length - 1;
+    this.#json = undefined;
     return { first: half.bounds[0] as string, half };
-  }
-
-  #sizeOf(at: number): number {
-    return utf8Length(`[${quote(this.bounds[at] as string)},${this.ids[at]}],`);
   }
 }

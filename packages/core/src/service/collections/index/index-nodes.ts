@@ -125,7 +125,8 @@ export class IndexNodes implements OpenRecords {
     }
     const json = this.#changes.record(this.#nameOf(id));
     if (json === undefined) return undefined;
-    const content = id === HEAD ? (parseStored(decodeUtf8(json)) as unknown as Head) : Branch.decode(json);
+    const text = decodeUtf8(json);
+    const content = id === HEAD ? (parseStored(text) as unknown as Head) : Branch.decode(text);
     return this.#hold(id, content, json.length);
   }
 

@@ -3,6 +3,7 @@ import { Random } from "../../../kernel/random.ts";
 import { decodeJson, encodeJson } from "../../canonical-json.ts";
 import { CollectionChanges } from "../../collection-changes.ts";
 import { PagedMap } from "../../paged-map.ts";
+import { Branch } from "./branch.ts";
 import { KeyIndex } from "./key-index.ts";
 
 /** Adds and removes long keys in commands of which some fail. */
@@ -56,6 +57,7 @@ test.each([1, 2, 3])("an index lists any range as a sorted list does: seed %i", 
     Array.from({ length: random.below(3) }, () => LETTERS[random.below(LETTERS.length)]).join("") +
     "x".repeat(random.chance(0.3) ? 100 * seed : 0);
   for (let step = 0; step < 600; step += 1) {
+    changes.searchesNodes = step >= 100 * (seed - 1);
     const keys = step < 400 ? [anyKey(), anyKey()] : [...model].slice(0, 2);
     changes.change(() => {
       for (const key of keys) {
@@ -70,4 +72,10 @@ test.each([1, 2, 3])("an index lists any range as a sorted list does: seed %i", 
     expect([...index.descending(from, to)]).toEqual(expected.reverse());
   }
   expect([index.size, saved.size]).toEqual([0, 2]);
+});
+
+test.each(["a", ",7]", 'a",7]'])("a branch with the bound %s keeps its JSON right", (bound) => {
+  const branch = new Branch(["", bound], [0, 7]);
+  branch.insert(2, "z", 8);
+  expect(branch.json).toBe(new Branch(["", bound, "z"], [0, 7, 8]).json);
 });

@@ -29,11 +29,13 @@ interface LeafPath {
  * about a kilobyte. The tree's shape depends on the order of the changes, which is the same at all replicas.
  */
 export class KeyIndex {
+  readonly #changes: CollectionChanges;
   readonly #nodes: IndexNodes;
   /** Counts changes, so that an iterator can detect a change during the iteration. */
   #version = 0;
 
   constructor(changes: CollectionChanges, prefix: string) {
+    this.#changes = changes;
     this.#nodes = (changes.indexes.get(prefix) as IndexNodes | undefined) ?? new IndexNodes(changes, prefix);
     changes.indexes.set(prefix, this.#nodes);
   }
@@ -49,7 +51,7 @@ export class KeyIndex {
     let { size, root, height, next } = nodes.head();
     leaf.add(key);
     nodes.write(id, leaf);
-    let split = splitIfLarge(leaf);
+    let split = this.#splitIfLarge(leaf);
     for (let step = parent; split !== null; step = step.parent) {
       nodes.write(next, split.half);
       if (step === null) {
@@ -60,7 +62,7 @@ export class KeyIndex {
       step.branch.insert(step.at + 1, split.first, next);
       nodes.write(step.id, step.branch);
       next += 1;
-      split = splitIfLarge(step.branch);
+      split = this.#splitIfLarge(step.branch);
     }
     this.#writeHead({ height, next, root, size: size + 1 });
   }
@@ -136,6 +138,10 @@ export class KeyIndex {
     }
   }
 
+  #splitIfLarge(node: Leaf | Branch): { first: string; half: Leaf | Branch } | null {
+    return node.length > NODE_BYTES_MAX ? node.split(SPLIT_KEYS_MIN, this.#changes.searchesNodes) : null;
+  }
+
   #writeHead(head: Head): void {
     this.#version += 1;
     this.#nodes.write(HEAD, head);
@@ -154,10 +160,6 @@ export class KeyIndex {
     }
     return { id, leaf: this.#nodes.leaf(id), parent };
   }
-}
-
-function splitIfLarge(node: Leaf | Branch): { first: string; half: Leaf | Branch } | null {
-  return node.length > NODE_BYTES_MAX ? node.split(SPLIT_KEYS_MIN) : null;
 }
 
 /** Inclusive; empty for the first leaf. */

@@ -63,13 +63,15 @@ export class Leaf {
     else this.#resize(at, Math.min(next, this.length - 1) - at, 0);
   }
 
-  /** Moves the second half of the keys to a new leaf. Returns null if there are fewer than `keysMin`. */
-  split(keysMin: number): { readonly first: string; readonly half: Leaf } | null {
+  /** Moves the second half of the keys to a new leaf, whose lower bound is `first`. Returns null if there are fewer than `keysMin`. */
+  split(keysMin: number, isShort: boolean): { readonly first: string; readonly half: Leaf } | null {
     const starts: number[] = [];
     for (let at = 1; at < this.#end; at = nextItem(this.#bytes, at + 1)) starts.push(at);
     if (starts.length < keysMin) return null;
     const middle = starts[starts.length >> 1] as number;
-    const [first, half] = [this.#keyAt(middle), new Leaf(this.json)];
+    const key = this.#keyAt(middle);
+    const first = isShort ? shortestBound(this.#keyAt(starts[(starts.length >> 1) - 1] as number), key) : key;
+    const half = new Leaf(this.json);
     half.#resize(1, middle - 1, 0);
     this.#resize(middle - 1, this.length - middle, 0);
     return { first, half };
@@ -122,6 +124,15 @@ export class Leaf {
     this.length = length;
     return this.#bytes;
   }
+}
+
+/** The shortest beginning of `key` that is above `before` and divides no surrogate pair. */
+function shortestBound(before: string, key: string): string {
+  let at = 0;
+  while (key.charCodeAt(at) === before.charCodeAt(at)) at += 1;
+  const bound = key.slice(0, at + ((key.codePointAt(at) as number) > 0xffff ? 2 : 1));
+  // V8 compares a slice slowly, and keeps the whole key for it.
+  return parseStored(quote(bound)) as string;
 }
 
 function bufferFor(length: number): Uint8Array {
