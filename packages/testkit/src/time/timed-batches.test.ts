@@ -114,6 +114,17 @@ test("without answers one batch waits, the next do not, and later ones ask again
   expect(sites.call("now c").runs).toBe(1);
 });
 
+test("a batch that waits for readings at the end of MirBFT's turn goes to its new leader", () => {
+  const sites = new Sites("mirbft", { retryMicros: null, parameters: { checkpointPeriod: 8 } });
+  const calls = Array.from({ length: 60 }, (_, index) => {
+    sites.world.run(40_000);
+    return sites.addClient(index % 4).submit(diaryCommands("now a"));
+  });
+  sites.world.run(10 * SECOND);
+  expect(calls.filter(({ results }) => results === null)).toHaveLength(0);
+  expect(sites.world.reports).toEqual([]);
+});
+
 test("a restarted replica replays the times of references, and a new O-primary gives them too", () => {
   const sites = new Sites("destiny");
   sites.call("now a");

@@ -4,6 +4,7 @@ const TIME = "docs/adr/agreed-time.md";
 const READS = "docs/adr/certified-reads.md";
 const STORE = "docs/key-value.md";
 const AGREED_TIME = "packages/core/src/replica/execution/time/agreed-time.ts";
+const BATCH_CLOCK = "packages/core/src/replica/execution/time/batch-clock.ts";
 const EVENT_SOURCE = "packages/core/src/replica/state/events/event-source.ts";
 const READ_LOG = "packages/client/src/events/read-log.ts";
 const STATE_READS = "docs/adr/ordered-reads.md";
@@ -25,8 +26,23 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "gives a request the last agreed time, however old, instead of beginning a round",
     source: TIME,
     file: "packages/core/src/replica/execution/request-runner.ts",
-    find: "time?.isAvailable === true ? null : NO_TIME",
+    find: "time?.isAvailable === true ? now : NO_TIME",
     replace: "time?.isAvailable === true ? time.now || null : NO_TIME",
+    oracle: "S15 agreed time",
+  },
+  "applications-batch-old-readings": {
+    title: "counts the readings of any batch: a proposer dates a call back",
+    source: TIME,
+    file: BATCH_CLOCK,
+    find: "named.subject === subject && ",
+    test: ["packages/testkit/src/time/batch-time.test.ts", "a late call cannot join"],
+  },
+  "applications-batch-one-host": {
+    title: "counts several readings of one replica for a batch: a proposer chooses the time",
+    source: TIME,
+    file: BATCH_CLOCK,
+    find: "byHost.set(request.client,",
+    replace: "byHost.set(request.digest,",
     oracle: "S15 agreed time",
   },
   "applications-time-back": {

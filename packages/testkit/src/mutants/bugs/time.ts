@@ -110,7 +110,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "lets the elapsed time wait for clocks that were set back while the replicas were down",
     source: SOURCE,
     file: "packages/core/src/replica/execution/time/elapsed-time.ts",
-    find: "this.isSetBack(clock - offset) ? clock - this.#now : offset;",
+    find: "this.isSetBack(clock - offset, this.atRoundStart) ? clock - this.#now : offset;",
     replace: "offset;",
     test: [LEASES, "the pending leases of a cluster of level 3"],
   },
