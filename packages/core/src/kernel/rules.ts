@@ -223,6 +223,11 @@ const FIRST_LEVEL = {
   earlyTurns: 6,
   /** From the first change of an import to its last, the store refuses all other operations. */
   closedImports: 6,
+  /**
+   * A deletion in steps takes short values from the index and fills the leaves of the history's index. In a
+   * small state its rounds run more steps, and cause no checkpoints.
+   */
+  bulkDeletions: 6,
   /** Replicas ask each other whether their results differ. Earlier versions cannot decode the question. */
   comparedResults: 6,
   /**

@@ -196,7 +196,11 @@ export class KeyValue implements Service {
  * turn before the next deletion.
  */
 function repeatLater(error: unknown, entries: Entries, invocation: Invocation): Uint8Array {
-  if (!(error instanceof DeletionPending) || error.remaining <= DELETION_LIMITS.queueFromKeys) throw error;
+  if (!(error instanceof DeletionPending)) throw error;
+  const { queueFromKeys, smallQueueFromKeys, smallStateBytes } = DELETION_LIMITS;
+  const size = rulesOf(invocation).bulkDeletions ? invocation.stateSize?.() : undefined;
+  const isSmall = size !== undefined && size.countedBytes <= smallStateBytes;
+  if (error.remaining <= (isSmall ? smallQueueFromKeys : queueFromKeys)) throw error;
   const { history } = new StoreDraft(entries, 0, invocation);
   if (history === null) throw error;
   return encodeEtcdResult({ revision: history.revision, answer: { type: "deleting" } });

@@ -22,7 +22,7 @@ import type { Anchor } from "@destiny/core/wire/anchor";
 import { decodeOutcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Simulation } from "../simulation.ts";
 import { StoreInMemory } from "../state/store-in-memory.ts";
 import { keyOf, request, Stage } from "./stage.ts";
@@ -146,7 +146,7 @@ test.each([
     for (const operation of waiting) expect(() => store.apply(operation)).toThrow(DeletionPending);
     expect(() => store.query(encodeGet(LAST))).toThrow(DeletionPending);
     expect(() => store.apply(Uint8Array.of(DELETION_STEP_TAG))).toThrow(MalformedOperation);
-    lowerLimits({ queueFromKeys: 100 });
+    lowerLimits({ smallQueueFromKeys: 100 });
     const putOff = store.apply(txn(put("new")));
     expect(countsOf(putOff)).toEqual([15, "deleting"]);
     // A gateway of 0.4.0 repeats a request only for these bytes.
@@ -204,9 +204,9 @@ function send(stage: Stage, client: string, ...bodies: Uint8Array[]): Uint8Array
 const round = (stage: Stage, clock = NOW) => resultsOf(stage.execute(...stage.readings(clock)));
 
 /** Bob has the lease 1, and Ann has just deleted all keys. By default, a round runs one step. */
-function deletingStage(roundWork = 1): Stage {
+function deletingStage(roundWork = 1, featureLevel = 5): Stage {
   lowerLimits({ roundWork });
-  const stage = new Stage({ featureLevel: 5, treeFrom: 0 }, { service: new KeyValue() });
+  const stage = new Stage({ featureLevel, treeFrom: 0 }, { service: new KeyValue() });
   send(stage, "bob", GRANT, ...writesOfKeys());
   while (stage.state.time.deferred.size > 0) round(stage);
   expect(send(stage, "ann", txn(del("k/"))).map(countsOf)).toEqual([[14, [KEYS]]]);
@@ -217,6 +217,37 @@ test("one round runs several steps, at fewer than 40 units of work for a key", (
   const stage = deletingStage(40_000);
   round(stage);
   expect(stage.state.unfinished.isPending).toBe(false);
+});
+
+test.each([
+  { level: 5, limits: {}, rounds: 2, counted: 2 },
+  { level: 6, limits: {}, rounds: 1, counted: 1 },
+  { level: 6, limits: { smallRoundWork: 1 }, rounds: 2, counted: 1 },
+  { level: 6, limits: { smallStateBytes: 1_000 }, rounds: 2, counted: 2 },
+])(
+  "at level $level with $limits, $counted of $rounds rounds bring a checkpoint nearer",
+  ({ level, limits, rounds, counted }) => {
+    lowerLimits(limits);
+    const stage = deletingStage(1, level);
+    const { executor, time, unfinished } = stage.state;
+    const [firstRound, firstStep] = [time.round, executor.steps];
+    while (unfinished.isPending) round(stage);
+    expect([time.round - firstRound, executor.steps - firstStep]).toEqual([rounds, counted]);
+  },
+);
+
+test("steps read only the values that the index lacks, and the history has all values", () => {
+  const store = new StoreInMemory();
+  const values = Array.from({ length: KEYS }, (_, i) => new Uint8Array(i % 50 === 0 ? 200 : 9).fill(i));
+  const puts = values.map((value, i) => ({ ...put(`k/${i}`), value }));
+  for (let at = 0; at < KEYS; at += 100) store.apply(txn(...puts.slice(at, at + 100)));
+  const list = txn({ type: "range", keys: prefix("k/"), revision: 13, take: 1_000, withValues: true });
+  const listed = () => JSON.stringify(decodeEtcdResult(store.query(list))).replace(/"revision":\d+/g, "");
+  const before = listed();
+  const reads = vi.spyOn(store.tree, "get");
+  expect(countsOf(store.apply(txn(del("k/"))))).toEqual([14, [KEYS]]);
+  expect(reads.mock.calls.length).toBeLessThan(KEYS / 4);
+  expect(listed()).toBe(before);
 });
 
 test("steps count as their identity's work, and a renewal behind a waiting write keeps its lease however long they take", () => {
@@ -271,7 +302,7 @@ test.each([
 });
 
 test("a replica that fetches the state in the middle of a deletion runs the remaining steps", () => {
-  lowerLimits({ roundWork: 1, stepBytes: 1 });
+  lowerLimits({ roundWork: 1, smallRoundWork: 1, stepBytes: 1 });
   const cluster = new Simulation({
     ...{ protocol: present(findProtocol("destiny"), "a protocol"), n: 3, seed: 1, retryMicros: 1_000_000 },
     service: () => new KeyValue(),

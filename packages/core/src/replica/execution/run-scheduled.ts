@@ -25,7 +25,7 @@ export interface ScheduledParts extends OperationRunnerOptions {
   readonly onScheduledFailure?: ((scheduled: ScheduledCommand, outcome: Outcome) => void) | undefined;
 }
 
-/** Runs a round's steps of the unfinished command. Returns false if there is no such command. */
+/** Runs a round's steps of the unfinished command. Returns whether they count towards a checkpoint. */
 export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boolean {
   const {
     operations,
@@ -41,11 +41,15 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
 
   const occasion = { caller, origin: caller, isScheduled: true, seq, entry, time: now, serviceTime };
   const operation = encodeOperation(OperationKind.Command, steps.command);
+  const { smallState } = steps;
+  const isSmall =
+    smallState !== undefined && (parts.quota?.size?.countedBytes ?? Infinity) <= smallState.bytesMax;
+  const { roundWork } = isSmall ? smallState : steps;
   let outcome: Outcome | null;
   do {
     unfinished.caller = null;
     outcome = operations.runOne(operation, occasion, 0);
-  } while (unfinished.isPending && work.units < steps.roundWork);
+  } while (unfinished.isPending && work.units < roundWork);
   if (outcome?.ok !== true) {
     // A service refuses none of its steps, but a program that wraps the service may.
     unfinished.caller = caller;
@@ -54,7 +58,7 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
   parts.quota?.sequences?.charge(caller);
   unfinished.isBetweenSteps = unfinished.isPending;
   parts.turns?.addDebt(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
-  return true;
+  return !(isSmall && unfinished.isPending);
 }
 
 /** Runs the scheduled commands that are due, up to the limits of a round. Returns their number. */

@@ -26,12 +26,14 @@ export class ChangeHistory {
   readonly chunks: HistoryChunks;
   readonly work: WorkMeter;
   readonly #marks: Marks;
+  readonly #rules: Rules;
   /** The changes of the running operation: those of its ended revisions, and those of its newest revision. */
   readonly #ended: PastChange[] = [];
   #pending: PastChange[] = [];
   #readsCompacted = false;
 
-  private constructor(writes: PendingWrites, marks: Marks) {
+  private constructor(writes: PendingWrites, marks: Marks, rules: Rules) {
+    this.#rules = rules;
     this.chunks = new HistoryChunks(writes, marks);
     this.work = writes.work;
     this.#marks = marks;
@@ -43,12 +45,12 @@ export class ChangeHistory {
    */
   static begin(writes: PendingWrites, storeRevision: number, rules: Rules): ChangeHistory {
     const [revision, compacted] = storeRevision === 1 ? [1, 0] : [storeRevision + 1, storeRevision + 1];
-    return new ChangeHistory(writes, firstMarks(revision, compacted, rules.keptHistory));
+    return new ChangeHistory(writes, firstMarks(revision, compacted, rules.keptHistory), rules);
   }
 
   /** Reads what `commit` has written into the header. */
   static read(writes: PendingWrites, input: Reader, rules: Rules): ChangeHistory {
-    return new ChangeHistory(writes, readMarks(input, rules.keptHistory));
+    return new ChangeHistory(writes, readMarks(input, rules.keptHistory), rules);
   }
 
   /** The etcd revision, including the changes that the running operation has made so far. */
@@ -139,7 +141,7 @@ export class ChangeHistory {
   commit(header: Writer): void {
     const [marks, workBefore] = [this.#marks, this.work.units];
     this.endRevision();
-    if (this.#ended.length > 0) this.chunks.append(this.#ended);
+    if (this.#ended.length > 0) this.chunks.append(this.#ended, this.#rules);
     marks.credit = Math.min(
       marks.credit + Math.ceil(2 * (this.work.units - workBefore)),
       TRIM_WORK.creditMax,

@@ -75,8 +75,14 @@ export const DELETION_LIMITS = {
   stepBytes: 4_194_304,
   /** A round begins no further step after this many units of work. */
   roundWork: 60_000,
+  /** The same from feature level 6, while the store with its history has at most `smallStateBytes`. */
+  smallRoundWork: 240_000,
+  /** 256 MiB. The puts between two checkpoints can change pages of this size too. */
+  smallStateBytes: 268_435_456,
   /** While more keys remain, a request of etcd's API waits in its gateway and not in the replicas. */
   queueFromKeys: 6_000,
+  /** The same where `smallRoundWork` applies. */
+  smallQueueFromKeys: 24_000,
 } as const;
 
 /** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */

@@ -77,7 +77,12 @@ function addToBoth(one: OrderedKeys, many: OrderedKeys, entries: readonly Entry[
 
 function takeFromBoth(one: OrderedKeys, many: OrderedKeys, entries: readonly Entry[]): void {
   for (const { key } of entries) one.delete(key);
-  expect(many.takeAll(entries.map(({ key }) => key))).toEqual(entries.map(({ value }) => value));
+  const taken: Uint8Array[] = [];
+  many.takeAll(
+    entries.map(({ key }) => key),
+    (_, value) => taken.push(value) > 0,
+  );
+  expect(taken).toEqual(entries.map(({ value }) => value));
 }
 
 function expectListing(

@@ -1,4 +1,4 @@
-import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
+import { compareBytes } from "../../kernel/bytes.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import {
   compareKey,
@@ -9,9 +9,9 @@ import {
   FIRST,
   findEntry,
   HEAD_BYTES,
+  startOfValue,
   valueAt,
   withEntry,
-  withoutEntry,
 } from "../../state-tree/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -23,6 +23,8 @@ import { type RecordKind, type Records, recordKey } from "./pending-writes.ts";
  * A node is split when it exceeds this size. A node of this size still fits into a page of the state tree.
  */
 const NODE_BYTES_MAX = 3900;
+/** The halves of a leaf of this size are nearly full. */
+const TWO_LEAVES_BYTES = 7400;
 /** A node with fewer entries is not split, so that each half has two, however long the keys are. */
 const SPLIT_ENTRIES_MIN = 4;
 const ID_BYTES = 6;
@@ -76,12 +78,16 @@ export class OrderedKeys {
     if (split !== null) this.#addChild(trail, split);
   }
 
-  /** Adds entries whose keys are new. Ascending neighbours share one search and one write of their leaf. */
-  addAll(entries: readonly Entry[]): void {
+  /**
+   * Adds entries whose keys are new. Ascending neighbours share one search and one write of their leaf. With
+   * `fillsLeaves`, many neighbours leave nearly full leaves behind, and otherwise half-full ones.
+   */
+  addAll(entries: readonly Entry[], fillsLeaves = false): void {
+    const bytesMax = fillsLeaves ? TWO_LEAVES_BYTES : NODE_BYTES_MAX;
     for (let next = 0; next < entries.length; ) {
       const trail = this.#descend((entries[next] as Entry).key);
       const { id, node } = trail.pop() as Visit;
-      const run = runOf(entries, next, trail, NODE_BYTES_MAX - node.length);
+      const run = runOf(entries, next, trail, bytesMax - node.length);
       const split = this.#store(id, withEntries(node, run), true);
       if (split !== null) this.#addChild(trail, split);
       // The history earns the work for its trimming here, which may have to take the entries one by one.
@@ -93,26 +99,25 @@ export class OrderedKeys {
   delete(key: Uint8Array): void {
     const trail = this.#descend(key);
     const { node, at } = trail.at(-1) as Visit;
-    if (at >= 0) this.#storeSmaller(trail, withoutEntry(node, at));
+    if (at >= 0) this.#storeSmaller(trail, without(node, at, endOf(node, at)));
   }
 
   /**
-   * Deletes keys that exist, and returns their values. Ascending neighbours share one search and one write of
-   * their leaf.
+   * Deletes keys that exist, and hands each with its value to `take`, until that returns false. Ascending
+   * neighbours share one search and one write of their leaf.
    */
-  takeAll(keys: readonly Uint8Array[]): Uint8Array[] {
-    const values: Uint8Array[] = [];
-    while (values.length < keys.length) {
-      const trail = this.#descend(keys[values.length] as Uint8Array);
+  takeAll(keys: readonly Uint8Array[], take?: (key: Uint8Array, value: Uint8Array) => boolean): void {
+    let [next, goesOn] = [0, true];
+    while (goesOn && next < keys.length) {
+      const trail = this.#descend(keys[next] as Uint8Array);
       const { node, at } = trail.at(-1) as Visit;
       invariant(at >= 0, "each key that is taken must exist");
       let end = at;
-      for (; hasKeyAt(node, end, keys[values.length]); end = endOf(node, end))
-        values.push(valueAt(node, end));
-      this.#storeSmaller(trail, joinBytes(node.subarray(0, at), node.subarray(end)));
+      for (; goesOn && hasKeyAt(node, end, keys[next]); end = endOf(node, end), next += 1)
+        goesOn = take?.(keys[next] as Uint8Array, valueAt(node, end)) ?? true;
+      this.#storeSmaller(trail, without(node, at, end));
     }
-    this.#writes.work.units += keys.length;
-    return values;
+    this.#writes.work.units += next;
   }
 
   /** The first `count` entries of an interval, or with `reverse` the last ones in descending order. */
@@ -169,10 +174,10 @@ export class OrderedKeys {
       return null;
     }
     const middle = offsets[offsets.length >> 1] as number;
-    const upper = joinBytes(EMPTY_PAGE, node.subarray(middle));
+    const upper = without(node, FIRST, middle);
     const upperId = this.#newId();
     this.#write(id, node.subarray(0, middle));
-    this.#write(upperId, isLeaf ? upper : withEmptyFirstKey(upper));
+    this.#write(upperId, isLeaf ? upper : childrenFrom(node, middle));
     return { key: firstEntry(upper).key, value: upperId };
   }
 
@@ -192,9 +197,9 @@ export class OrderedKeys {
   /** Writes the leaf at the end of a trail after a deletion, and removes the nodes that become empty. */
   #storeSmaller(trail: Visit[], leaf: Uint8Array): void {
     for (const [level, { id, node, at }] of trail.reverse().entries()) {
-      const rest = level === 0 ? leaf : withoutEntry(node, at);
+      const rest = level === 0 ? leaf : withoutChild(node, at);
       const isEmpty = rest.length === FIRST;
-      this.#write(id, isEmpty ? undefined : level > 0 && at === FIRST ? withEmptyFirstKey(rest) : rest);
+      this.#write(id, isEmpty ? undefined : rest);
       if (!isEmpty) break;
     }
     this.#shrink();
@@ -267,7 +272,7 @@ function hasKeyAt(node: Uint8Array, at: number, key: Uint8Array | undefined): bo
 function withEntries(leaf: Uint8Array, entries: readonly Entry[]): Uint8Array {
   let bytes = leaf.length;
   for (const { key, value } of entries) bytes += HEAD_BYTES + key.length + value.length;
-  const out = new Writer(bytes);
+  const out = Writer.pooled(bytes);
   let [copied, at] = [0, FIRST];
   for (const { key, value } of entries) {
     while (at < leaf.length && compareKey(leaf, at, key) < 0) at = endOf(leaf, at);
@@ -314,6 +319,21 @@ function firstEntry(node: Uint8Array): Entry {
   return present(first, "the node must have an entry");
 }
 
-function withEmptyFirstKey(node: Uint8Array): Uint8Array {
-  return withEntry(withoutEntry(node, FIRST), ~FIRST, { key: NO_BYTES, value: valueAt(node, FIRST) });
+/** A copy of a node without the entries between two offsets. It is needed only until the commit. */
+function without(node: Uint8Array, at: number, end: number): Uint8Array {
+  if (at === FIRST && end === node.length) return EMPTY_PAGE;
+  const out = Writer.pooled(node.length - (end - at));
+  return out.raw(node.subarray(0, at)).raw(node.subarray(end)).finish();
+}
+
+function withoutChild(node: Uint8Array, at: number): Uint8Array {
+  const end = endOf(node, at);
+  return at === FIRST && end < node.length ? childrenFrom(node, end) : without(node, at, end);
+}
+
+/** An inner node with the children from an offset on. Its first key is empty. */
+function childrenFrom(node: Uint8Array, at: number): Uint8Array {
+  const rest = node.subarray(startOfValue(node, at));
+  const out = Writer.pooled(FIRST + HEAD_BYTES + rest.length);
+  return out.raw(EMPTY_PAGE).u16(0).u32(ID_BYTES).raw(rest).finish();
 }

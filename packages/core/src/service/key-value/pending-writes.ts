@@ -1,4 +1,3 @@
-import { joinBytes } from "../../kernel/bytes.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { WORK, type WorkMeter } from "../work.ts";
 import { RESERVED } from "./bytes.ts";
@@ -23,7 +22,11 @@ export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
 /** The key of one of the store's own entries. */
 export function recordKey(record: RecordKind, name: ArrayLike<number> = []): Uint8Array {
-  return joinBytes(Uint8Array.of(RESERVED, record), name);
+  const key = new Uint8Array(2 + name.length);
+  key[0] = RESERVED;
+  key[1] = record;
+  for (let i = 0; i < name.length; i += 1) key[2 + i] = name[i] as number;
+  return key;
 }
 
 /** Where a structure keeps its entries. */
@@ -47,6 +50,7 @@ export class PendingWrites {
    * nodes often.
    */
   readonly #cache = new Map<string, CachedEntry>();
+  readonly #discarded: Uint8Array[] = [];
   #hasWrites = false;
 
   constructor(entries: Entries, work: WorkMeter = { units: 0 }) {
@@ -77,7 +81,14 @@ export class PendingWrites {
     this.work.units += WORK.write + (value?.length ?? 0) / WORK.readBytesPerUnit;
   }
 
+  /** Deletes a key that the operation neither writes nor reads again. This spares the entry in the cache. */
+  discard(key: Uint8Array): void {
+    this.#discarded.push(key);
+    this.work.units += WORK.write;
+  }
+
   commit(): void {
+    for (const key of this.#discarded) this.#entries.delete(key);
     for (const { key, value, isWritten } of this.#cache.values()) {
       if (!isWritten) continue;
       if (value === undefined) this.#entries.delete(key);

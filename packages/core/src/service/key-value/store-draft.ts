@@ -302,25 +302,26 @@ export class StoreDraft {
     return true;
   }
 
-  /** Deletes keys of the index until {@link isFull}. For ascending keys this costs far less than `delete`. */
+  /**
+   * Deletes keys of the index until {@link isFull}, as the operation's only access to keys. For ascending
+   * keys this costs far less than `delete`.
+   */
   deleteUntilFull(keys: readonly Uint8Array[]): void {
-    const values: Uint8Array[] = [];
-    for (const key of keys) {
-      if (this.isFull) break;
-      this.awaitDeletion();
-      const value = present(this.value(key), "a value for each key of the index");
-      this.#removedBytes += value.length;
-      values.push(value);
-    }
+    if (keys.length > 0) this.awaitDeletion();
+    const { bulkDeletions } = this.rules;
     const leased = new Map<number, Uint8Array[]>();
-    for (const [at, bytes] of this.#index.takeAll(keys.slice(0, values.length)).entries()) {
-      const [key, value, entry] = [keys[at] as Uint8Array, values[at] as Uint8Array, decodeIndexEntry(bytes)];
+    this.#index.takeAll(keys, (key, bytes) => {
+      const entry = decodeIndexEntry(bytes);
+      const copy = bulkDeletions ? entry.copy : undefined;
+      const value = copy ?? present(this.value(key), "a value for each key of the index");
       const revisions = entry.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
       if (revisions.lease !== 0 && !leased.has(revisions.lease)) leased.set(revisions.lease, []);
       leased.get(revisions.lease)?.push(key);
-      this.#writes.set(key, undefined);
+      this.#removedBytes += value.length;
+      this.#writes.discard(key);
       this.#recordChange(key, { value, revisions, etcdRevisions: entry.etcdRevisions ?? revisions }, null);
-    }
+      return !this.isFull;
+    });
     for (const [lease, attached] of leased) this.leases.detach(lease, attached);
   }
 

@@ -16,6 +16,9 @@ export function storeTraits(service: Service, rules: Rules): Partial<ServiceTrai
   const deletion: CommandSteps = {
     command: Uint8Array.of(DELETION_STEP_TAG),
     roundWork: DELETION_LIMITS.roundWork,
+    smallState: rules.bulkDeletions
+      ? { bytesMax: DELETION_LIMITS.smallStateBytes, roundWork: DELETION_LIMITS.smallRoundWork }
+      : undefined,
     unfinishedKey: DELETION_KEY,
   };
   return {

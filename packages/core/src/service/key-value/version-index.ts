@@ -1,4 +1,5 @@
 import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
+import type { Rules } from "../../kernel/rules.ts";
 import type { Entry } from "../../state-tree/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -41,8 +42,8 @@ export class VersionIndex {
     this.#added.push({ key: entryKeyOf(change.key, change), value });
   }
 
-  flush(): void {
-    this.#tree.addAll(this.#added.splice(0));
+  flush({ bulkDeletions }: Rules): void {
+    this.#tree.addAll(this.#added.splice(0), bulkDeletions);
   }
 
   delete(changes: readonly PastChange[]): void {

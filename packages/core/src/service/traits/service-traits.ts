@@ -7,6 +7,11 @@ export interface CommandSteps {
   readonly command: Uint8Array;
   /** A round begins no further step after this many units of work. */
   readonly roundWork: number;
+  /**
+   * In a state up to this size, the steps change the same pages again and again. A round then has this limit,
+   * and only the last round brings the next checkpoint nearer.
+   */
+  readonly smallState?: { readonly bytesMax: number; readonly roundWork: number } | undefined;
   /** While the service's state has this key, its entries show a half-done command and must not be proven. */
   readonly unfinishedKey: Uint8Array;
 }
