@@ -24,11 +24,11 @@ export class OperatedCluster {
   }
 
   /** Starts the replica of this folder, and waits until it is ready unless it has yet to join. */
-  async start(folder: string, program: string, { joins = false } = {}): Promise<void> {
+  async start(folder: string, program?: string, { joins = false } = {}): Promise<void> {
     const log = openSync(this.path(`${folder}.log`), "a");
     this.#replicas.set(
       folder,
-      new Command(["start", "--config", this.path(folder), "--program", program], log),
+      new Command(["start", "--config", this.path(folder), ...(program ? ["--program", program] : [])], log),
     );
     closeSync(log);
     if (joins) return;

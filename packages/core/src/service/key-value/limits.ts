@@ -77,7 +77,7 @@ export const DELETION_LIMITS = {
   roundWork: 60_000,
   /** The same from feature level 6, while the store with its history has at most `smallStateBytes`. */
   smallRoundWork: 240_000,
-  /** 256 MiB. The puts between two checkpoints can change pages of this size too. */
+  /** 256 MiB. In a larger store most keys need a read from the disk, so that a round would take too long. */
   smallStateBytes: 268_435_456,
   /** While more keys remain, a request of etcd's API waits in its gateway and not in the replicas. */
   queueFromKeys: 6_000,

@@ -58,14 +58,17 @@ export class PendingWrites {
     this.#entries = entries;
   }
 
-  /** Reads a value, including pending writes. The result is a view that is valid until `commit`. */
-  get(key: Uint8Array): Uint8Array | undefined {
+  /**
+   * Reads a value, including pending writes. The result is a view that is valid until `commit`. A view that
+   * `isBrief` must not be given to `set`.
+   */
+  get(key: Uint8Array, isBrief = false): Uint8Array | undefined {
     const isOwn = key[0] === RESERVED;
     const name = isOwn || this.#hasWrites ? nameOf(key) : null;
     const known = name === null ? undefined : this.#cache.get(name);
     this.work.units += WORK.read + key.length / WORK.scannedBytesPerUnit;
     if (known !== undefined) return known.value;
-    const value = this.#entries.get(key);
+    const value = this.#entries.get(key, isBrief);
     this.work.units += (value?.length ?? 0) / WORK.readBytesPerUnit;
     if (isOwn) this.#cache.set(name as string, { key, value, isWritten: false });
     return value;

@@ -313,7 +313,7 @@ export class StoreDraft {
     this.#index.takeAll(keys, (key, bytes) => {
       const entry = decodeIndexEntry(bytes);
       const copy = bulkDeletions ? entry.copy : undefined;
-      const value = copy ?? present(this.value(key), "a value for each key of the index");
+      const value = copy ?? present(this.#writes.get(key, true), "a value for each key of the index");
       const revisions = entry.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
       if (revisions.lease !== 0 && !leased.has(revisions.lease)) leased.set(revisions.lease, []);
       leased.get(revisions.lease)?.push(key);
