@@ -7,8 +7,8 @@ import { compareEntries, endOf, FIRST } from "./page-bytes.ts";
  */
 interface Part {
   readonly from: number;
-  to: number;
-  start: number;
+  readonly to: number;
+  readonly start: number;
   end: number;
 }
 
@@ -57,38 +57,38 @@ function partsOf(base: Uint8Array, page: Uint8Array): readonly Part[] {
   const [baseWords, pageWords] = [wordsOf(base), wordsOf(page)];
   let at = FIRST;
   for (let next = FIRST; next < page.length; ) {
-    while (at < base.length && compareEntries(base, at, page, next) < 0) at = endOf(base, at);
-    const end = endOf(page, next);
-    if (!hasAt(baseWords, at, pageWords, { start: next, end })) part.end = end;
-    else if (part.start === part.end && part.to === at) {
-      part.to = endOf(base, at);
-      part.start = end;
-      part.end = end;
-    } else {
-      part = { from: at, to: endOf(base, at), start: end, end };
-      parts.push(part);
+    const end = endOfEntries(page, next, next + equalBytes(baseWords, at, pageWords, next));
+    if (end > next) {
+      const isJoined: boolean = part.start === part.end && part.to === at;
+      part = { from: isJoined ? part.from : at, to: at + end - next, start: end, end };
+      parts[parts.length - Number(isJoined)] = part;
+      [at, next] = [part.to, end];
+    } else if (at < base.length && compareEntries(base, at, page, next) < 0) at = endOf(base, at);
+    else {
+      next = endOf(page, next);
+      part.end = next;
     }
-    next = end;
   }
   return parts;
+}
+
+/** The end of the entries from `start` on that lie wholly before `limit`. */
+function endOfEntries(page: Uint8Array, start: number, limit: number): number {
+  let end = start;
+  while (end < limit && endOf(page, end) <= limit) end = endOf(page, end);
+  return end;
 }
 
 function wordsOf({ buffer, byteOffset, length }: Uint8Array): DataView {
   return new DataView(buffer, byteOffset, length);
 }
 
-/**
- * Whether `base` contains, at offset `at`, the entry `[start, end)` of `page`. The comparison reads four
- * bytes at a time, which is safe because an entry's header alone is longer than that.
- */
-function hasAt(
-  base: DataView,
-  at: number,
-  page: DataView,
-  { start, end }: Pick<Part, "start" | "end">,
-): boolean {
-  const last = end - start - 4;
-  if (at + last + 4 > base.byteLength) return false;
-  for (let i = 0; i < last; i += 4) if (base.getInt32(at + i) !== page.getInt32(start + i)) return false;
-  return base.getInt32(at + last) === page.getInt32(start + last);
+/** How many bytes are equal from `at` in `base` and from `start` in `page`. */
+function equalBytes(base: DataView, at: number, page: DataView, start: number): number {
+  const most = Math.min(base.byteLength - at, page.byteLength - start);
+  let count = 0;
+  while (count + 4 <= most && base.getInt32(at + count, true) === page.getInt32(start + count, true))
+    count += 4;
+  while (count < most && base.getUint8(at + count) === page.getUint8(start + count)) count += 1;
+  return count;
 }

@@ -267,6 +267,7 @@ export class StateTree implements Entries {
 
   /** Accounts for a node that was removed from the tree. */
   #release(node: Node): void {
+    node.isUsed = false;
     if (node.owner !== this.#owner) this.#replaced.push(node.id > 0 ? node.id : node);
     else if (node instanceof Page) this.#changedBytes -= node.length;
   }
@@ -291,8 +292,9 @@ export class StateTree implements Entries {
   /** Returns a writable branch: the branch itself if no capture contains it, otherwise a copy. */
   #writableBranch(branch: Branch): Branch {
     if (branch.owner === this.#owner) return branch;
+    const cells = this.#nodes.cellsOf(branch).slice();
     this.#release(branch);
-    return new Branch(branch.depth, this.#nodes.cellsOf(branch).slice(), this.#owner);
+    return new Branch(branch.depth, cells, this.#owner);
   }
 
   /** Stores entries as one page, or splits them recursively by the next bit of their paths until they fit. */
