@@ -75,7 +75,7 @@ export class PostgresCluster {
     const port = free?.reached.mesh.port ?? 0;
     const cluster = new PostgresCluster(port);
     const serve = (id: number) => cluster.run(`pg_ctl start -D ${id} -l ${id}.log -o --port=${port + id}`);
-    await cluster.run("initdb -D 0 -U postgres -A password --pwfile password --locale C -E UTF8 --no-sync");
+    await cluster.run("initdb -D 0 -U postgres -A md5 --pwfile password --locale C -E UTF8 --no-sync");
     appendFileSync(join(cluster.folder, "0/postgresql.conf"), SETTINGS);
     await serve(0);
     for (const id of STANDBYS) {

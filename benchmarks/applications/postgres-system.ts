@@ -34,6 +34,7 @@ export async function startPostgres(
     },
     async turn(load, seconds, loneSeconds) {
       const { perSecond, times } = await pgbench(cluster, scriptOf(load, accounts), best, seconds);
+      if (perSecond === 0) throw new Error("pgbench has completed no call: give more --seconds");
       const { times: lone } = await pgbench(cluster, scriptOf(load, accounts), 1, loneSeconds);
       await cluster.awaitStandbys();
       return {
@@ -54,8 +55,8 @@ async function pgbench(cluster: PostgresCluster, script: string, connections: nu
   const output = await cluster.run(
     `pgbench --no-vacuum --protocol prepared --file load.sql --log --client ${connections} --jobs ${threads} --time ${Math.ceil(seconds)}`,
   );
-  const perSecond = Number(/^tps = ([\d.]+)/m.exec(output)?.[1]);
-  if (!(perSecond > 0)) throw new Error(`pgbench has printed no rate:\n${output}`);
+  // pgbench prints no rate if connecting has taken all of its time.
+  const perSecond = Number(/^tps = ([\d.]+)/m.exec(output)?.[1] ?? 0);
   const logs = readdirSync(cluster.folder).filter((name) => name.startsWith("pgbench_log"));
   const times = logs.flatMap((name) => {
     const text = readFileSync(join(cluster.folder, name), "utf8");
