@@ -2,7 +2,7 @@ import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "../wire/value.ts";
 import { Branch, decodeRecord, encodeBranch, encodedIn, encodeRecord, type Node, Page } from "./node.ts";
 import type { NodeStore } from "./node-store.ts";
-import { BUFFER_BYTES } from "./page-bytes.ts";
+import { BUFFER_BYTES } from "./page-buffers.ts";
 
 /** Default capacity of the cache of nodes that are also on disk: 96 MiB. */
 const HOT_BYTES_MAX = 100_663_296;

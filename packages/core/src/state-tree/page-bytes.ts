@@ -1,5 +1,7 @@
 import { Leaf } from "../wire/merkle.ts";
 import { DecodeError } from "../wire/reader.ts";
+import { Writer } from "../wire/writer.ts";
+import { BUFFER_BYTES, giveBuffer, takeBuffer } from "./page-buffers.ts";
 
 /** Size of an entry's header: the key's length (16 bits) and the value's length (32 bits), little-endian. */
 export const HEAD_BYTES = 6;
@@ -8,6 +10,9 @@ export const FIRST = 1;
 
 /** A page without entries. */
 export const EMPTY_PAGE: Uint8Array = Uint8Array.of(Leaf.TreePage);
+
+/** Pages are divided and merged here, because moving an entry within one array needs no view of that entry. */
+const WORKSPACE = new Uint8Array(4 * BUFFER_BYTES);
 
 /** A key and its value. Both are views into the page's bytes. */
 export interface Entry {
@@ -42,9 +47,6 @@ export function hasBytesAt(page: Uint8Array, start: number, bytes: Uint8Array): 
   return true;
 }
 
-/** The size of the buffer of a page that grows, so that the page is not copied again before it is divided. */
-export const BUFFER_BYTES = 4_096;
-
 /**
  * Where {@link changed} puts a page: into an array of its size, into one with room to grow, or if possible into
  * the buffer that the page has to itself.
@@ -75,9 +77,10 @@ function withRestAt(page: Uint8Array, rest: number, end: number, placing: Placin
     return resized;
   }
   if (end === rest) return new Uint8Array(page);
-  const copy = placing === "exact" ? new Uint8Array(length) : roomy(length);
+  const copy = placing === "exact" ? new Uint8Array(length) : takeBuffer(length, !isIndivisible(page));
   copy.set(page.subarray(0, Math.min(rest, end)));
   copy.set(page.subarray(rest), end);
+  if (placing === "in place") giveBuffer(page);
   return copy;
 }
 
@@ -96,32 +99,59 @@ export function isIndivisible(page: Uint8Array): boolean {
   return page.length === FIRST || endOf(page, FIRST) === page.length;
 }
 
-/** Splits a page in two. Entries whose key satisfies `second` go to the second page. */
+/** Splits a page in two, and takes its buffer. Entries whose key satisfies `second` go to the second page. */
 export function divide(
   page: Uint8Array,
   second: (key: Uint8Array) => boolean,
 ): readonly [Uint8Array, Uint8Array] {
-  const runs: [Uint8Array[], Uint8Array[]] = [[], []];
-  for (let at = FIRST; at < page.length; ) {
+  const { length } = page;
+  if (2 * length > WORKSPACE.length) return divideLarge(page, second);
+  WORKSPACE.set(page);
+  const ends: [number, number] = [FIRST, length + FIRST];
+  for (let at = FIRST; at < length; ) {
     const end = endOf(page, at);
-    runs[second(keyAt(page, at)) ? 1 : 0].push(page.subarray(at, end));
+    const half = second(keyAt(page, at)) ? 1 : 0;
+    WORKSPACE.copyWithin(ends[half], at, end);
+    ends[half] += end - at;
     at = end;
   }
-  return [pageOf(runs[0]), pageOf(runs[1])];
+  giveBuffer(page);
+  return [pageOf(WORKSPACE, 0, ends[0]), pageOf(WORKSPACE, length, ends[1])];
 }
 
-/** Merges two pages that have no key in common into a new page. */
+/** As {@link divide}, but copies each entry only once. */
+function divideLarge(page: Uint8Array, second: (key: Uint8Array) => boolean): [Uint8Array, Uint8Array] {
+  const runs: [Uint8Array[], Uint8Array[]] = [[EMPTY_PAGE], [EMPTY_PAGE]];
+  for (let at = FIRST; at < page.length; at = endOf(page, at))
+    runs[second(keyAt(page, at)) ? 1 : 0].push(page.subarray(at, endOf(page, at)));
+  const join = (parts: Uint8Array[]): Uint8Array => {
+    const out = new Writer(parts.reduce((sum, { length }) => sum + length, 0));
+    for (const part of parts) out.raw(part);
+    return out.finish();
+  };
+  return [join(runs[0]), join(runs[1])];
+}
+
+/** Merges two pages that fit together and have no key in common, and takes the buffer of the first. */
 export function unite(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const runs: Uint8Array[] = [];
-  let [i, j] = [FIRST, FIRST];
-  while (i < a.length && j < b.length) {
-    const isNext = compareKey(a, i, keyAt(b, j)) < 0;
-    const end = isNext ? endOf(a, i) : endOf(b, j);
-    runs.push(isNext ? a.subarray(i, end) : b.subarray(j, end));
-    if (isNext) i = end;
-    else j = end;
+  if (b.length === FIRST) return a;
+  if (a.length === FIRST) return pageOf(b, 0, b.length);
+  const start = a.length + b.length;
+  WORKSPACE.set(a);
+  WORKSPACE.set(b, a.length);
+  const next: [number, number] = [FIRST, a.length + FIRST];
+  let end = start + FIRST;
+  while (next[0] < a.length || next[1] < start) {
+    const isFirst =
+      next[1] === start || (next[0] < a.length && compareEntries(a, next[0], WORKSPACE, next[1]) < 0);
+    const side = isFirst ? 0 : 1;
+    const from = next[side];
+    next[side] = endOf(WORKSPACE, from);
+    WORKSPACE.copyWithin(end, from, next[side]);
+    end += next[side] - from;
   }
-  return pageOf([...runs, a.subarray(i), b.subarray(j)]);
+  giveBuffer(a);
+  return pageOf(WORKSPACE, start, end);
 }
 
 /** The entries in the order of their keys' bytes. */
@@ -144,30 +174,23 @@ export function checkPage(page: Uint8Array): void {
   }
 }
 
-function roomy(length: number): Uint8Array {
-  return new Uint8Array(
-    new ArrayBuffer(length === FIRST ? length : Math.max(length, BUFFER_BYTES)),
-    0,
-    length,
-  );
-}
-
-function pageOf(runs: readonly Uint8Array[]): Uint8Array {
-  let length = FIRST;
-  for (const run of runs) length += run.length;
-  const page = roomy(length);
+/** A page with these bytes, of which the first becomes the tag. */
+function pageOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  if (end - start === FIRST) return EMPTY_PAGE;
+  const page = takeBuffer(end - start);
+  page.set(bytes.subarray(start, end));
   page[0] = Leaf.TreePage;
-  let at = FIRST;
-  for (const run of runs) {
-    page.set(run, at);
-    at += run.length;
-  }
   return page;
 }
 
 /** Compares the key at offset `at` of page `a` with the key at offset `next` of page `b`. */
 export function compareEntries(a: Uint8Array, at: number, b: Uint8Array, next: number): number {
-  return compareKey(a, at, keyAt(b, next));
+  const common = HEAD_BYTES + Math.min(keyLength(a, at), keyLength(b, next));
+  for (let i = HEAD_BYTES; i < common; i += 1) {
+    const difference = (a[at + i] as number) - (b[next + i] as number);
+    if (difference !== 0) return difference;
+  }
+  return keyLength(a, at) - keyLength(b, next);
 }
 
 function keyAt(page: Uint8Array, at: number): Uint8Array {

@@ -88,7 +88,7 @@ export function indexKeysOf(
   key: string,
   json: string,
 ): StoredEntry["indexKeys"] {
-  const keys: Record<number, string> = {};
+  const keys = new Map<number, string>();
   if (layout.indexes.length === 0) return keys;
   const value = freeze(parseStored(json));
   for (const { name, id } of layout.indexes) {
@@ -96,7 +96,7 @@ export function indexKeysOf(
       const indexKey = functionGuard().pure(() =>
         synchronous(rules.indexes.get(name)?.(value, key), "the function"),
       );
-      if (indexKey !== undefined && indexKey !== null) keys[id] = encodeIndexKey(indexKey);
+      if (indexKey !== undefined && indexKey !== null) keys.set(id, encodeIndexKey(indexKey));
     } catch (error) {
       const subject = `the key function of the index ${name} failed for the entry ${quoted(key)} of ${layout.name}`;
       const message = `${subject}: ${causeOf(error)}`;

@@ -59,7 +59,7 @@ function staleIn(table: Table, layout: Layout, key: string, entry: StoredEntry):
     if (!index.isComplete && entry.generation < layout.generation) return isMended;
     try {
       const keys = indexKeysOf({ name: layout.name, indexes: [index] }, table.rules, key, entry.json);
-      return keys[index.id] !== entry.indexKeys[index.id];
+      return keys.get(index.id) !== entry.indexKeys.get(index.id);
     } catch (error) {
       if (indexKeyFailed.is(error)) return true;
       throw error;

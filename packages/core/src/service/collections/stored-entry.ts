@@ -1,5 +1,5 @@
 import { decodeUtf8 } from "../../wire/utf8.ts";
-import { jsonText, parseStored } from "../canonical-json.ts";
+import { jsonText, parseStored, quote } from "../canonical-json.ts";
 
 /**
  * The bytes of `@` and of a line feed. Canonical JSON does not begin with the first, and does not contain the
@@ -22,22 +22,22 @@ export interface StoredEntry {
   /** The generation of the collection in which the entry was written; 0 by default. */
   readonly generation: number;
   /** The entry's encoded key in each index that lists the entry, by the id of the index. */
-  readonly indexKeys: Readonly<Record<number, string>>;
+  readonly indexKeys: ReadonlyMap<number, string>;
   readonly failure?: Failure | undefined;
   readonly json: string;
 }
 
-const NO_KEYS: StoredEntry["indexKeys"] = Object.freeze({});
+const NO_KEYS: StoredEntry["indexKeys"] = new Map();
 
 /** Splits the stored bytes of an entry. */
 export function decodeEntry(bytes: Uint8Array): StoredEntry {
   const text = decodeUtf8(bytes);
   if (bytes[0] !== HEADER_START) return { generation: 0, indexKeys: NO_KEYS, failure: undefined, json: text };
   const end = text.indexOf("\n");
-  const header = parseStored(text.slice(1, end)) as [number, StoredEntry["indexKeys"]?, Failure?];
+  const header = parseStored(text.slice(1, end)) as [number, Record<string, string>?, Failure?];
   return {
     generation: header[0],
-    indexKeys: header[1] ?? NO_KEYS,
+    indexKeys: new Map(Object.entries(header[1] ?? {}).map(([id, key]) => [Number(id), key])),
     failure: header[2],
     json: text.slice(end + 1),
   };
@@ -57,8 +57,13 @@ export function jsonOfGeneration(bytes: Uint8Array, generation: number): Uint8Ar
 
 /** The text under which an entry is stored. */
 export function encodeEntry({ generation, indexKeys, failure, json }: StoredEntry): string {
-  const keys = jsonText(indexKeys);
+  const keys = keysText(indexKeys);
   if (failure !== undefined) return `@[${generation},${keys},${jsonText(failure)}]\n${json}`;
   if (keys !== "{}") return `@[${generation},${keys}]\n${json}`;
   return generation === 0 ? json : `@[${generation}]\n${json}`;
+}
+
+function keysText(indexKeys: StoredEntry["indexKeys"]): string {
+  const members = [...indexKeys].map(([id, key]) => `"${id}":${quote(key)}`);
+  return `{${members.length === 1 ? members[0] : members.sort().join(",")}}`;
 }

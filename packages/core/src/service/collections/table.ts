@@ -162,7 +162,7 @@ export class Table {
   #replace(layout: Layout, key: string, old: StoredEntry | undefined, next: StoredEntry | undefined): void {
     this.#storage.catalog.saveFitted();
     for (const { id } of layout.indexes) {
-      const [from, to] = [old?.indexKeys[id], next?.indexKeys[id]];
+      const [from, to] = [old?.indexKeys.get(id), next?.indexKeys.get(id)];
       if (from === to) continue;
       if (from !== undefined) this.rows(id).remove(rowOf(from, key));
       if (to !== undefined) this.rows(id).add(rowOf(to, key));

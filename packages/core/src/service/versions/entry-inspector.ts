@@ -36,9 +36,9 @@ export function entryInspector(running: Side, next: Side): EntryInspector {
       checkValue(name, rules, key, json);
       if (layout === undefined) return {};
       const keys = indexKeysOf(layout, rules, key, json);
-      const listed = layout.indexes.filter(({ id }) => id in keys).map((index) => index.name);
+      const listed = layout.indexes.filter(({ id }) => keys.has(id)).map((index) => index.name);
       const lost = (before.layoutOf(name)?.indexes ?? [])
-        .filter(({ id }) => id in entry.indexKeys)
+        .filter(({ id }) => entry.indexKeys.has(id))
         .map((index) => index.name)
         .filter((index) => rules.indexes.has(index) && !listed.includes(index));
       return { listed, lost };
