@@ -129,7 +129,7 @@ export interface Parameters {
   readonly shares?: Readonly<Record<string, number>> | undefined;
   /**
    * The maximum distance between the f + 1 clock readings that give an agreed time; 1 s if absent. The agreed
-   * time lags by at most this much.
+   * time lags by at most this much behind the signing of a call.
    */
   readonly clockTolerance?: Micros | undefined;
   /**

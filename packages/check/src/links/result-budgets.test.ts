@@ -36,7 +36,7 @@ function begin(seed: number, featureLevel = 6, oneWayMicros = 50_000) {
 }
 
 test.each([
-  [6, 1],
+  [6, 5],
   [5, 24],
 ])("at level %i, a connection's first 256 calls take %i requests", async (level, requests) => {
   const { call, finish } = begin(1, level);

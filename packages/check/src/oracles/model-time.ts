@@ -207,7 +207,8 @@ export class ModelTime {
   run(request: Request): readonly ModelRun[] {
     const run: ModelRun = { request, results: [], places: [] };
     const isFirst = this.lastDeferred(request.client) === 0;
-    if (isFirst && this.#proceed(run, this.#hasTime ? this.now : null)) return [run];
+    const hasTime = this.#hasTime && request.operations.every(([kind]) => kind !== OperationKind.Receipt);
+    if (isFirst && this.#proceed(run, hasTime ? this.now : null)) return [run];
     const earlier = this.#waiting.filter((each) => each.request.client === request.client);
     if (earlier.length === this.#options.pipeline) {
       this.#waiting = this.#waiting.filter((each) => !earlier.includes(each));
@@ -220,7 +221,7 @@ export class ModelTime {
       this.#isRoundRestarted = true;
     }
     const round = this.#isRoundNew ? this.round : this.round + 1;
-    this.#waiting.push({ ...run, round: this.#hasTime ? 0 : round, hasAsked: isFirst });
+    this.#waiting.push({ ...run, round: hasTime ? 0 : round, hasAsked: isFirst });
     this.counts["deferred requests"] += 1;
     return [];
   }

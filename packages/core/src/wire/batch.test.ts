@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { encodeBatch, hashingRequestsOnce, isWellFormedBatch, requestsOf } from "./batch.ts";
+import { SESSION_BYTES } from "./client-id.ts";
 import { toHex } from "./hex.ts";
 import { Request } from "./request.ts";
 import { type Hash, Value } from "./value.ts";
@@ -70,4 +71,11 @@ test("a long value that is no batch has the hash of its bytes", () => {
   const value = Value.of(new Uint8Array(3_000).fill(7), hash);
   expect(value.digest).toBe(digestOf(value.bytes));
   expect(isWellFormedBatch(value, hash)).toBe(false);
+});
+
+test("a batch with a budget has the digest that versions compute which cannot parse it", () => {
+  const [client, budget] = ["c".repeat(32 + SESSION_BYTES), { bytes: 1_024, follows: false }];
+  const fields = { client, budget, timestamp: 1, operations: [new Uint8Array(2_000)] };
+  const { bytes, digest } = encodeBatch([Request.create(fields, digestOf, () => new Uint8Array(64))], hash);
+  expect([digest, Value.of(bytes, hash).digest]).toEqual([digestOf(bytes), digestOf(bytes)]);
 });

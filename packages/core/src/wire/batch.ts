@@ -74,7 +74,10 @@ export function hashingRequestsOnce(hash: Hash, summarisedBytesMin: number = SUM
     const batch = isLong ? (meaning ?? parse(bytes, hash)) : null;
     if (!(batch instanceof Batch && batch.wellFormed))
       return Value.withDigest(bytes, hash(escaped(bytes, hash)));
-    const value = summarised(bytes, batch.requests, hash);
+    // Versions before feature level 6 cannot parse a budget, and must compute the same digest.
+    const value = batch.requests.some(({ budget }) => budget !== undefined)
+      ? Value.withDigest(bytes, hash(bytes))
+      : summarised(bytes, batch.requests, hash);
     value.meaning = batch;
     return value;
   };

@@ -84,14 +84,17 @@ test.each([
   ["dqpbft", 4, 0],
   ["dqpbft", 7, 1],
   ["single-pbft", 4, 1],
-])("%s with %i replicas takes %i more round trips for the time, also in a receipt", (name, n, more) => {
-  const sites = new Sites(name, { n });
-  const { trips } = sites.call("plain");
-  expect(sites.answers).toBe(0);
-  const receipt = diaryCommands("plain").map((each) => encodeOperation(OperationKind.Receipt, each));
-  for (const timed of [sites.call("now a"), sites.call("", receipt)])
-    expect(Math.abs(timed.trips - trips - more)).toBeLessThan(0.1);
-});
+])(
+  "%s with %i replicas takes %i more round trips for the time, and a round for a receipt",
+  (name, n, more) => {
+    const sites = new Sites(name, { n });
+    const { trips } = sites.call("plain");
+    expect(sites.answers).toBe(0);
+    const receipt = diaryCommands("plain").map((each) => encodeOperation(OperationKind.Receipt, each));
+    expect(Math.abs(sites.call("now a").trips - trips - more)).toBeLessThan(0.1);
+    expect(sites.call("", [...diaryCommands("now b"), ...receipt]).trips - trips - more).toBeGreaterThan(0.9);
+  },
+);
 
 test.each([0, 1])(
   "a wrong clock at replica %i costs one round, and does not slow other commands",

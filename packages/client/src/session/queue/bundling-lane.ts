@@ -8,6 +8,7 @@ import { DeadlineError, OverloadedError, SupersededError } from "../../client-er
 import type { VerifiedReply } from "../../proofs/verified-reply.ts";
 import type { Settlement } from "../session-port.ts";
 import { SHORT_BYTES_MAX } from "../submission.ts";
+import { BundleCount } from "./bundle-count.ts";
 import { BundlePacer, holdMillisOf, returningBytesOf } from "./bundle-pacer.ts";
 import { type LaneName, type OperationCall, rejectCall } from "./call.ts";
 import { type Bundle, Lane } from "./lane.ts";
@@ -46,6 +47,7 @@ interface SentTotals {
 interface Sent extends PackedCalls {
   readonly before: SentTotals;
   readonly after: SentTotals;
+  readonly at: Micros;
 }
 
 /**
@@ -61,6 +63,8 @@ export class BundlingLane extends Lane<OperationCall> {
   readonly #name: LaneName;
   readonly #policy: Readonly<QueuePolicy>;
   readonly #budgets = new ResultBudgets(this.results);
+  readonly #count = new BundleCount();
+  readonly #timing: Timing;
   readonly #pacer: BundlePacer;
   /** False while the pacer gathers further operations. */
   #isDue = false;
@@ -72,6 +76,7 @@ export class BundlingLane extends Lane<OperationCall> {
   constructor(name: LaneName, takers: Takers, policy: Readonly<QueuePolicy>, timing: Timing) {
     super(takers);
     this.#name = name;
+    this.#timing = timing;
     this.#policy = policy;
     const send = (): void => {
       this.#isDue = true;
@@ -125,7 +130,7 @@ export class BundlingLane extends Lane<OperationCall> {
     this.#sentTotals = after;
     this.#raiseBarrier(calls.at(-1)?.sequencing);
     this.#inFlight.add(calls);
-    const sent = { ...packCalls(calls), before, after };
+    const sent = { ...packCalls(calls), before, after, at: this.#timing.runningMillis() * 1000 };
     sent.submission.budget = budget;
     if (budget !== undefined) this.#budgets.onSent(budget);
     return {
@@ -152,7 +157,13 @@ export class BundlingLane extends Lane<OperationCall> {
 
   /** The calls of the next bundle. Rejects the calls before them that ask for a receipt in vain. */
   #nextCalls(bytesMax: number): readonly OperationCall[] {
-    const estimates = this.#name === "commands" && this.takers.haveBudgets ? this.results : undefined;
+    const estimates =
+      this.#name === "commands" && this.takers.haveBudgets
+        ? {
+            callsMax: this.#count.max,
+            expectedBytesOf: (call: OperationCall) => this.results.expectedBytesOf(call),
+          }
+        : undefined;
     for (;;) {
       const sendable = this.urgent.size > 0 || this.#barrier !== undefined ? this.urgent : this.waiting;
       const calls = nextBundle(sendable, this.takers.bundleBytes, bytesMax, estimates);
@@ -195,6 +206,7 @@ export class BundlingLane extends Lane<OperationCall> {
   #onReply(sent: Sent, reply: VerifiedReply, now: Micros): void {
     const { calls, positions, after } = sent;
     this.results.observe(sent, reply.outcomes);
+    this.#count.onReply(calls.length, now - sent.at);
     const large: OperationCall[] = [];
     for (const [index, call] of calls.entries()) {
       const position = positions?.[index] ?? index;

@@ -13,6 +13,7 @@ const OPERATION_OVERHEAD_BYTES = 8;
 const EXPECTED_BYTES_MAX = { each: 4_096, all: 262_144 };
 
 interface Estimates {
+  readonly callsMax: number;
   expectedBytesOf(call: OperationCall): number;
 }
 
@@ -48,7 +49,7 @@ export function nextBundle(
     const isAlone = travelsAlone(each);
     bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
     resultBytes += each.resultBytes;
-    expectedBytes += smallBytesOf(each, estimates);
+    expectedBytes += smallBytesOf(each, bundle.length, estimates);
     const full =
       bundle.length >= LIMITS.requestCommandsMax ||
       bytes > LIMITS.requestBytesMax ||
@@ -69,9 +70,10 @@ function travelsAlone({ receipt, operation, resultBytes }: OperationCall): boole
   );
 }
 
-/** The expected size of the call's result if that is small, and otherwise infinity. */
-function smallBytesOf(call: OperationCall, estimates: Estimates | undefined): number {
-  const bytes = estimates?.expectedBytesOf(call) ?? Number.POSITIVE_INFINITY;
+/** The expected size of the call's result if that is small and the bundle may grow, and otherwise infinity. */
+function smallBytesOf(call: OperationCall, position: number, estimates: Estimates | undefined): number {
+  if (estimates === undefined || position >= estimates.callsMax) return Number.POSITIVE_INFINITY;
+  const bytes = estimates.expectedBytesOf(call);
   return bytes > EXPECTED_BYTES_MAX.each ? Number.POSITIVE_INFINITY : bytes;
 }
 

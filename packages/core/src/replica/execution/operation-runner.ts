@@ -181,7 +181,6 @@ export class OperationRunner {
   #callForReceipt(operation: Uint8Array, occasion: Occasion): Outcome | null {
     const { time } = occasion;
     if (operation[0] !== OperationKind.Command && operation[0] !== OperationKind.Query) return MALFORMED;
-    this.#readers?.noteReceipt();
     if (time === null) return null;
     if (typeof time === "string") return { ok: false, code: OutcomeCode.ServiceFailed, text: time };
     const outcome = this.#call(operation, occasion);

@@ -131,7 +131,9 @@ export class RequestRunner {
     const { time, taken } = this.#options;
     const results: Uint8Array[] = [];
     const isFirst = time === undefined || time.deferred.of(request.client).length === 0;
-    const now = entry.hasTime && time?.commands.holdsTime === false ? time.now : null;
+    // A receipt dates the state that its call has seen, and a proposer can keep a batch with its readings.
+    const hasTime = entry.hasTime && !request.operations.some((each) => each[0] === OperationKind.Receipt);
+    const now = hasTime && time?.commands.holdsTime === false ? time.now : null;
     const answer = time?.isAvailable === true ? now : NO_TIME;
     const freeWork = request.bytes.length / WORK_LIMITS.freeBytesPerUnit;
     const awaited = isFirst ? this.#runOperations({ request, results, freeWork }, entry, answer) : "earlier";
@@ -140,7 +142,7 @@ export class RequestRunner {
       // time.
       return end(entry, { request, results: results.slice() });
     if (time?.deferred.hasRoom(request, results) === true) {
-      time.defer(request, results, awaited === "time", entry.hasTime);
+      time.defer(request, results, awaited === "time", hasTime);
       return taken?.(request.client, request.timestamp);
     }
     this.release(request.client, entry);

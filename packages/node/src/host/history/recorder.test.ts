@@ -70,7 +70,9 @@ test.each(CATALOGUE.map(({ name }) => name))(
     const { faults, parameters } = cluster;
     const [service, isPartitioned] = [new Ledger(), cluster.replica(1).assigns];
     const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
-    const options = { faults, parameters, clientPolicy, service, hash: digestOf };
+    // No reading is ordered here, so only the number of hosts matters.
+    const hostKeys = [..."abcd"].map((letter) => letter.repeat(32));
+    const options = { faults, parameters, hostKeys, clientPolicy, service, hash: digestOf };
     const replay = new Replay({ ...options, isPartitioned: () => isPartitioned }, new ScratchNodes());
     const records = [...log.records()];
     for (const record of records) {

@@ -137,8 +137,10 @@ function environment(): object {
   // With the guarded variables as its target, the proxy would check each read by a forbidden one.
   const forwarded = OTHER_TRAPS.map((name) => [
     name,
-    (_: object, key: unknown, value: unknown) =>
-      (Reflect[name] as AnyFunction)(variables(), key, name === "set" ? String(value) : value),
+    (_: object, key: unknown, value: unknown) => (Reflect[name] as AnyFunction)(variables(), key, value),
   ]);
-  return new Proxy({}, { ...Object.fromEntries(forwarded), get });
+  // Calls find what a loading module has set.
+  const set = (_: object, key: PropertyKey, value: unknown): boolean =>
+    Reflect.set(guarded, key, value) && Reflect.set(variables(), key, String(value));
+  return new Proxy({}, { ...Object.fromEntries(forwarded), get, set });
 }

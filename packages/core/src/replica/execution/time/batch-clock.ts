@@ -1,4 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { invariant } from "../../../kernel/invariant.ts";
 import { batchReadingOf, isBatchReading } from "../../../wire/batch-reading.ts";
 import type { Request } from "../../../wire/request.ts";
 import type { AgreementRule } from "./agreement.ts";
@@ -21,7 +22,8 @@ export function batchClockOf(
 ): { readonly clock: number; readonly readings: readonly Request[] } | null {
   const byHost = new Map<Digest, { readonly clock: number; readonly request: Request }>();
   for (const request of requests.filter(isBatchReading)) {
-    if (request.valid !== true || !rule.hostKeys.includes(request.client)) continue;
+    invariant(request.valid !== null, "a reading must be checked before it counts");
+    if (!request.valid || !rule.hostKeys.includes(request.client)) continue;
     const { clock, elapsed, ...named } = batchReadingOf(request);
     const hasStepped = Math.abs(clock - elapsed - rule.offset) > rule.toleranceMillis;
     if (named.subject === subject && named.epoch === rule.epoch && !hasStepped)

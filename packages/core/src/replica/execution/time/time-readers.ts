@@ -29,15 +29,9 @@ export class TimeReaders {
     if (this.#credits.size > KINDS_MAX) this.#credits.delete(this.#credits.keys().next().value as number);
   }
 
-  /** Notes a receipt. From then on, all operations of a bundle are searched for receipts. */
-  noteReceipt(): void {
-    this.#credits.set(-1, CREDIT_MAX);
-  }
-
   /** Whether one of the requests will probably read the time. */
   areAmong(requests: readonly Request[]): boolean {
     for (const request of requests) {
-      if (request.firstKind === OperationKind.Receipt) return true;
       if (this.#credits.size === 0 || request.mayBeControl) continue;
       if (request.operations.some((operation) => this.#reads(operation))) return true;
     }
@@ -45,7 +39,7 @@ export class TimeReaders {
   }
 
   #reads(operation: Uint8Array): boolean {
-    if (operation[0] === OperationKind.Receipt) return true;
+    if (operation[0] === OperationKind.Receipt) return false;
     const body =
       operation[0] === OperationKind.Keyed
         ? unlessMalformed(() => decodeKeyedCommand(operation).body)
