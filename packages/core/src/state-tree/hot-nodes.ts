@@ -2,7 +2,7 @@ import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "../wire/value.ts";
 import { Branch, decodeRecord, encodeBranch, encodedIn, encodeRecord, type Node, Page } from "./node.ts";
 import type { NodeStore } from "./node-store.ts";
-import { BUFFER_BYTES } from "./page-buffers.ts";
+import { BUFFER_BYTES, takeBuffer } from "./page-buffers.ts";
 
 /** Default capacity of the cache of nodes that are also on disk: 96 MiB. */
 const HOT_BYTES_MAX = 100_663_296;
@@ -29,9 +29,10 @@ export class HotNodes {
   readonly #bytesMax: number;
   #nextId: number;
   /** The cached nodes that are also on disk, and so may be evicted. */
-  readonly #evictable: Node[] = [];
+  #evictable: Node[] = [];
   #evictionCursor = 0;
   #bytes = 0;
+  #droppedCount = 0;
   #damage: DamagedStateError | null = null;
 
   constructor(hash: Hash, store: NodeStore, bytesMax: number = HOT_BYTES_MAX) {
@@ -82,8 +83,12 @@ export class HotNodes {
   bytesOf(page: Page): Uint8Array {
     page.isUsed = true;
     if (page.bytes !== null) return page.bytes;
-    const bytes = this.peek(page);
+    const stored = this.#read(page.id, true);
+    const bytes = takeBuffer(stored.length);
+    bytes.set(stored);
+    if (this.hash(bytes) !== page.digest) throw this.#damageError(page.id);
     page.bytes = bytes;
+    page.hasViews = false;
     this.#addToCache(page);
     return bytes;
   }
@@ -102,6 +107,17 @@ export class HotNodes {
     const bytes = node instanceof Page ? record : encodedIn(record);
     if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);
     return bytes;
+  }
+
+  /** Evicts a saved page that a tree has replaced. Older checkpoints read it from the store. */
+  drop(page: Page): void {
+    if (page.id === 0 || page.bytes === null) return;
+    this.#bytes -= estimatedBytes(page);
+    page.bytes = null;
+    this.#droppedCount += 1;
+    if (2 * this.#droppedCount < this.#evictable.length) return;
+    this.#evictable = this.#evictable.filter((node) => !(node instanceof Page && node.bytes === null));
+    this.#droppedCount = 0;
   }
 
   /** Hints that these nodes are needed next, so that the store can read the uncached ones in parallel. */
@@ -141,6 +157,7 @@ export class HotNodes {
 
   /** Writes a page whose digest is set to the store. The page may be evicted afterwards. */
   save(page: Page): void {
+    page.hasViews = true;
     this.#save(page, page.bytes as Uint8Array);
   }
 
@@ -204,10 +221,10 @@ export class HotNodes {
     }
   }
 
-  #read(id: number): Uint8Array {
+  #read(id: number, isBrief = false): Uint8Array {
     let bytes: Uint8Array | undefined;
     try {
-      bytes = this.#store.read(id);
+      bytes = this.#store.read(id, isBrief);
     } catch (error) {
       throw this.#damageError(id, error);
     }
@@ -240,5 +257,6 @@ export function measure(branch: Branch, cells: readonly Node[]): void {
 
 function estimatedBytes(node: Node): number {
   if (!(node instanceof Page)) return BRANCH_OVERHEAD;
-  return PAGE_OVERHEAD + (node.bytes?.buffer.byteLength === BUFFER_BYTES ? BUFFER_BYTES : node.length);
+  if (node.bytes === null) return 0;
+  return PAGE_OVERHEAD + (node.bytes.buffer.byteLength === BUFFER_BYTES ? BUFFER_BYTES : node.length);
 }

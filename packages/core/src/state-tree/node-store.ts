@@ -13,8 +13,11 @@ export interface NodeStore {
   readonly left: readonly number[];
   /** Whether the backlog of writes is so large that work that is not urgent should be postponed. */
   readonly isBehind: boolean;
-  /** Returns a copy of the node's bytes, which the caller may keep, or undefined if there is no such node. */
-  read(id: number): Uint8Array | undefined;
+  /**
+   * Returns the node's bytes, which the caller must not change, or undefined if there is no such node. With
+   * `isBrief`, they may be valid only until the next call of the store.
+   */
+  read(id: number, isBrief?: boolean): Uint8Array | undefined;
   /** Hints that these nodes will be read next. */
   prefetch?(ids: readonly number[]): void;
   /**

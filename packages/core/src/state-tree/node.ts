@@ -46,7 +46,7 @@ export class Page {
   former = 0;
   /** Whether the page was read recently, which protects it from eviction. */
   isUsed = false;
-  /** Whether a reader may still have a view of the bytes, so that no entry may move within them. */
+  /** Whether a reader or the store may still have a view of the bytes, so that no entry may move within them. */
   hasViews = false;
 
   constructor(fields: Pick<Page, "depth" | "owner" | "length" | "bytes">) {

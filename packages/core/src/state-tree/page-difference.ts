@@ -32,8 +32,8 @@ export function differenceOf(base: Uint8Array, page: Uint8Array, bytesMax: numbe
   return out.finish();
 }
 
-/** Rebuilds a page from its base and its delta. Throws `DecodeError` if the delta is truncated. */
-export function withDifference(base: Uint8Array, difference: Uint8Array): Uint8Array {
+/** Rebuilds a page from its base and its delta, in `room` if it fits. Throws `DecodeError` if the delta is truncated. */
+export function withDifference(base: Uint8Array, difference: Uint8Array, room?: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = [];
   const input = new Reader(difference);
   while (input.remaining > 0) {
@@ -41,7 +41,8 @@ export function withDifference(base: Uint8Array, difference: Uint8Array): Uint8A
     parts.push(base.subarray(from, from + input.u16()));
     parts.push(input.raw(input.u16()));
   }
-  const page = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  const size = parts.reduce((sum, { length }) => sum + length, 0);
+  const page = room !== undefined && size <= room.length ? room.subarray(0, size) : new Uint8Array(size);
   let at = 0;
   for (const part of parts) {
     page.set(part, at);

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { DecodeError } from "../wire/reader.ts";
 import { DamagedStateError, HotNodes } from "./hot-nodes.ts";
 import type { Branch } from "./node.ts";
+import { MemoryNodes } from "./node-store.ts";
 import { checkPage, entriesOf } from "./page-bytes.ts";
 import { Sealing } from "./sealing.ts";
 import { PAGE_BYTES_MAX, pagesOf, StateTree } from "./state-tree.ts";
@@ -242,4 +243,18 @@ test.each<[string, (tree: StateTree) => Uint8Array | undefined, boolean]>([
     expect(tree.get(utf8("\x02z"), true)?.buffer === view?.buffer).toBe(!lasts);
     if (lasts) expect(view).toEqual(utf8("kept"));
   }
+});
+
+test("a checkpoint stays readable while later pages take the buffers of its pages", () => {
+  fc.assert(
+    fc.property(history, history, fc.constantFrom(1, 20_000, 1e6), (first, more, bytesMax) => {
+      const nodes = new HotNodes(digestOf, new MemoryNodes(), bytesMax);
+      const [tree, older, twin] = [new StateTree(nodes), new StateTree(nodes), new Map<string, Uint8Array>()];
+      play(tree, twin, first);
+      older.adopt(seal(tree, nodes).root);
+      const saved = listOf(twin);
+      play(tree, twin, more);
+      expect([contentOf(older), contentOf(tree)]).toEqual([saved, listOf(twin)]);
+    }),
+  );
 });

@@ -146,7 +146,9 @@ export class StateTree implements Entries {
     const bytes = this.#nodes.bytesOf(page);
     const found = pageBytes.findEntry(bytes, key);
     if (this.#overwrite(page, bytes, found, value)) return found >= 0;
-    const mayMove = page.owner === this.#owner && !page.hasViews;
+    // A page that was read from the store passes its buffer on to the page that replaces it.
+    const mayMove = (page.owner === this.#owner || page.id > 0) && !page.hasViews;
+    this.#nodes.drop(page);
     const next = pageBytes.changed(bytes, found, value && { key, value }, mayMove ? "in place" : "roomy");
     const growth = next.length - bytes.length;
     (this.#partBytes[partOf(key)] as number) += growth;

@@ -12,6 +12,7 @@ const ID_BYTES = 6;
 const DIFFERENCE_BYTES_MAX = 1_784;
 /** Longest node that fits in one block. Longer nodes are always stored whole. */
 const PAGE_BYTES_MAX = 4_088;
+const BRIEF_PAGE = new Uint8Array(PAGE_BYTES_MAX);
 
 /** A node as it is stored: whole, or as a difference to a base node that is stored whole. */
 export interface StoredNode extends NewNode {
@@ -20,15 +21,20 @@ export interface StoredNode extends NewNode {
 }
 
 /**
- * Returns a copy of a node, applying its difference to its base if it has one.
+ * Returns a copy of a node, applying its difference to its base if it has one. With `isBrief`, the bytes are
+ * valid only until the next read.
  * @throws DamagedRecordError when the node or its base is damaged
  */
-export function readNode(file: NodeFile, { id, place, base }: PlacedNode): Uint8Array {
-  if (base === undefined) return file.read(place, id);
+export function readNode(file: NodeFile, { id, place, base }: PlacedNode, isBrief: boolean): Uint8Array {
+  if (base === undefined) return isBrief ? file.look(place, id) : file.read(place, id);
   // Copy the difference, because the next `look` overwrites it. `Buffer.from` uses Node's pool, which is
   // cheap.
   const bytes = Buffer.from(file.look(place, id));
-  return withDifference(file.look(base, baseIdIn(bytes)), bytes.subarray(ID_BYTES));
+  return withDifference(
+    file.look(base, baseIdIn(bytes)),
+    bytes.subarray(ID_BYTES),
+    isBrief ? BRIEF_PAGE : undefined,
+  );
 }
 
 /** Encodes a node as a difference to `former`, or to its base, if that at least halves the node's size. */
