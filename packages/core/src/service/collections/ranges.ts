@@ -15,6 +15,13 @@ const RANGE_NAMES: OptionNames<Range> = {
 };
 const INDEX_RANGE_NAMES: OptionNames<IndexRange> = { equals: true, ...RANGE_NAMES };
 
+/** An entry, with the size of its value's JSON unless the running command may have changed that value. */
+export interface SizedEntry {
+  readonly key: string;
+  readonly value: Json;
+  readonly storedBytes: number | undefined;
+}
+
 type ErrorOf = (message: string) => Error;
 
 /** Throws unless the range of a collection has known members of the right types. */
@@ -39,18 +46,22 @@ export function rangeOfRows(range: IndexRange, rules: Rules, errorOf: ErrorOf): 
       throw errorOf(`${name}: ${causeOf(error)}`);
     }
   };
-  const rows = { after, limit, reverse, from: from === undefined ? "" : encode("from") };
-  const bounded = to === undefined ? rows : { ...rows, to: encode("to") };
+  // One literal, because each spread would give the range a shape of its own, which slows its readers.
+  const rows = {
+    after,
+    limit,
+    reverse,
+    prefix: "",
+    from: from === undefined ? "" : encode("from"),
+    to: to === undefined ? to : encode("to"),
+  };
   // An `equals` that is undefined by mistake must not select all entries.
   if (equals !== undefined || "equals" in range) {
     if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
-    return { ...bounded, prefix: rowOf(encode("equals"), "") };
-  }
-  if (prefix === undefined) return bounded;
-  return {
-    ...bounded,
-    prefix: encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeIndexKey),
-  };
+    rows.prefix = rowOf(encode("equals"), "");
+  } else if (prefix !== undefined)
+    rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeIndexKey);
+  return rows as Range;
 }
 
 function rowAfter({ after }: IndexRange, rules: Rules, errorOf: ErrorOf): string | undefined {
@@ -87,7 +98,7 @@ export function* firstOf<Key>(keys: Iterable<Key>, limit: number): Generator<Key
  */
 export function pageOf(
   positions: Iterable<string>,
-  entryAt: (position: string) => [string, Json],
+  entryAt: (position: string) => SizedEntry,
   { limit = COLLECTION_LIMITS.pageEntries }: Range,
   errorOf: ErrorOf,
 ): CollectionPage<Json> {
@@ -97,10 +108,10 @@ export function pageOf(
   let [next, bytes] = ["", 0];
   for (const position of positions) {
     if (entries.length === limit) return { entries, more: true, next };
-    const entry = entryAt(position);
-    bytes += utf8Length(entry[0] + jsonText(entry[1], true));
+    const { key, value, storedBytes } = entryAt(position);
+    bytes += utf8Length(key) + (storedBytes ?? utf8Length(jsonText(value, true)));
     if (bytes > pageBytesMax && entries.length > 0) return { entries, more: true, next };
-    entries.push(entry);
+    entries.push([key, value]);
     next = position;
   }
   return { entries, more: false };

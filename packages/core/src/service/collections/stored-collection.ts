@@ -1,3 +1,4 @@
+import { present } from "../../kernel/invariant.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
 import { type Json, PlainDataError, parseStored } from "../canonical-json.ts";
 import type { CollectionIndex, CollectionPage, IndexedCollection, IndexKey, Range } from "../collection.ts";
@@ -12,7 +13,7 @@ import type { ServiceRules } from "../service-rules.ts";
 import { freeze, valueText } from "./entry-functions.ts";
 import { KeyIndex } from "./index/key-index.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
-import { checkRange, firstOf, keysIn, pageOf } from "./ranges.ts";
+import { checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";
 import { StoredIndex } from "./stored-index.ts";
 import type { Table } from "./table.ts";
@@ -51,7 +52,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     const json = decodeUtf8(bytes);
     const value = parseStored(json);
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
-      return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
+      return this.#fixed(value);
     const save = this.#saverOf(key, entryName, value, json);
     if (open.isWatched) return this.#openWatched(open, entryName, value, save);
     open.set(entryName, value, save);
@@ -103,14 +104,14 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     checkRange(range, errorOf);
     if (this.#state.levelRules.boundCursors) checkKeyCursor(range, (key) => this.has(key), errorOf);
     if (range.after) checkWithin(range, range.after, this.#state.levelRules, errorOf);
-    return pageOf(keysIn(this.#table.keys, range), (key) => [key, this.get(key) as Json], range, errorOf);
+    return pageOf(keysIn(this.#table.keys, range), this.#entryAt, range, errorOf);
   }
 
   index(name: string): CollectionIndex<Json> {
     const { name: collection, rules } = this.#table;
     if (rules.indexes.has(name))
       return new StoredIndex(name, this.#table, this.#values, {
-        collection: this,
+        entryAt: this.#entryAt,
         rules: this.#state.levelRules,
       });
     const declared =
@@ -118,6 +119,16 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
         ? "declare it with withIndexes"
         : `it has ${[...rules.indexes.keys()].join(", ")}`;
     throw new Error(`${collection} has no index ${quoted(String(name))}: ${declared}`);
+  }
+
+  readonly #entryAt = (key: string): SizedEntry => {
+    if (this.#values.open !== null) return { key, value: this.get(key) as Json, storedBytes: undefined };
+    const bytes = present(this.#table.read(key), "an entry for each key");
+    return { key, value: this.#fixed(parseStored(decodeUtf8(bytes))), storedBytes: bytes.length };
+  };
+
+  #fixed(value: Json): Json {
+    return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
   }
 
   #openWatched(open: OpenValues, entryName: string, value: Json, save: () => void): Json {

@@ -1,13 +1,13 @@
 import { present } from "../../kernel/invariant.ts";
 import type { Json } from "../canonical-json.ts";
-import type { Collection, CollectionIndex, CollectionPage, IndexRange, Range } from "../collection.ts";
+import type { CollectionIndex, CollectionPage, IndexRange, Range } from "../collection.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
 import type { ServiceRules } from "../service-rules.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
 import { checkIndexCursor, checkWithin, cursorOf } from "./page-cursor.ts";
-import { keysIn, pageOf, rangeOfRows } from "./ranges.ts";
+import { keysIn, pageOf, rangeOfRows, type SizedEntry } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
 /** An index as a service's functions get it. */
@@ -15,28 +15,25 @@ export class StoredIndex implements CollectionIndex<Json> {
   readonly #name: string;
   readonly #table: Table;
   readonly #values: CollectionChanges;
-  readonly #collection: Pick<Collection<Json>, "get">;
+  readonly #entryAt: (key: string) => SizedEntry;
   readonly #rules: ServiceRules;
 
   constructor(
     name: string,
     table: Table,
     values: CollectionChanges,
-    {
-      collection,
-      rules,
-    }: { readonly collection: Pick<Collection<Json>, "get">; readonly rules: ServiceRules },
+    { entryAt, rules }: { readonly entryAt: (key: string) => SizedEntry; readonly rules: ServiceRules },
   ) {
     this.#name = name;
     this.#table = table;
     this.#values = values;
-    this.#collection = collection;
+    this.#entryAt = entryAt;
     this.#rules = rules;
     Object.freeze(this);
   }
 
   *entries(range?: IndexRange): Generator<[string, Json]> {
-    for (const key of this.keys(range)) yield this.#entry(key);
+    for (const key of this.keys(range)) yield [key, this.#entryAt(key).value];
   }
 
   *keys(range: IndexRange = {}): Generator<string> {
@@ -55,7 +52,7 @@ export class StoredIndex implements CollectionIndex<Json> {
   page(range: IndexRange = {}): CollectionPage<Json> {
     const errorOf = (message: string): Error => this.#rangeError(message);
     const rows = this.#rangeOfRows(range);
-    const page = pageOf(this.#rowsIn(rows), (row) => this.#entry(keyInRow(row)), rows, errorOf);
+    const page = pageOf(this.#rowsIn(rows), (row) => this.#entryAt(keyInRow(row)), rows, errorOf);
     if (page.next === undefined || !this.#rules.boundCursors) return page;
     return { ...page, next: cursorOf(this.#identity(), rows, page.next) };
   }
@@ -73,10 +70,6 @@ export class StoredIndex implements CollectionIndex<Json> {
   #identity(): string {
     const id = this.#table.layout?.indexes.find(({ name }) => name === this.#name)?.id;
     return `${this.#table.name}:${id}:${this.#name}`;
-  }
-
-  #entry(key: string): [string, Json] {
-    return [key, this.#collection.get(key) as Json];
   }
 
   #rowsIn(range: Range): Iterable<string> {
