@@ -54,7 +54,9 @@ test.concurrent.for(["SIGTERM", "SIGKILL", "SIGSTOP"] as const)(
   "after %s to destiny lock, an orphan of its command that ignores SIGTERM has ended before the lock passes on",
   async (signal) => {
     const file = join(directory, `${signal}.pid`);
-    const script = `(sh -c 'trap "" TERM; echo $$ > "$0"; exec sleep 60' "$0" &); sleep 60`;
+    // The command stops its parent at once, perhaps before the parent has seen it start.
+    const early = signal === "SIGSTOP" ? "kill -STOP $PPID; " : "";
+    const script = `${early}(sh -c 'trap "" TERM; echo $$ > "$0"; exec sleep 60' "$0" &); sleep 60`;
     const flags = ["--ttl", "5", "--grace", "0.5", "--dir", directory];
     const holder = new Command(["lock", signal, ...flags, "--", "sh", "-c", script, file]);
     try {

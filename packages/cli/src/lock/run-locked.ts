@@ -46,19 +46,21 @@ export async function runLocked(
   });
   watchdog.stdin.on("error", () => undefined);
   await once(watchdog, "spawn");
+  // The watchdog leaves a lost lock to this process for the last grace period.
+  const inform = (pid = 0): void => {
+    const killAt = Number(process.hrtime.bigint() / 1_000_000n) + lock.remainingMillis;
+    if (!lock.signal.aborted) watchdog.stdin.write(`${pid} ${killAt}\n`);
+  };
+  // This process may be stopped as soon as the command runs. The watchdog then finds the command by its mark.
+  inform();
   const child = await start(lock, program, args, mark).catch((error: NodeJS.ErrnoException) => {
     watchdog.kill("SIGKILL");
     throw new Failure(`${printable(program)} cannot be run (${error.code})`);
   });
   const tree = new ProcessTree(mark);
   tree.addRoot(child.pid as number);
-  // The watchdog leaves a lost lock to this process for the last grace period.
-  const inform = (): void => {
-    const killAt = Number(process.hrtime.bigint() / 1_000_000n) + lock.remainingMillis;
-    if (!lock.signal.aborted) watchdog.stdin.write(`${child.pid} ${killAt}\n`);
-  };
-  inform();
-  const informing = setInterval(inform, ending.ttlMillis * LAST_GRACE_SHARE);
+  inform(child.pid);
+  const informing = setInterval(() => inform(), ending.ttlMillis * LAST_GRACE_SHARE);
   try {
     return await supervise(lock, child, tree, ending);
   } finally {

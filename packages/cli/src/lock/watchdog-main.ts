@@ -1,5 +1,5 @@
 // Kills the processes of a locked command if `destiny lock` cannot, because it was killed or is stopped. The first argument is
-// the tree's mark. Each line of the input has the command's process id, and the monotonic time in milliseconds at which to kill.
+// the tree's mark. Each line of the input has the command's process id or 0, and the monotonic time in milliseconds at which to kill.
 import { createInterface } from "node:readline";
 import { ProcessTree, signalAll } from "./process-tree.ts";
 
@@ -24,7 +24,7 @@ function killTree(): never {
 createInterface({ input: process.stdin })
   .on("line", (line) => {
     const [pid = 0, killAt = 0] = line.split(" ").map(Number);
-    if (timer === undefined) tree.addRoot(pid);
+    if (pid > 0) tree.addRoot(pid);
     clearTimeout(timer);
     timer = setTimeout(killTree, killAt - Number(process.hrtime.bigint() / 1_000_000n));
   })
