@@ -35,7 +35,7 @@ function open(service: Service, { featureLevel = 3, proves = true, time = NOW }:
     const seq = requests.push(operations.map(([kind = -1]) => kind));
     const results: Uint8Array[] = [];
     runner.run(
-      { operations },
+      operations,
       { caller: CALLER, origin: CALLER, isScheduled: false, seq, entry: 0, time },
       results,
     );

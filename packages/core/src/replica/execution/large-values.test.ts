@@ -39,7 +39,7 @@ function run(service: Service, ...operations: Uint8Array[]): unknown[] {
   const options = { service, hash: digestOf, explainsFailures: true, parameters: { featureLevel: 5 } };
   const occasion = { caller: KEY, origin: KEY, isScheduled: false, seq: 1, entry: 0, time: 1 };
   const results: Uint8Array[] = [];
-  new OperationRunner(options).run({ operations }, occasion, results);
+  new OperationRunner(options).run(operations, occasion, results);
   return results.map((bytes) => {
     const outcome = decodeOutcome(bytes);
     if (outcome.ok) return "ok";

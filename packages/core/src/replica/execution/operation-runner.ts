@@ -47,6 +47,11 @@ const UTF8_BYTES_MAX = 3;
 const TOO_LARGE: Outcome = { ok: false, code: OutcomeCode.ResultTooLarge };
 const MALFORMED: Outcome = { ok: false, code: OutcomeCode.Malformed };
 
+interface RunLimits {
+  readonly workMax?: number;
+  readonly budget?: ResultBudget | undefined;
+}
+
 /** What the next operation of a request waits for: the agreed time, or a turn of its identity. */
 export type Awaited = "time" | "turn";
 
@@ -88,13 +93,10 @@ export class OperationRunner {
    * also at an operation that needs a request of its own; "exceeded" is returned then.
    */
   run(
-    {
-      operations,
-      budget,
-    }: { readonly operations: readonly Uint8Array[]; readonly budget?: ResultBudget | undefined },
+    operations: readonly Uint8Array[],
     occasion: Occasion,
     results: Uint8Array[],
-    workMax: number = Number.POSITIVE_INFINITY,
+    { workMax = Number.POSITIVE_INFINITY, budget }: RunLimits = {},
   ): Awaited | "exceeded" | null {
     const { work } = this;
     work.units = 0;

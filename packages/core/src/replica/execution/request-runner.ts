@@ -289,10 +289,10 @@ export class RequestRunner {
     // A replica's gateway asks for its receipts without a session too.
     const isForOldLibrary = !hasSession(request.client) && operations[0]?.[0] !== OperationKind.Receipt;
     const awaited = this.#operations.run(
-      { operations, budget },
+      operations,
       { caller, origin, isScheduled: false, seq, entry, time, serviceTime, isForOldLibrary },
       results,
-      allowance > 0 ? allowance + freeWork : 0,
+      { workMax: allowance > 0 ? allowance + freeWork : 0, budget },
     );
     const { units } = this.#operations.work;
     if (units > freeWork) turns?.charge(caller, units - freeWork);
