@@ -7,9 +7,9 @@ const FREE_MAX = 256;
 /** The unused buffers for pages, and for pages that have grown too large and are about to be divided. */
 const FREE: readonly [ArrayBufferLike[], ArrayBufferLike[]] = [[], []];
 
-/** Room for a page, which the caller must fill. With `isBrief`, the page is about to be divided. */
-export function takeBuffer(length: number, isBrief = false): Uint8Array {
-  const size = length > BUFFER_BYTES && isBrief ? 2 : 1;
+/** Room for a page, which the caller must fill. With `isDivisible`, a page that is too large gets a reused buffer too. */
+export function takeBuffer(length: number, isDivisible = false): Uint8Array {
+  const size = length > BUFFER_BYTES && isDivisible ? 2 : 1;
   if (length > size * BUFFER_BYTES) return new Uint8Array(length);
   return new Uint8Array(FREE[size - 1]?.pop() ?? new ArrayBuffer(size * BUFFER_BYTES), 0, length);
 }

@@ -89,17 +89,12 @@ export function withEntry(page: Uint8Array, found: number, entry: Entry): Uint8A
   return changed(page, found, entry, "exact");
 }
 
-/** A copy of the page without the entry at offset `at`. */
-export function withoutEntry(page: Uint8Array, at: number): Uint8Array {
-  return changed(page, at, null, "exact");
-}
-
 /** Whether there is at most one entry: such a page cannot be divided. */
 export function isIndivisible(page: Uint8Array): boolean {
   return page.length === FIRST || endOf(page, FIRST) === page.length;
 }
 
-/** Splits a page in two, and takes its buffer. Entries whose key satisfies `second` go to the second page. */
+/** Splits a page in two, and frees its buffer. Entries whose key satisfies `second` go to the second page. */
 export function divide(
   page: Uint8Array,
   second: (key: Uint8Array) => boolean,
@@ -132,7 +127,7 @@ function divideLarge(page: Uint8Array, second: (key: Uint8Array) => boolean): [U
   return [join(runs[0]), join(runs[1])];
 }
 
-/** Merges two pages that fit together and have no key in common, and takes the buffer of the first. */
+/** Merges two pages that fit together and have no key in common, and reuses or frees the buffer of the first. */
 export function unite(a: Uint8Array, b: Uint8Array): Uint8Array {
   if (b.length === FIRST) return a;
   if (a.length === FIRST) return pageOf(b, 0, b.length);

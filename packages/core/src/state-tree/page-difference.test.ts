@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { EMPTY_PAGE, findEntry, withEntry, withoutEntry } from "./page-bytes.ts";
+import { changed as changedPage, EMPTY_PAGE, findEntry, withEntry } from "./page-bytes.ts";
 import { differenceOf, withDifference } from "./page-difference.ts";
 
 fc.configureGlobal({ seed: 1 });
@@ -12,7 +12,7 @@ function changed(page: Uint8Array, { of, bytes }: { of: number; bytes: number | 
   const at = findEntry(page, key(of));
   if (bytes !== null)
     return withEntry(page, at, { key: key(of), value: new Uint8Array(bytes).fill(bytes + of) });
-  return at < 0 ? page : withoutEntry(page, at);
+  return at < 0 ? page : changedPage(page, at, null, "exact");
 }
 
 const change = fc.record({
