@@ -13,6 +13,7 @@ import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import type { SlotReport } from "@destiny/node/live/live-report";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { factsOnDemand } from "@destiny/node/process/facts-on-demand";
+import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { afterEach, expect, test, vi } from "vitest";
 import type { GatewayReply, ReplicaBackend } from "./backend/backend.ts";
 import { ClientRelays } from "./backend/client-relays.ts";
@@ -43,6 +44,7 @@ class LocalBackend implements ReplicaBackend {
   readonly relays = new ClientRelays(CLUSTER);
   readonly streams = new EventStreams({ unexpected: () => undefined });
   /** Without a replica, every query goes to `execute`. */
+  readonly timing = REAL_TIMING;
   readonly reads = new GatewayReads({
     ...{ caller: CLUSTER.cluster, cluster: CLUSTER.cluster, deadlineMillis: 1_000, waitingMax: 1 },
     source: () => null,

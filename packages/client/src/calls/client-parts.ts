@@ -2,10 +2,10 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../cluster-description.ts";
+import type { GivenVerifiers } from "../epochs/epoch-proofs.ts";
 import type { OnEpoch } from "../epochs/on-epoch.ts";
 import type { LinkSource } from "../links/link-pool.ts";
 import type { OpenLocalLink } from "../links/local-links.ts";
-import type { ReplyVerifier } from "../proof-verifier.ts";
 import type { CallQueue } from "../session/queue/call-queue.ts";
 import type { FullOptions } from "./connect-options.ts";
 import type { Sources } from "./session-options.ts";
@@ -19,7 +19,7 @@ export interface ClientParts {
   readonly hasNewKey: boolean;
   /** The replica at which the client session begins, if one was chosen. */
   readonly first: ReplicaId | undefined;
-  readonly proofs: ReplyVerifier | null;
+  readonly proofs: GivenVerifiers | null;
   readonly pool: LinkSource;
   readonly openLocalLink?: OpenLocalLink | undefined;
   readonly onEpoch: OnEpoch | undefined;

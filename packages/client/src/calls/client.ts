@@ -1,6 +1,7 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientId } from "@destiny/core/wire/client-id";
 import { toDigest } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
@@ -112,9 +113,10 @@ export class Client {
    */
   get reader(): CertifiedReader {
     const { cluster, key, proofs, pool } = this.#parts;
+    const first = this.coordinator ?? defaultCoordinatorOf(this.#clientId, this.#cluster.faults.n);
     this.#reader ??= new CertifiedReader({
       ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool), timing: this.timing },
-      ...{ proofs: proofs ?? undefined, first: this.coordinator ?? undefined, client: this.#clientId },
+      ...{ proofs: proofs ?? undefined, first, client: this.#clientId },
     });
     if (this.#lifetime.signal.aborted) void this.#reader.close();
     return this.#reader;

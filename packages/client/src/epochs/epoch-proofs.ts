@@ -16,19 +16,24 @@ interface SharedVerifier {
  */
 const sharedVerifiers = new Map<string, SharedVerifier>();
 
+/** A verifier for the first epoch, or in a simulation a function that gives the verifier of each epoch. */
+export type GivenVerifiers = ReplyVerifier | ((epoch: number) => ReplyVerifier);
+
 /** One client's proof verifiers, one for the keys of each epoch. Each verifier is opened on first use. */
 export class EpochVerifiers {
   readonly #verifiersByEpoch = new Map<number, Promise<ReplyVerifier | null>>();
   readonly #sharedKeys: string[] = [];
+  readonly #given: ((epoch: number) => ReplyVerifier) | undefined;
   #cluster: ClusterDescription;
   #vouchers: readonly Voucher[];
   #isClosed = false;
 
-  /** `given` is an optional verifier for the epoch `first`. The caller closes that verifier. */
-  constructor(first: ClusterDescription, given?: ReplyVerifier | null) {
+  /** The caller closes the verifiers that it gives. */
+  constructor(first: ClusterDescription, given?: GivenVerifiers | null) {
     this.#cluster = first;
     this.#vouchers = vouchersOf(first);
-    if (given !== undefined && given !== null)
+    if (typeof given === "function") this.#given = given;
+    else if (given !== undefined && given !== null)
       this.#verifiersByEpoch.set(first.epoch ?? 0, Promise.resolve(given));
   }
 
@@ -87,6 +92,7 @@ export class EpochVerifiers {
   async #open(epoch: number): Promise<ReplyVerifier | null> {
     const replyScheme = this.#voucherOf(epoch)?.replyScheme;
     if (replyScheme === undefined || this.#isClosed) return null;
+    if (this.#given !== undefined) return this.#given(epoch);
     const name = `${this.#cluster.cluster}${JSON.stringify(replyScheme)}`;
     const entry = sharedVerifiers.get(name) ?? {
       opened: openProofVerifier({ ...this.#cluster, replyScheme }),

@@ -1,5 +1,7 @@
 import type { Audience } from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
+import type { Timing } from "@destiny/system/time/running-time";
+import { pause } from "@destiny/system/time/waits";
 import { clusterDescriptionToJson } from "../cluster-description.ts";
 import type { CertifiedReader } from "../reads/certified-reader.ts";
 import { type EventPage, readEventPage, readLogFacts } from "./read-log.ts";
@@ -30,7 +32,8 @@ interface CachedPage {
 type EventLogFacts = Awaited<ReturnType<typeof readLogFacts>>;
 
 const cachesByReader = new WeakMap<CertifiedReader, SharedPages>();
-const cachesByCluster = new Map<string, WeakRef<SharedPages>>();
+/** A simulation has many processes, each with a `Timing` of its own. */
+const cachesByProcess = new WeakMap<Timing, Map<string, WeakRef<SharedPages>>>();
 
 /**
  * Fetches and verifies each page once for all streams that need it, and keeps the newest pages for streams
@@ -54,7 +57,9 @@ export class SharedPages {
    * Returns the cache for all streams in this process that trust the same cluster description. Use this cache
    * only for events that every client may read, and only while the reader stays in its present epoch.
    */
-  static ofCluster({ cluster }: CertifiedReader): SharedPages {
+  static ofCluster({ cluster, timing }: CertifiedReader): SharedPages {
+    const cachesByCluster = cachesByProcess.get(timing) ?? new Map<string, WeakRef<SharedPages>>();
+    cachesByProcess.set(timing, cachesByCluster);
     const name = JSON.stringify(clusterDescriptionToJson(cluster));
     const known = cachesByCluster.get(name)?.deref();
     if (known !== undefined) return known;
@@ -99,7 +104,7 @@ export class SharedPages {
         before === undefined || isLarge(before.page)
           ? 0
           : before.askedAt + PACE_MILLIS - timing.runningMillis();
-      if (early > 0) await new Promise<void>((resolve) => new timing.Countdown(early, resolve));
+      if (early > 0) await pause(timing, early);
       const askedAt = timing.runningMillis();
       const page = await readEventPage(
         reader,

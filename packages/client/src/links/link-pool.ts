@@ -35,7 +35,7 @@ export interface LinkSource {
    * Notifies clients of each later epoch, in which replica ids may differ. If absent, the clients stay in
    * their first epoch.
    */
-  readonly epochs?: EpochFollower | undefined;
+  readonly epochs?: Pick<EpochFollower, "newerOf" | "listen" | "chain" | "trouble"> | undefined;
   /**
    * Returns one function for each machine that can be asked for handovers, the proofs that epochs have ended.
    */

@@ -1,5 +1,4 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { EpochFollower } from "../epochs/epoch-follower.ts";
 import type { Link, LinkSource } from "./link-pool.ts";
 import type { LinkEvents, LinkUser } from "./link-user.ts";
 
@@ -22,7 +21,7 @@ interface LatestEvents {
  * and replica. A link closes when its last user has closed its handle.
  */
 export class SharedLinks {
-  readonly epochs: EpochFollower | undefined;
+  readonly epochs: LinkSource["epochs"];
   readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, SharedLink & { readonly latest: LatestEvents }>();
 

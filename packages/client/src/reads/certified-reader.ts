@@ -8,12 +8,12 @@ import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { ClosedError, ReadRefusedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
+import { EpochVerifiers, type GivenVerifiers } from "../epochs/epoch-proofs.ts";
 import { findVoucher, followLineage, type Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
 import { drawClientId } from "../links/draw-session.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
-import { type ProofVerifier, type ReplyVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
+import { type ProofVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
 import { ReadLinks } from "./read-links.ts";
 import { RunningRead } from "./running-read.ts";
 
@@ -39,7 +39,7 @@ export interface CertifiedReaderOptions {
    */
   readonly links?: LinkSource | undefined;
   /** A verifier for certificates, which the caller closes. If absent, the reader opens its own verifier. */
-  readonly proofs?: ReplyVerifier | undefined;
+  readonly proofs?: GivenVerifiers | undefined;
   /** A simulation passes its own clock and timers. */
   readonly timing?: Timing;
   /** Whether `links` lead through gateways. */

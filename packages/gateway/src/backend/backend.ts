@@ -3,6 +3,7 @@ import type { Receipt } from "@destiny/client/proofs/receipt";
 import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Outcome } from "@destiny/core/wire/reply";
+import type { Timing } from "@destiny/system/time/running-time";
 import type { BearerToken } from "../http/bearer-token.ts";
 import type { GatewayTls } from "../http/gateway-tls.ts";
 import type { IdempotencyKeys } from "../idempotency/idempotency-keys.ts";
@@ -78,6 +79,8 @@ export interface GatewayBackend extends StatusBackend {
    */
   executeForReceipt(operation: Uint8Array, deadlineMillis: number): Promise<ReceiptReply>;
   readonly reads: Reads;
+  /** The clock and the timers of deadlines and pauses. */
+  readonly timing: Timing;
   /** Throws an `HttpError` while `destiny gateway` has not reached the cluster. */
   service(): ServiceFacts;
   /** Present if the result of `service` may be out of date. Never rejects. */
@@ -93,6 +96,9 @@ export interface GatewayBackend extends StatusBackend {
   /** True for `destiny gateway`, which has no replica and verifies every answer. */
   readonly isStandalone?: boolean;
 }
+
+/** The part of a backend that talks to the cluster. */
+export type DataBackend = Pick<GatewayBackend, "execute" | "reads" | "events" | "timing">;
 
 /** What a replica's gateway offers beyond the routes for data. */
 export interface ReplicaBackend extends GatewayBackend {

@@ -79,9 +79,10 @@ export function headersOf(reply: GatewayReply, { backend }: RouteContext): Execu
  * left of the request's deadline. That function throws an {@link HttpError} once no time is left.
  */
 export function sharingDeadline(context: RouteContext): () => RouteContext {
-  const deadline = performance.now() + context.deadlineMillis;
+  const { timing } = context.backend;
+  const deadline = timing.runningMillis() + context.deadlineMillis;
   return () => {
-    const deadlineMillis = Math.floor(deadline - performance.now());
+    const deadlineMillis = Math.floor(deadline - timing.runningMillis());
     if (deadlineMillis > 0) return { ...context, deadlineMillis };
     const message = "The deadline has passed, and the request has changed no key. Repeat the request.";
     throw new HttpError(504, "not-sent", message, { "Retry-After": "1" });

@@ -29,11 +29,15 @@ export function gatewayEvents(
     cluster,
     read: (options) => new EventStream(client.reader, options),
     newest: async (deadlineMillis) => {
-      const signal = AbortSignal.timeout(deadlineMillis);
+      const late = new AbortController();
+      const { signal } = late;
+      const timer = new client.reader.timing.Countdown(deadlineMillis, () => late.abort());
       try {
         return await readNewestEvent(client.reader, { signal, trusted: ownReplica?.() });
       } catch (error) {
         throw signal.aborted ? new DeadlineError("too few replicas answered in time", false) : error;
+      } finally {
+        timer.stop();
       }
     },
   };

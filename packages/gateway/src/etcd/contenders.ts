@@ -154,7 +154,7 @@ export class Contenders {
 
   /** An overload must not cost a contender its place, or an observer its stream. */
   #read<T>(read: () => Promise<T>): Promise<T> {
-    return repeated(read, () => this.#call.isOver, isBusy);
+    return repeated(this.#store.timing, read, () => this.#call.isOver, isBusy);
   }
 
   async #grant(): Promise<number> {

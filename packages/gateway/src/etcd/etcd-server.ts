@@ -18,11 +18,9 @@ import { type MemberOptions, memberList } from "./member-list.ts";
 import type { WatchRequest } from "./messages.ts";
 import { grpcPathOf, refusalOf } from "./method-names.ts";
 import { EtcdMetrics } from "./metrics.ts";
-import { QuorumProbe } from "./quorum-probe.ts";
 import { messageType } from "./schema.ts";
 import { OpenStreams } from "./watch/open-streams.ts";
-import { WatchFeeds } from "./watch/watch-feeds.ts";
-import { WatchMemory } from "./watch/watch-memory.ts";
+import { createWatchSettings } from "./watch/watch-settings.ts";
 import { type WatchSettings, WatchStream } from "./watch/watch-stream.ts";
 
 /** These methods need no token. etcdctl lists the members before it authenticates. */
@@ -56,7 +54,7 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
   const store = new EtcdStore(options);
   const maintenance = new MaintenanceService(store);
   const health = new HealthService(store, maintenance);
-  const streams = new OpenStreams(options.progressMillis);
+  const streams = new OpenStreams(store.timing, options.progressMillis);
   const metrics = new EtcdMetrics({ store, health, streams });
   const named = Object.entries({
     ...dataMethods(store, streams, options),
@@ -98,15 +96,7 @@ function dataMethods(
   { unexpected }: EtcdServerOptions,
 ): Record<string, Method> {
   const [kv, leases] = [new KvService(store), new LeaseService(store)];
-  const watching = {
-    store,
-    feeds: new WatchFeeds(store),
-    quorum: new QuorumProbe(store),
-    places: new AddressShares(GRPC_LIMITS.watchesMax),
-    memory: new WatchMemory(GRPC_LIMITS.unreadBytesMax),
-    streams,
-    unexpected,
-  };
+  const watching = createWatchSettings(store, streams, unexpected);
   const watch = (stream: CallStream<WatchRequest>): Promise<void> => new WatchStream(stream, watching).run();
   return {
     ...queueMethods({ ...watching, places: new AddressShares(GRPC_LIMITS.waitersMax) }),

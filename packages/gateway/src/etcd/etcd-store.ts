@@ -1,4 +1,3 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { Rules } from "@destiny/core/kernel/rules";
 import {
   type EtcdRequest,
@@ -16,7 +15,9 @@ import { SHORT_RESULT_BYTES } from "@destiny/core/service/key-value/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { OutcomeCode } from "@destiny/core/wire/reply";
-import type { GatewayBackend, GatewayReply, RouteContext } from "../backend/backend.ts";
+import type { Timing } from "@destiny/system/time/running-time";
+import { pause } from "@destiny/system/time/waits";
+import type { DataBackend, GatewayBackend, GatewayReply, RouteContext } from "../backend/backend.ts";
 import type { GatewayEvents } from "../backend/gateway-events.ts";
 import { httpErrorOfOutcome } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
@@ -36,7 +37,7 @@ type Result<Type> = EtcdResult<EtcdAnswer & { readonly type: Type }>;
 
 /** What the server for etcd's clients uses of a gateway. */
 export interface EtcdContext extends Pick<RouteContext, "deadlineMillis"> {
-  readonly backend: Pick<GatewayBackend, "execute" | "reads" | "events" | "service">;
+  readonly backend: DataBackend & Pick<GatewayBackend, "service">;
   /** The rules of the newest epoch that the gateway knows. */
   readonly rules: () => Rules;
   /** Returns a promise while the gateway is about to learn the cluster's service. */
@@ -51,6 +52,7 @@ export interface EtcdContext extends Pick<RouteContext, "deadlineMillis"> {
  */
 export class EtcdStore {
   readonly events: GatewayEvents;
+  readonly timing: Timing;
   /**
    * The id of the cluster, and of the one member that clients see. All gateways of a cluster have the same
    * id.
@@ -67,6 +69,7 @@ export class EtcdStore {
   constructor(context: EtcdContext) {
     this.#context = context;
     this.events = context.backend.events;
+    this.timing = context.backend.timing;
     this.id = Buffer.from(this.events.cluster, "latin1").readUIntBE(0, 6) || 1;
   }
 
@@ -97,9 +100,9 @@ export class EtcdStore {
     return answer.results[0] as KeysResult;
   }
 
-  /** The time, by `performance.now()`, at which a request that begins now times out. */
+  /** The time, by {@link timing}, at which a request that begins now times out. */
   #deadline(): number {
-    return performance.now() + this.#context.deadlineMillis;
+    return this.timing.runningMillis() + this.#context.deadlineMillis;
   }
 
   /** Executes a request, and rejects with etcd's error if the request has failed. */
@@ -118,7 +121,7 @@ export class EtcdStore {
     if (ready !== undefined) await ready;
     const body = this.#encode(request);
     for (let isQuery = isEtcdQuery(request), end = deadline; ; ) {
-      const millis = Math.floor(end - performance.now());
+      const millis = Math.floor(end - this.timing.runningMillis());
       if (millis <= 0) throw etcdError("timed out");
       const result = this.#resultOf(
         request,
@@ -127,7 +130,7 @@ export class EtcdStore {
           : this.#submit(request, encodeOperation(OperationKind.Command, body), millis)),
       );
       if (result.answer.type === "deleting") {
-        await pause(DELETION_PAUSE_MILLIS);
+        await pause(this.timing, DELETION_PAUSE_MILLIS);
         end = Math.min(this.#deadline(), deadline + DELETION_WAIT_MILLIS_MAX);
       } else if (result.answer.type === "indexing") isQuery = false;
       else return result;

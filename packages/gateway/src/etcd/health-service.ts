@@ -1,5 +1,5 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { StateSize } from "@destiny/core/service/invocation";
+import { pauseInBackground } from "@destiny/system/time/waits";
 import type { Call } from "./call.ts";
 import { GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
@@ -76,7 +76,7 @@ export class HealthService {
 
   /** Yields the status, and then each change of it. */
   async *watch({ service }: HealthRequest, call: Call): AsyncGenerator<object> {
-    for (let sent = 0; !call.isOver; await pause(REUSE_MILLIS, undefined, { ref: false })) {
+    for (let sent = 0; !call.isOver; await pauseInBackground(this.#store.timing, REUSE_MILLIS)) {
       const status = service === "" ? await this.#serving() : Serving.UnknownService;
       if (status !== sent) yield { status };
       sent = status;
@@ -98,9 +98,9 @@ export class HealthService {
       if (known === undefined) throw error;
       return { reason: `RANGE ERROR:${known.message}`, isAnswered: this.#store.replies > replies };
     } finally {
-      setTimeout(() => {
+      this.#store.timing.inBackground(REUSE_MILLIS, () => {
         this.#probe = undefined;
-      }, REUSE_MILLIS).unref();
+      });
     }
   }
 }

@@ -59,7 +59,7 @@ export class MaintenanceService {
   async inspect(
     millis: number,
   ): Promise<{ revision: number; size: StateSize | undefined; hasAlarm: boolean }> {
-    const { revision, size } = await this.#measure(performance.now() + millis);
+    const { revision, size } = await this.#measure(this.#store.timing.runningMillis() + millis);
     return { revision, size: size === UNKNOWN_SIZE ? undefined : size, hasAlarm: isFull(size) };
   }
 

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from "node:timers/promises";
+import { pauseInBackground } from "@destiny/system/time/waits";
 import { Registry } from "prom-client";
 import { registerSampled } from "../metrics/sampled-metric.ts";
 import { CallMetrics } from "./call-metrics.ts";
@@ -82,7 +82,10 @@ export class EtcdMetrics {
 
   /** All metrics, in the text format of Prometheus. */
   async text(): Promise<string> {
-    await Promise.race([this.#sources.health.probe(), pause(SCRAPE_MILLIS, undefined, { ref: false })]);
+    await Promise.race([
+      this.#sources.health.probe(),
+      pauseInBackground(this.#sources.store.timing, SCRAPE_MILLIS),
+    ]);
     return this.registry.metrics();
   }
 

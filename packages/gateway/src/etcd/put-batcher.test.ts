@@ -1,9 +1,10 @@
 import { DeadlineError } from "@destiny/client/client-errors";
 import { encodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
 import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { grpcErrorOf } from "./errors.ts";
 import { EtcdStore } from "./etcd-store.ts";
 import { PutBatcher } from "./put-batcher.ts";
@@ -67,11 +68,11 @@ test.each([
   { seconds: 70, outcome: 2 },
   { seconds: 91, outcome: "etcdserver: request timed out" },
 ])("a put with a deadline of 60 s that a deletion puts off for $seconds s gives $outcome", async (row) => {
-  batcher = new PutBatcher(new EtcdStore({ ...bed.context, deadlineMillis: 60_000 }));
-  vi.useFakeTimers({ toFake: ["performance"] });
-  onTestFinished(() => void vi.useRealTimers());
+  let now = 0;
+  const backend = { ...bed.context.backend, timing: { ...REAL_TIMING, runningMillis: () => now } };
+  batcher = new PutBatcher(new EtcdStore({ ...bed.context, backend, deadlineMillis: 60_000 }));
   vi.spyOn(store, "apply").mockImplementationOnce(() => {
-    vi.advanceTimersByTime(row.seconds * 1_000);
+    now += row.seconds * 1_000;
     return encodeEtcdResult({ revision: 1, answer: { type: "deleting" } });
   });
   expect(await put("a")).toBe(row.outcome);

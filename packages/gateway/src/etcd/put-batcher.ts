@@ -1,6 +1,5 @@
 import type { BlindPut } from "@destiny/core/service/key-value/etcd/requests";
 import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
-import { atEndOfTurn } from "@destiny/system/time/running-time";
 import { HttpError } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
 import { GrpcError, Status } from "./errors.ts";
@@ -37,7 +36,7 @@ export class PutBatcher {
     const bytes = key.length + value.length;
     if (this.#batch.length >= ETCD_LIMITS.putsMax || this.#batchBytes + bytes > BATCH_BYTES_MAX)
       this.#flush();
-    if (this.#batch.length === 0) atEndOfTurn(() => this.#flush());
+    if (this.#batch.length === 0) this.#store.timing.atEndOfTurn(() => this.#flush());
     this.#batchBytes += bytes;
     return new Promise((resolve, reject) => this.#batch.push({ key, value, lease, resolve, reject }));
   }

@@ -1,3 +1,4 @@
+import { every } from "@destiny/system/time/waits";
 import type { EtcdStore } from "./etcd-store.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 
@@ -11,7 +12,7 @@ const PROBE_SECONDS = 3;
 export class QuorumProbe {
   readonly #store: EtcdStore;
   readonly #listeners = new Set<() => void>();
-  #timer: NodeJS.Timeout | undefined;
+  #timer: { stop(): void } | undefined;
   #replies = 0;
   #silentSeconds = 0;
 
@@ -25,12 +26,12 @@ export class QuorumProbe {
   onLost(listener: () => void): () => void {
     if (this.#listeners.size === 0) {
       this.#silentSeconds = 0;
-      this.#timer = setInterval(() => this.#tick(), 1_000).unref();
+      this.#timer = every(this.#store.timing, 1_000, () => this.#tick());
     }
     this.#listeners.add(listener);
     return () => {
       this.#listeners.delete(listener);
-      if (this.#listeners.size === 0) clearInterval(this.#timer);
+      if (this.#listeners.size === 0) this.#timer?.stop();
     };
   }
 

@@ -86,7 +86,7 @@ export class RangeResponses {
       // The store answers this request after the deletion's last step.
       await this.#store.execute(
         { type: "locate", keys: step.keys, revision: 0 },
-        performance.now() + REMOVAL_MILLIS,
+        this.#store.timing.runningMillis() + REMOVAL_MILLIS,
       );
       const pages = new RangePages(this.#store, this.#call, step, await this.#store.runAlone(step));
       return (await this.#measure(request, pages)).kvs;

@@ -1,4 +1,5 @@
-import { setTimeout as pause } from "node:timers/promises";
+import type { Timing } from "@destiny/system/time/running-time";
+import { pause } from "@destiny/system/time/waits";
 import { etcdError, grpcErrorOf, Status } from "./errors.ts";
 
 export const RETRY_MILLIS = 250;
@@ -17,6 +18,7 @@ export function isTransient(error: unknown): boolean {
 
 /** Repeats a read after each error that `mayPass` accepts. Rejects once `isOver` holds. */
 export async function repeated<T>(
+  timing: Timing,
   read: () => Promise<T>,
   isOver: () => boolean,
   mayPass: (error: unknown) => boolean = isTransient,
@@ -26,7 +28,7 @@ export async function repeated<T>(
       return await read();
     } catch (error) {
       if (!mayPass(error)) throw error;
-      await pause(RETRY_MILLIS);
+      await pause(timing, RETRY_MILLIS);
     }
   }
   throw etcdError("stopped");

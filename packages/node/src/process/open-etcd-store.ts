@@ -1,8 +1,7 @@
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { gatewayEvents } from "@destiny/gateway/backend/gateway-events";
-import { replyOf, VerifiedReads } from "@destiny/gateway/backend/verified-reads";
+import { verifiedBackend } from "@destiny/gateway/backend/verified-backend";
 import { EtcdStore } from "@destiny/gateway/etcd/etcd-store";
 import { askFacts } from "./ask-facts.ts";
 
@@ -22,19 +21,9 @@ export async function withEtcdStore<Result>(
 
 async function openEtcdStore(client: Client, deadlineMillis: number): Promise<EtcdStore> {
   const facts = await askFacts(client, undefined, AbortSignal.timeout(deadlineMillis));
-  const { cluster } = client.cluster;
   return new EtcdStore({
     deadlineMillis,
     rules: () => rulesOf(client.cluster),
-    backend: {
-      execute: (operation, millis, _, resultBytesMax) =>
-        client.calls.execute(operation, { deadlineMillis: millis, resultBytesMax }).then(replyOf),
-      reads: new VerifiedReads(client.calls, cluster, {
-        rules: () => rulesOf(client.cluster),
-        isStore: () => facts.kind === "store",
-      }),
-      service: () => facts,
-      events: gatewayEvents(client, cluster),
-    },
+    backend: { ...verifiedBackend(client, () => facts.kind === "store"), service: () => facts },
   });
 }

@@ -25,6 +25,7 @@ import { IdempotencyKeys } from "@destiny/gateway/idempotency/idempotency-keys";
 import { ownerOf } from "@destiny/gateway/idempotency/identities";
 import { route } from "@destiny/gateway/routes";
 import { takesEntityTags } from "@destiny/gateway/store/store-routes";
+import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { replicaRoom } from "../configuration/open-files.ts";
 import { FILES } from "../configuration/replica-files.ts";
 import { describeEpochs } from "../genesis/describe-cluster.ts";
@@ -204,6 +205,7 @@ function createBackend(
     executeForReceipt: sessionlessIssuer(client, waitMillisMax),
     epochs: replica.epochs,
     service: factsInForce(services, genesis, client.id),
+    timing: REAL_TIMING,
     events: gatewayEvents(
       client,
       client.cluster.cluster,

@@ -6,9 +6,8 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { GatewayBackend, RouteContext } from "@destiny/gateway/backend/backend";
 import { EventStreams } from "@destiny/gateway/backend/event-streams";
-import { gatewayEvents } from "@destiny/gateway/backend/gateway-events";
 import { receiptIssuer } from "@destiny/gateway/backend/receipts";
-import { replyOf, VerifiedReads } from "@destiny/gateway/backend/verified-reads";
+import { verifiedBackend } from "@destiny/gateway/backend/verified-backend";
 import { dataRoute } from "@destiny/gateway/data-routes";
 import type { EtcdServer, EtcdServerOptions } from "@destiny/gateway/etcd/etcd-server";
 import { SiblingGateways } from "@destiny/gateway/etcd/sibling-gateways";
@@ -209,25 +208,17 @@ export class StandaloneGateway {
   }: StandaloneOptions): GatewayBackend {
     const client = this.#client;
     const { cluster } = client.cluster;
-    const calls = client.calls.configure({ waitMillisMax: deadlineMillis / 4, hasRemoteCallers: true });
+    client.calls.configure({ waitMillisMax: deadlineMillis / 4, hasRemoteCallers: true });
     if (coordinator === "nearest") spreadWhenAdvised(client);
     const warn = (message: string): void => logger.warn(message);
     return {
       isStandalone: true,
       token,
       tls,
-      execute: (operation, millis, isUrgent = false, resultBytesMax = undefined) =>
-        calls
-          .execute(operation, { deadlineMillis: millis, resultBytesMax, sequencing: { isUrgent } })
-          .then(replyOf),
+      ...verifiedBackend(client, () => this.#watch.facts?.kind === "store"),
       executeForReceipt: receiptIssuer(client),
-      reads: new VerifiedReads(calls, cluster, {
-        rules: () => rulesOf(client.cluster),
-        isStore: () => this.#watch.facts?.kind === "store",
-      }),
       service: this.#watch.service,
       refreshService: this.#watch.refresh,
-      events: gatewayEvents(client, cluster),
       streams: new EventStreams({
         streamsMax: requestsMax,
         unexpected: (err) => logger.error({ err }, "unexpected"),

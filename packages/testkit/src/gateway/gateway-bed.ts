@@ -17,6 +17,7 @@ import { IdempotencyKeys, type IdempotencyOptions } from "@destiny/gateway/idemp
 import { route } from "@destiny/gateway/routes";
 import { takesEntityTags } from "@destiny/gateway/store/store-routes";
 import { factsOnDemand } from "@destiny/node/process/facts-on-demand";
+import { REAL_TIMING } from "@destiny/system/time/running-time";
 
 /** A service that executes in this process, and the events that it has emitted. */
 export interface LocalService {
@@ -123,7 +124,7 @@ export class GatewayBed {
     const local = this.#local;
     const parts: Pick<
       ReplicaBackend,
-      "execute" | "executeForReceipt" | "reads" | "service" | "events" | "streams"
+      "timing" | "execute" | "executeForReceipt" | "reads" | "service" | "events" | "streams"
     > = {
       execute: async (operation) => {
         await this.beforeExecution?.();
@@ -132,6 +133,7 @@ export class GatewayBed {
         return { outcome, seq: 1, entry: 0 };
       },
       executeForReceipt: () => Promise.reject(new HttpError(501, "unsupported", "There are no replicas.")),
+      timing: REAL_TIMING,
       reads: new GatewayReads({
         ...{ caller: GatewayBed.KEY, cluster: "c".repeat(32), deadlineMillis: 30_000, waitingMax: 2 },
         source: () => this.source,

@@ -123,6 +123,7 @@ export class ChangeReader {
       if (!(error instanceof CursorTooOldError)) throw error;
       throw new CompactedError(
         await repeated(
+          this.#store.timing,
           () => this.#store.revision(),
           () => this.isClosed,
         ),
@@ -200,6 +201,7 @@ export class ChangeReader {
   /** Asks until the cluster answers. */
   #ask(request: EtcdRequest): Promise<EtcdResult> {
     return repeated(
+      this.#store.timing,
       () => this.#store.execute(request),
       () => this.isClosed,
     );

@@ -1,3 +1,5 @@
+import type { Timing } from "@destiny/system/time/running-time";
+import { every } from "@destiny/system/time/waits";
 import type { Watch } from "./watch.ts";
 
 /** etcd's default interval of progress notifications: ten minutes. */
@@ -17,10 +19,12 @@ export class OpenStreams {
   sentEvents = 0;
   readonly #streams = new Set<OpenStream>();
   readonly #progressMillis: number;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #timing: Timing;
+  #timer: { stop(): void } | undefined;
 
-  constructor(progressMillis: number = PROGRESS_MILLIS) {
+  constructor(timing: Timing, progressMillis: number = PROGRESS_MILLIS) {
     this.#progressMillis = progressMillis;
+    this.#timing = timing;
   }
 
   get size(): number {
@@ -33,13 +37,13 @@ export class OpenStreams {
 
   add(stream: OpenStream): void {
     if (this.#streams.add(stream).size > 1) return;
-    this.#timer = setInterval(() => {
+    this.#timer = every(this.#timing, this.#progressMillis, () => {
       for (const each of this.#streams) each.notifyQuietWatches();
-    }, this.#progressMillis);
+    });
   }
 
   delete(stream: OpenStream): void {
     this.#streams.delete(stream);
-    if (this.#streams.size === 0) clearInterval(this.#timer);
+    if (this.#streams.size === 0) this.#timer?.stop();
   }
 }

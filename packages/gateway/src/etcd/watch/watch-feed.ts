@@ -1,7 +1,7 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import type { Interval } from "@destiny/core/service/key-value/bytes";
 import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
+import { pause } from "@destiny/system/time/waits";
 import type { EtcdStore } from "../etcd-store.ts";
 import { Notifier } from "../notifier.ts";
 import { RETRY_MILLIS } from "../repeat.ts";
@@ -135,7 +135,7 @@ export class WatchFeed {
    * cause from making a busy loop.
    */
   async #onFailure(reader: ChangeReader, error: unknown): Promise<void> {
-    await pause(RETRY_MILLIS);
+    await pause(this.#store.timing, RETRY_MILLIS);
     if (reader.isClosed) return;
     const mayConcernFew = error instanceof CompactedError || isDenied(error);
     for (const follower of this.#followers.all()) {

@@ -45,7 +45,7 @@ beforeEach(async () => {
     quorum: new QuorumProbe(store),
     places: new AddressShares(GRPC_LIMITS.watchesMax),
     memory: new WatchMemory(4_000_000),
-    streams: new OpenStreams(5_000),
+    streams: new OpenStreams(store.timing, 5_000),
     unexpected: (error) => void bed.unexpected.push(error),
   };
 });
@@ -263,7 +263,7 @@ test("at level 4, when writers displace the history, only watches that lose a ch
 });
 
 test("a stream that requires a leader outlasts an idle cluster, and ends when the cluster is silent", async () => {
-  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const clients = [new Client(true), new Client(false)];
   for (const client of clients) await client.watch("a");
   const failuresLater = async (): Promise<unknown> => {
@@ -294,7 +294,7 @@ test("a feed that is 15 large values behind catches up in three reads", async ()
 test.each(["busy", "timed out"] as const)(
   "no request or notification ends a stream when its read is %s",
   async (name) => {
-    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
     const clients = [new Client(), new Client(), new Client(), new Client()] as const;
     for (const client of clients) await client.watch("a", { progressNotify: client === clients[3] });
     await clients[0].watch("b");
@@ -303,6 +303,7 @@ test.each(["busy", "timed out"] as const)(
     await vi.advanceTimersByTimeAsync(5_000);
     execute.mockRestore();
     expect(clients.filter(({ failure }) => failure)).toEqual([]);
+    await vi.advanceTimersByTimeAsync(1_000);
     await Promise.all(answered);
     await put(["a"]);
     await expect.poll(() => clients.map((client) => client.revisionsOf(0))).toEqual(Array(4).fill([[2]]));
@@ -310,7 +311,7 @@ test.each(["busy", "timed out"] as const)(
 );
 
 test("notifications of progress skip a paused client, and a watch that begins in the future", async () => {
-  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const [prompt, paused, early] = [new Client(), new Client(), new Client()];
   for (const client of [prompt, paused, early])
     await client.watch("a", { progressNotify: true, startRevision: client === early ? 9 : 0 });

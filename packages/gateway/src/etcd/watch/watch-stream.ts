@@ -146,6 +146,7 @@ export class WatchStream {
     const keys = { start: new Uint8Array(start), end: new Uint8Array(end) };
     const wanted = Math.max(0, numberOf(request.startRevision));
     const { revision, answer } = await repeated(
+      this.#settings.store.timing,
       () => this.#settings.store.ask({ type: "locate", keys, revision: wanted }, "located"),
       this.#isOver,
     );
@@ -258,7 +259,7 @@ export class WatchStream {
   }
 
   #revision(): Promise<number> {
-    return repeated(() => this.#settings.store.revision(), this.#isOver);
+    return repeated(this.#settings.store.timing, () => this.#settings.store.revision(), this.#isOver);
   }
 
   #send(revision: number, response: object): void {
