@@ -36,7 +36,7 @@ export interface EventReaderOptions {
 /**
  * Follows the events from the first one on. The client library's code decides whether a question serves the
  * request, and makes the page. The choice of replicas is this class's own, because the library's choice runs
- * on promises and real timers.
+ * on promises. Plans with callers run that choice.
  */
 export class EventReader {
   readonly filter: EventFilter;

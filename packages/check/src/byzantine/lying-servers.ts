@@ -45,11 +45,12 @@ export class LyingServers {
       harness.falseGreetings.set(liar.self, (greeting) => this.#greet(liar, greeting));
     }
     if (liars.size === 0) return;
-    const { world, clients, faults } = harness;
+    const { world, clients, callers, faults } = harness;
+    const isClient = (address: number): boolean =>
+      clients[address - faults.n] !== undefined || callers.has(address);
     world.network.watch((parcel) => {
-      if (clients[parcel.from - faults.n] !== undefined)
-        this.#onMessage(harness, parcel, liars.get(parcel.to));
-      else if (clients[parcel.to - faults.n] !== undefined) this.#onReply(harness, parcel, [...liars.keys()]);
+      if (isClient(parcel.from)) this.#onMessage(harness, parcel, liars.get(parcel.to));
+      else if (isClient(parcel.to)) this.#onReply(harness, parcel, [...liars.keys()]);
     });
   }
 

@@ -58,6 +58,7 @@ export function describeFinding({ seed, traceHash, finding, ...rest }: Replayed)
   const when = `after ${(at / 1_000_000).toFixed(3)} s and ${event} events`;
   const { slowReplicas = 0 } = plan.parameters;
   const slow = slowReplicas > 0 ? ` (${slowReplicas} slow)` : "";
-  const size = `${plan.n} replicas${slow}, ${plan.homes.length} clients and ${decisions.length} decisions`;
+  const clients = plan.callers === true ? "the callers" : `${plan.homes.length} clients`;
+  const size = `${plan.n} replicas${slow}, ${clients} and ${decisions.length} decisions`;
   return `seed ${seed}, shrunk from ${decisionsDrawn} decisions to ${size}:\n${lines}\n${oracle}, ${when}:\n  ${message}`;
 }

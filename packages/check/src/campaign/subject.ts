@@ -62,6 +62,8 @@ export interface NamedSubject {
   readonly changes?: boolean | undefined;
   readonly connections?: boolean | undefined;
   readonly links?: boolean | undefined;
+  /** Whether the seeds are those of `callers-campaign.ts`, which takes none of the other options. */
+  readonly callers?: boolean | undefined;
   readonly signers?: Subject["signers"];
   readonly intruder?: boolean | undefined;
 }
@@ -108,9 +110,18 @@ export function planOf(subject: Subject, seed: number): Plan {
 export function playSeed(subject: Subject, seed: number): SeedResult {
   const plan = planOf(subject, seed);
   const outcome = playPlan(subject, plan);
-  if (outcome.finding !== null || seed % TWICE_IN !== 0) return { ...outcome, seed };
+  return isPlayedTwice(seed, outcome)
+    ? compared(seed, outcome, playPlan(subject, plan))
+    : { ...outcome, seed };
+}
+
+export function isPlayedTwice(seed: number, { finding }: RunResult): boolean {
+  return finding === null && seed % TWICE_IN === 0;
+}
+
+/** S13: the result of a seed that was played twice. */
+export function compared(seed: number, outcome: RunResult, again: RunResult): SeedResult {
   outcome.tally.add("seeds played twice");
-  const again = playPlan(subject, plan);
   if (again.traceHash === outcome.traceHash) return { ...outcome, seed };
   const message = `the same seed gave the traces ${outcome.traceHash} and ${again.traceHash}`;
   return { ...outcome, seed, finding: { oracle: "S13 determinism", message, at: 0, event: 0 } };

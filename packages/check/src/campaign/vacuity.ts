@@ -101,6 +101,7 @@ export function missingInConnections({ counts, faults }: Tally): readonly string
 /** The expected events that never occurred in a campaign. */
 export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
+  if (tally.get("runs with callers") > 0) return missingInCallers(tally);
   const { counts, faults } = tally;
   const hasIntruder = (faults["intruder: no approvals"] ?? 0) > 0;
   const hasThinLinks = tally.get("runs with thin links") > 0;
@@ -118,4 +119,21 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
     ...(tally.get("runs with changes") > 0 ? missingInChanges(tally) : []),
     ...(isLightened ? [] : CLIENT_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0)),
   ];
+}
+
+const CALLER_COUNTS = [
+  "judged writes",
+  "judged reads",
+  "judged events",
+  "judged reports of progress",
+  "ranges of several pages",
+  "refused puts",
+  "epochs that callers entered",
+  "view changes",
+];
+const CALLER_FAULTS = ["crash", "partition", "caller cut off", "swapped reply", "read: changed answer"];
+
+/** What a campaign with callers should have seen, and has not. */
+export function missingInCallers({ counts, faults }: Tally): readonly string[] {
+  return [...CALLER_COUNTS.filter((name) => !counts[name]), ...CALLER_FAULTS.filter((kind) => !faults[kind])];
 }

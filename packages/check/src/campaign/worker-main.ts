@@ -3,12 +3,15 @@ import type { Tally } from "../run/tally.ts";
 import { type NamedSubject, playSeed, subjectOf } from "./subject.ts";
 
 // A process of a campaign: plays one seed after the other.
-process.on("message", ({ seed, ...named }: ToWorker) => {
-  const { finding, tally } = playSeed(subjectOf(named), seed);
+process.on("message", (work: ToWorker) => void play(work));
+process.on("disconnect", () => process.exit());
+
+async function play({ seed, ...named }: ToWorker): Promise<void> {
+  const player = named.callers === true ? (await import("./callers-campaign.ts")).playCallers : playSeed;
+  const { finding, tally } = await player(subjectOf(named), seed);
   const result: PlayedSeed = { seed, finding, tally: { counts: tally.counts, faults: tally.faults } };
   process.send?.(result);
-});
-process.on("disconnect", () => process.exit());
+}
 
 /** The parent's request that a worker run one seed. */
 export interface ToWorker extends NamedSubject {

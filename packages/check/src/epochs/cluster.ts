@@ -16,6 +16,7 @@ import { Engine } from "@destiny/simulator/engine/engine";
 import { Trace } from "@destiny/simulator/engine/trace";
 import { type EpochKeys, FIRST_BOOT, type MemberKeys } from "@destiny/simulator/trust/signers";
 import { Trust } from "@destiny/simulator/trust/trust";
+import type { PlayedService } from "../harness/played-service.ts";
 import { majorities } from "../oracles/arithmetic.ts";
 import { faultyIn } from "../plan/decisions.ts";
 import type { Step } from "../plan/epoch-decisions.ts";
@@ -56,10 +57,12 @@ export class EpochCluster {
   /** May put a forgery in the place of the handover that ends an epoch. */
   forge: (ended: EpochHarness, real: Handover) => Handover = (_ended, real) => real;
   readonly #protocol: Protocol;
+  readonly #played: PlayedService | undefined;
   readonly #keys = new Map<MemberKeys["name"], Digest>();
   readonly #founders: Trust;
 
-  constructor(plan: Plan, protocol: Protocol, tally: Tally) {
+  constructor(plan: Plan, protocol: Protocol, tally: Tally, played?: PlayedService) {
+    this.#played = played;
     this.plan = plan;
     this.tally = tally;
     this.#protocol = protocol;
@@ -170,6 +173,7 @@ export class EpochCluster {
     const keys = administrators.map((name) => this.keyOf(name));
     const harness = new EpochHarness({
       ...{ cluster: this, protocol: this.#protocol, description, previous, clients: previous?.clients },
+      played: this.#played,
       plan: planOfEpoch(this.plan, { number, members, now: this.engine.now }),
       faulty: new Set(members.flatMap(({ machine }, self) => (this.faulty.has(machine) ? [self] : []))),
       epoch: { number, slotsBefore: handover?.slot ?? 0, administrators: { keys, threshold } },

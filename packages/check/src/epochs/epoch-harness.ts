@@ -8,8 +8,9 @@ import type { RunStart } from "@destiny/core/replica/machine/machine-ports";
 import { learnerRoleOf } from "@destiny/core/replica/machine/machine-steps";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Identities } from "@destiny/core/replica/state/members/membership";
-import { encodePut, type KeyValue } from "@destiny/core/service/key-value";
+import { encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import type { Service } from "@destiny/core/service/service";
 import type { ApprovedChange, Change } from "@destiny/core/wire/change";
 import type { Epoch } from "@destiny/core/wire/handover";
 import type { Message } from "@destiny/core/wire/messages";
@@ -139,7 +140,7 @@ export class EpochHarness extends Harness {
     return (this.#cluster.boots.get(this.#nameOf(self)) ?? FIRST_BOOT) - FIRST_BOOT;
   }
 
-  protected override epochOptions(self: ReplicaId, service: KeyValue): Partial<ReplicaOptions> {
+  protected override epochOptions(self: ReplicaId, service: Service): Partial<ReplicaOptions> {
     return {
       epoch: this.epoch,
       clientPolicy: { type: "anyone", clientsMax: this.parameters.clientsMax, removed: this.model.removed },
@@ -207,12 +208,12 @@ export class EpochHarness extends Harness {
   }
 
   /**
-   * A conversion changes a key that clients read. With applications it changes nothing, as the model would
-   * count an event.
+   * A conversion changes a key that clients read. With applications or callers it changes nothing, as the
+   * model would count an event.
    */
   #convert(change: Change, run: (body: Uint8Array) => void): boolean {
     const { conversion } = descriptionOf(change);
-    if (conversion === "succeeds" && this.plan.applications !== true)
+    if (conversion === "succeeds" && this.plan.applications !== true && this.played === undefined)
       run(encodePut("version", Uint8Array.of(change.epoch)));
     return conversion !== "fails";
   }

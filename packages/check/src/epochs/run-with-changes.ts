@@ -42,7 +42,7 @@ export function runWithChanges({ plan, protocol, watchers }: RunOptions): RunRes
   const liars = new LyingServers(tally);
   const open = (harness: EpochHarness): void => {
     const others = [byMachine(harness, spanning?.observers ?? []), saboteurs.enter(harness)];
-    watch(cluster, harness, [...others, ...(watchers?.(harness) ?? [])]);
+    watchEpoch(cluster, harness, [...others, ...(watchers?.(harness) ?? [])]);
     liars.enter(harness);
     if (harness.epoch.number > 0) applications?.enter(harness);
   };
@@ -69,7 +69,7 @@ export function runWithChanges({ plan, protocol, watchers }: RunOptions): RunRes
 }
 
 /** Sets up the oracles of an epoch, and the faults that last. */
-function watch(cluster: EpochCluster, harness: EpochHarness, others: readonly Observer[]): void {
+export function watchEpoch(cluster: EpochCluster, harness: EpochHarness, others: readonly Observer[]): void {
   const { tally, engine } = cluster;
   const { decisions, overTheWire, troubleMicros } = harness.plan;
   const started = new Set<ReplicaId>();
@@ -120,19 +120,24 @@ function byMachine({ machines }: EpochHarness, observers: readonly Observer[]): 
   };
 }
 
+/** Mends the network of each epoch, and starts all correct machines. */
+export function healMachines({ epochs, machines, faulty }: EpochCluster): void {
+  for (const harness of epochs) heal(harness);
+  for (const machine of machines.filter(({ number }) => !faulty.has(number))) machine.start();
+}
+
 /**
  * Ends the trouble. L13: every change completes, all correct members enter the last epoch, and all correct
  * leavers exit.
  */
 function complete(cluster: EpochCluster, operator: Operator): void {
   const correct = () => cluster.machines.filter(({ number }) => !cluster.faulty.has(number));
-  for (const harness of cluster.epochs) heal(harness);
-  for (const machine of correct()) machine.start();
+  healMachines(cluster);
   for (let epochs = 0; !operator.isDone; ) {
     demand(
       epochs < cluster.epochs.length,
       "L13 change",
-      () => `a change never completes: ${describe(cluster)}`,
+      () => `a change never completes: ${describeMachines(cluster)}`,
     );
     epochs = cluster.epochs.length;
     waitFor(cluster.newest, boundOf(cluster.newest), () => operator.isDone || cluster.epochs.length > epochs);
@@ -146,14 +151,15 @@ function complete(cluster: EpochCluster, operator: Operator): void {
   demand(
     waitFor(newest, boundOf(newest), isSettled),
     "L13 change",
-    () => `a member never enters, or a leaver never exits: ${describe(cluster)}`,
+    () => `a member never enters, or a leaver never exits: ${describeMachines(cluster)}`,
   );
   cluster.stepListeners.length = 0;
   for (const { byzantineClients } of cluster.epochs.slice(0, -1))
     for (const attacker of byzantineClients) attacker.stop();
 }
 
-function describe({ machines, faulty, newest }: EpochCluster): string {
+/** Where each correct machine is, for the message of a violation. */
+export function describeMachines({ machines, faulty, newest }: EpochCluster): string {
   const lines = machines
     .filter(({ number, isGone, id }) => !faulty.has(number) && !isGone && id !== undefined)
     .map(({ number, harness, id = 0 }) => {

@@ -9,6 +9,7 @@ import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { Replica, ReplicaOptions, ReplicaStatus } from "@destiny/core/replica/replica";
 import type { Identities } from "@destiny/core/replica/state/members/membership";
 import { KeyValue } from "@destiny/core/service/key-value";
+import type { Service } from "@destiny/core/service/service";
 import { COMMON_MESSAGES } from "@destiny/core/wire/common-messages";
 import { type MessageTable, mergeTables } from "@destiny/core/wire/message-table";
 import { Proposal } from "@destiny/core/wire/messages";
@@ -30,6 +31,7 @@ import { createClient } from "./create-client.ts";
 import { createDisk } from "./create-disk.ts";
 import { MachineClocks } from "./machine-clocks.ts";
 import { type Observer, tellAll } from "./observer.ts";
+import type { PlayedService } from "./played-service.ts";
 import type { Greeting, SessionClient } from "./session-client.ts";
 import { censorBatches, Markers, watchedOrdering } from "./watched-ordering.ts";
 import { type WatchedReplica, watchedReplica } from "./watched-replica.ts";
@@ -51,10 +53,11 @@ export interface HarnessOptions {
   /** The clients of an earlier epoch. The plan's clients are made if absent. */
   readonly clients?: readonly SessionClient[] | undefined;
   readonly probe?: WorldOptions["probe"];
+  readonly played?: PlayedService | undefined;
 }
 
 /** One epoch of a simulated cluster of real replicas, seen from outside and open to interference. */
-export class Harness extends ReplicaCluster<KeyValue> {
+export class Harness extends ReplicaCluster<Service> {
   readonly plan: Plan;
   readonly faulty: ReadonlySet<ReplicaId>;
   /** The quorum sizes as the oracles compute them, apart from {@link faults}. */
@@ -67,6 +70,11 @@ export class Harness extends ReplicaCluster<KeyValue> {
   readonly censors: Map<ReplicaId, (batch: Value) => Value> = new Map();
   /** By replica: changes what the replica tells a client when a link opens. */
   readonly falseGreetings: Map<ReplicaId, (greeting: Greeting) => Greeting> = new Map();
+  /** By replica: takes each read of a caller in the place of the replica's code. */
+  readonly falseReads: Map<ReplicaId, (read: ClientRead) => void> = new Map();
+  /** By address: the callers of a workload. */
+  readonly callers: Map<number, Pick<SessionClient, "key" | "onReplicaChanged">> = new Map();
+  readonly played: PlayedService | undefined;
   /** Copies of trusted subsystems that Byzantine hosts have made. */
   readonly clones: Map<ReplicaId, ThreshSign> = new Map();
   /**
@@ -88,7 +96,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
   readonly #halted = new Set<ReplicaId>();
   protected told: Required<Observer> = tellAll([]);
 
-  constructor({ plan, protocol, faulty, shared, clients, probe }: HarnessOptions) {
+  constructor({ plan, protocol, faulty, shared, clients, probe, played }: HarnessOptions) {
     const { n, seed, parameters, latency, delays } = plan;
     super({
       protocol,
@@ -110,6 +118,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
       ...shared,
     });
     this.plan = plan;
+    this.played = played;
     this.faulty = faulty;
     this.majorities = majorities(this.faults.kind, n, this.parameters.slowReplicas);
     this.nextClient = this.world.trust.preamble.configuration * CLIENTS_PER_EPOCH;
@@ -152,7 +161,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
     if (host.alive || this.#halted.has(self)) return;
     this.told.started(self);
     host.start();
-    for (const client of this.clients) client.onReplicaChanged(self);
+    for (const client of [...this.clients, ...this.callers.values()]) client.onReplicaChanged(self);
   }
 
   /** Whether a `Replica` runs at this position, and so serves clients. */
@@ -166,7 +175,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
     if (!host.alive) return false;
     host.crash(kept);
     this.told.crashed(self);
-    for (const client of this.clients) client.onReplicaChanged(self);
+    for (const client of [...this.clients, ...this.callers.values()]) client.onReplicaChanged(self);
     return true;
   }
 
@@ -236,16 +245,19 @@ export class Harness extends ReplicaCluster<KeyValue> {
 
   /** Gives a client's certified read to a replica. A replica that is down never replies. */
   read(self: ReplicaId, read: ClientRead): void {
-    if (!this.serves(self)) return;
-    this.world
-      .host(self)
-      .act((driven) => (driven as WatchedReplica).own(() => this.replica(self).reads.open(read)));
+    if (this.serves(self)) this.step(self, ({ reads }) => reads.open(read));
+  }
+
+  /** Makes a call as an event of a replica. */
+  step(self: ReplicaId, call: (replica: Replica) => void): void {
+    this.world.host(self).act((driven) => (driven as WatchedReplica).own(() => call(this.replica(self))));
   }
 
   /** The client with this address; undefined if there is none. */
   clientAt(address: number): Digest | undefined {
     const index = address - this.faults.n;
-    return (this.clients[index] ?? this.byzantineClients[index - this.clients.length])?.key;
+    const correct = this.clients[index] ?? this.callers.get(address);
+    return (correct ?? this.byzantineClients[index - this.clients.length])?.key;
   }
 
   /** A replica's status after its last event. */
@@ -278,7 +290,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
   }
 
   /** The options that a replica of a cluster with administrators has in addition. */
-  protected epochOptions(self: ReplicaId, _service: KeyValue): Partial<ReplicaOptions> {
+  protected epochOptions(self: ReplicaId, _service: Service): Partial<ReplicaOptions> {
     const { administrators } = this.world.trust;
     if (administrators === undefined) return {};
     // An intruder's replica demands no approvals, so that it proposes admissions that correct replicas must refuse.
@@ -292,13 +304,14 @@ export class Harness extends ReplicaCluster<KeyValue> {
       if (this.faulty.has(self) || this.censors.has(self))
         censorBatches(orderer, (batch) => this.censors.get(self)?.(batch) ?? batch);
     });
-    const service = new WatchedStore({ pageCount: PAGES });
+    const service = this.played?.createService() ?? new WatchedStore({ pageCount: PAGES });
+    const noted = service instanceof WatchedStore ? service.noted : [];
     const replica = this.createMember({ ...this.#partsOf(self, outbox, identities, service), ordering });
     const inner = this.#tellingRestore(self, replica);
     return watchedReplica(inner, {
       stepping: (cause) => this.told.stepping(self, cause),
       stepped: () => {
-        for (const command of service.noted.splice(0)) this.told.ranLeaseCommand(self, command);
+        for (const command of noted.splice(0)) this.told.ranLeaseCommand(self, command);
         this.told.stepped(self);
       },
       threw: (error) => this.#onThrow(self, error),
@@ -312,7 +325,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
   twin(self: ReplicaId, subsystem: ThreshSign, tap: HostTap): ReplicaHost {
     const { engine } = this.world;
     const create: CreateDriven = (_self, outbox, identities) => {
-      const service = new KeyValue({ pageCount: PAGES });
+      const service = this.played?.createService() ?? new KeyValue({ pageCount: PAGES });
       const inner = this.createReplica(this.#partsOf(self, outbox, identities, service));
       const nothing = (): void => {};
       const threw = (): void => engine.after(0, () => (twin.alive ? twin.crash() : undefined));
@@ -326,12 +339,21 @@ export class Harness extends ReplicaCluster<KeyValue> {
     self: ReplicaId,
     outbox: Outbox,
     identities: Identities | undefined,
-    service: KeyValue,
-  ): ReplicaParts<KeyValue> {
+    service: Service,
+  ): ReplicaParts<Service> {
     const known = this.#readmits ? { identities } : {};
     const clocks = this.clocks.of(this.world, self, (millis) => this.told.readClock(self, millis));
     const time = { hostKeys: this.clockKeys, ...clocks };
-    return { self, outbox, ...known, ...time, ...this.epochOptions(self, service), service };
+    const explainsFailures = this.played !== undefined;
+    return {
+      self,
+      outbox,
+      explainsFailures,
+      ...known,
+      ...time,
+      ...this.epochOptions(self, service),
+      service,
+    };
   }
 
   #tellingRestore(self: ReplicaId, replica: Replica): Driven {

@@ -1,18 +1,13 @@
 import type { Calls } from "@destiny/client/calls/calls";
-import { Client } from "@destiny/client/calls/client";
-import { CONNECT_DEFAULTS, type FullOptions } from "@destiny/client/calls/connect-options";
-import type { ClusterDescription } from "@destiny/client/cluster-description";
-import type { ReplyVerifier } from "@destiny/client/proof-verifier";
+import type { Client } from "@destiny/client/calls/client";
+import type { FullOptions } from "@destiny/client/calls/connect-options";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { repliesOf } from "@destiny/core/parameters";
 import type { Driven } from "@destiny/core/replica/machine/driven";
+import type { Replica } from "@destiny/core/replica/replica";
 import { KeyValue } from "@destiny/core/service/key-value";
-import { subjectOf } from "@destiny/core/wire/read-messages";
-import { fromDigest } from "@destiny/core/wire/reader";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
+import { startClient, verifierOf } from "./simulated-client.ts";
 import { SimulatedLinks } from "./simulated-links.ts";
 import { VirtualTiming } from "./virtual-timing.ts";
 
@@ -36,59 +31,46 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> {
   }
 
   /**
-   * Connects a new client, for which opening a link takes `linkMicros`. `coordinator` is the option of
+   * Connects a new client, for which opening a link takes `roundTrip`. `coordinator` is the option of
    * `connect`, and `changed` replaces defaults of the client.
    */
-  connect(linkMicros: Micros, coordinator?: ReplicaId, changed: Partial<FullOptions> = {}): Calls {
+  connect(
+    roundTrip: Micros | ((replica: ReplicaId) => Micros),
+    coordinator?: ReplicaId,
+    changed: Partial<FullOptions> = {},
+  ): Calls {
     const first = coordinator ?? this.#nearest();
     const { world, timing } = this;
     const id = this.nextClientKey(first);
     const random = world.random.fork(FIRST_STREAM + this.clients.length);
-    const pool = new SimulatedLinks(this, id, linkMicros);
-    const choice = { leavesSlow: true, followsAdvice: coordinator === undefined };
-    const client = new Client({
-      ...{ cluster: this.#description(), proofs: this.#verifier(), first, pool, timing },
-      ...{ hasNewKey: false, sharesLinks: false, onEpoch: undefined, release: async () => undefined },
-      options: { ...CONNECT_DEFAULTS, coordinator: "nearest", ...choice, ...changed },
-      key: { publicKey: fromDigest(id), sign: world.trust.clientSigner(id) },
-      sources: {
-        clock: () => world.wallTime,
-        randomBytes: (length) => Uint8Array.from({ length }, () => random.below(256)),
-      },
+    const pool = new SimulatedLinks(
+      this,
+      timing,
+      id,
+      typeof roundTrip === "number" ? () => roundTrip : roundTrip,
+    );
+    const options = { followsAdvice: coordinator === undefined, ...changed };
+    const client = startClient(this, {
+      id,
+      random,
+      first,
+      pool,
+      options,
+      timing: timing.ofNewProcess(),
+      proofs: verifierOf(this),
     });
     this.#pools.push(pool);
     this.clients.push(client);
-    client.start();
     return client.calls;
   }
 
-  /** The description needs no addresses and no keys, because links and certificates are simulated. */
-  #description(): ClusterDescription {
-    const { faults, protocol, parameters } = this;
-    const isPlain = repliesOf(protocol, parameters) === "plain";
-    return {
-      ...this.world.trust.preamble,
-      ...{ faults, replicas: [], pipeline: parameters.pipeline, featureLevel: rulesOf(parameters).level },
-      replyScheme: isPlain ? { kind: "plain" } : { kind: "list", threshold: faults.oneCorrect, keys: [] },
-    };
+  serves(self: ReplicaId): boolean {
+    return this.alive(self);
   }
 
-  #verifier(): ReplyVerifier {
-    const { trust } = this.world;
-    return {
-      prove: async ({ seq, entry }, root, aggregate) => {
-        const claim = { type: "execution", seq, entry, root } as const;
-        return trust.holds({ type: "certificate", claim, aggregate }) ? aggregate : null;
-      },
-      isRead: async (topic, { question, answer, certificate }) => {
-        const claim = {
-          type: "read",
-          subject: subjectOf(topic, question, digestOf),
-          answer: digestOf(answer),
-        } as const;
-        return trust.holds({ type: "certificate", claim, aggregate: certificate });
-      },
-    };
+  /** Makes a call as an event of a replica. */
+  step(self: ReplicaId, call: (replica: Replica) => void): void {
+    this.world.host(self).act(() => call(this.replica(self)));
   }
 
   /**

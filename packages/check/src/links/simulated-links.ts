@@ -1,58 +1,88 @@
 import type { Link, LinkSource } from "@destiny/client/links/link-pool";
 import type { LinkEvents, LinkUser } from "@destiny/client/links/link-user";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import type { KeyValue } from "@destiny/core/service/key-value";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { Replica } from "@destiny/core/replica/replica";
+import { identityOf } from "@destiny/core/wire/client-id";
 import { decodeClientMessage } from "@destiny/core/wire/client-protocol";
+import {
+  decodeReadMessage,
+  decodeReadReply,
+  encodeReadReply,
+  isReadMessage,
+  type ReadMessage,
+} from "@destiny/core/wire/client-reads";
 import { isStale, type Reply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
+import type { World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
-import { overTheWire } from "../harness/session-client.ts";
+import { type Greeting, overTheWire } from "../harness/session-client.ts";
 import type { VirtualTiming } from "./virtual-timing.ts";
 
-type Cluster = ReplicaCluster<KeyValue> & { readonly timing: VirtualTiming };
+/** The replicas of one epoch, as their clients reach them. */
+interface Servers {
+  readonly world: World;
+  readonly falseGreetings?: ReadonlyMap<ReplicaId, (greeting: Greeting) => Greeting>;
+  /** By replica: takes each read in the place of the replica's code. */
+  readonly falseReads?: ReadonlyMap<ReplicaId, (read: ClientRead) => void>;
+  serves(self: ReplicaId): boolean;
+  replica(self: ReplicaId): Replica;
+  /** Makes a call as an event of a replica. */
+  step(self: ReplicaId, call: (replica: Replica) => void): void;
+}
 
 interface OpenLink {
   readonly replica: ReplicaId;
   readonly user: LinkUser;
-  /** Undefined while the link is being opened. */
-  isUp?: boolean;
+  /** The reads that the replica has got and not answered, by their ids. */
+  readonly reads: Map<number, ClientRead>;
+  /** The run of the replica that has welcomed the client. Null while the link is down, and absent at first. */
+  peer?: Replica | null;
 }
 
 /**
- * The links of one key's sessions over the simulated network, for requests and replies. A link is up while
- * its replica runs; the network may lose any message.
+ * The links of one key's sessions to the replicas of one epoch. A link is up while its replica runs. Requests
+ * and replies cross the simulated network, which may lose any of them. Reads take half a round trip each way.
  */
 export class SimulatedLinks implements LinkSource {
-  readonly #cluster: Cluster;
-  readonly #linkMicros: Micros;
-  readonly #address: Address;
+  readonly address: Address;
+  /** The links to these replicas lose all messages, and stay up. */
+  readonly cut: Set<ReplicaId> = new Set();
+  readonly #servers: Servers;
+  readonly #timing: VirtualTiming;
+  readonly #roundTrip: (replica: ReplicaId) => Micros;
   readonly #links = new Set<OpenLink>();
 
-  /** It takes `linkMicros` to open a link, or to notice that it broke. */
-  constructor(cluster: Cluster, key: Digest, linkMicros: Micros) {
-    this.#cluster = cluster;
-    this.#linkMicros = linkMicros;
-    this.#address = cluster.world.join({
+  /** It takes one round trip to open a link, or to notice that it broke. */
+  constructor(
+    servers: Servers,
+    timing: VirtualTiming,
+    key: Digest,
+    roundTrip: (replica: ReplicaId) => Micros,
+  ) {
+    this.#servers = servers;
+    this.#timing = timing;
+    this.#roundTrip = roundTrip;
+    this.address = servers.world.join({
       key,
       onReply: (from, reply) => this.#onReply(from, overTheWire(reply)),
       onNotice: (from, notice) => this.#eventsOf(from, notice.client)?.notice(from, notice),
     });
   }
 
-  open(replica: ReplicaId, user: LinkUser): Link {
-    const { world } = this.#cluster;
-    const link: OpenLink = { replica, user };
-    const way = { from: this.#address, to: replica, instance: CLIENT_INSTANCE };
+  open(replica: ReplicaId, user: LinkUser): Link | null {
+    const { world } = this.#servers;
+    if (replica >= world.hosts.length) return null;
+    const link: OpenLink = { replica, user, reads: new Map() };
     this.#links.add(link);
-    world.listen(this.#address, user.client);
+    world.listen(this.address, user.client);
     this.#updateLater(link);
     return {
       get up() {
-        return link.isUp === true;
+        return Boolean(link.peer);
       },
-      send: (bytes) => world.network.send({ ...way, content: decodeClientMessage(bytes, digestOf) }),
+      send: (bytes) => this.#send(link, bytes),
       close: () => void this.#links.delete(link),
     };
   }
@@ -62,32 +92,75 @@ export class SimulatedLinks implements LinkSource {
     for (const link of this.#links) if (link.replica === replica) this.#updateLater(link);
   }
 
+  #send(link: OpenLink, bytes: Uint8Array): void {
+    if (isReadMessage(bytes)) return this.#carry(link, () => this.#onRead(link, decodeReadMessage(bytes)));
+    if (this.cut.has(link.replica)) return;
+    const way = { from: this.address, to: link.replica, instance: CLIENT_INSTANCE };
+    this.#servers.world.network.send({ ...way, content: decodeClientMessage(bytes, digestOf) });
+  }
+
+  #carry(link: OpenLink, arrive: () => void): void {
+    const { replica, peer } = link;
+    if (!peer || this.cut.has(replica)) return;
+    this.#timing.after(this.#roundTrip(replica) / 2_000, () => link.peer === peer && arrive());
+  }
+
+  /** Does the part of a replica's server. */
+  #onRead(link: OpenLink, message: ReadMessage): void {
+    const [servers, { replica, reads, user }, { client, id }] = [this.#servers, link, message];
+    if (!servers.serves(replica)) return;
+    const earlier = reads.get(id);
+    reads.delete(id);
+    if (earlier !== undefined) servers.step(replica, (own) => own.reads.cancel(earlier));
+    if (message.type === "cancel") return;
+    const reply: ClientRead["reply"] = (outcome) => {
+      reads.delete(id);
+      const copy = decodeReadReply(encodeReadReply({ client, id, outcome }));
+      this.#carry(link, () => copy && this.#links.has(link) && user.events.read?.(replica, copy));
+    };
+    const read = { client: identityOf(client), topic: message.topic, request: message.request, reply };
+    reads.set(id, read);
+    const lie = servers.falseReads?.get(replica);
+    if (lie === undefined) servers.step(replica, (own) => own.reads.open(read));
+    else lie(read);
+  }
+
   #updateLater(link: OpenLink): void {
-    const { replica, user } = link;
-    this.#cluster.timing.after(this.#linkMicros / 1_000, () => {
-      if (!this.#links.has(link) || link.isUp === this.#cluster.alive(replica)) return;
-      link.isUp = this.#cluster.alive(replica);
-      if (!link.isUp) return user.events.down(replica, new Error("the replica is down"));
-      this.#notify(replica, user.client);
-      user.events.up(replica, this.#cluster.replica(replica).coordinatorOf(user.client), this.#linkMicros);
+    const [servers, { replica, user }] = [this.#servers, link];
+    this.#timing.after(this.#roundTrip(replica) / 1_000, () => {
+      const peer = servers.serves(replica) ? servers.replica(replica) : null;
+      if (!this.#links.has(link) || link.peer === peer) return;
+      if (peer === null || link.peer) {
+        link.peer = null;
+        link.reads.clear();
+        if (peer !== null) this.#updateLater(link);
+        return user.events.down(replica, new Error("the replica is down"));
+      }
+      link.peer = peer;
+      const { notice, coordinator } = this.#greeting(replica, user.client);
+      user.events.notice(replica, notice);
+      user.events.up(replica, coordinator, this.#roundTrip(replica));
     });
   }
 
   #onReply(from: ReplicaId, reply: Reply | null): void {
     if (reply === null) return;
-    if (reply.type === "refusal" && isStale(reply.code) && this.#cluster.alive(from))
-      this.#notify(from, reply.client);
+    if (reply.type === "refusal" && isStale(reply.code) && this.#servers.serves(from))
+      this.#eventsOf(from, reply.client)?.notice(from, this.#greeting(from, reply.client).notice);
     this.#eventsOf(from, reply.client)?.message(from, reply);
   }
 
-  #notify(from: ReplicaId, client: Digest): void {
-    this.#eventsOf(from, client)?.notice(from, this.#cluster.replica(from).notices.of(client));
+  #greeting(from: ReplicaId, client: Digest): Greeting {
+    const replica = this.#servers.replica(from);
+    const greeting = { notice: replica.notices.of(client), coordinator: replica.coordinatorOf(client) };
+    return this.#servers.falseGreetings?.get(from)?.(greeting) ?? greeting;
   }
 
   #eventsOf(from: ReplicaId, client: Digest): LinkEvents | undefined {
-    this.#cluster.timing.expectCallbacks();
-    for (const { replica, user, isUp } of this.#links)
-      if (isUp === true && replica === from && user.client === client) return user.events;
+    if (this.cut.has(from)) return undefined;
+    this.#timing.expectCallbacks();
+    for (const { replica, user, peer } of this.#links)
+      if (peer && replica === from && user.client === client) return user.events;
     return undefined;
   }
 }

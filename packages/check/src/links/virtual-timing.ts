@@ -39,6 +39,16 @@ export class VirtualTiming implements Timing {
     return new this.Countdown(millis, callback);
   }
 
+  /** The same time under another identity, so that code which keeps caches for each process shares none. */
+  ofNewProcess(): Timing {
+    return {
+      Countdown: this.Countdown,
+      runningMillis: () => this.runningMillis(),
+      atEndOfTurn: (callback) => this.atEndOfTurn(callback),
+      inBackground: (millis, callback) => this.inBackground(millis, callback),
+    };
+  }
+
   /** To be called by another event of the engine that may settle a promise. */
   expectCallbacks(): void {
     this.#mayHaveCallbacks = true;

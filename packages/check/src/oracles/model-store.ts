@@ -21,6 +21,7 @@ import { OperationKind } from "@destiny/core/service/operation";
 import { NOTHING } from "@destiny/core/wire/messages";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import type { PlayedService } from "../harness/played-service.ts";
 import { type ReadOperation, readOperation, Tag } from "../plan/operations.ts";
 import { ModelHistory } from "./model-history.ts";
 import { ModelKeys } from "./model-keys.ts";
@@ -70,6 +71,12 @@ export class ModelStore {
   #granted = 0;
   #isIndexed = false;
   #history: ModelHistory | null = null;
+  readonly #played: PlayedService | undefined;
+
+  /** With `played`, the model only passes operations on. */
+  constructor(played?: PlayedService) {
+    this.#played = played;
+  }
 
   get scheduled(): number {
     return this.#schedule.length;
@@ -82,6 +89,10 @@ export class ModelStore {
 
   /** The outcome as replies carry it; null if the operation needs a time and has none. */
   execute(operation: Uint8Array, caller: Caller): Uint8Array | null {
+    if (this.#played !== undefined) {
+      this.#played.onExecuted(operation, caller.client);
+      return done(NOTHING);
+    }
     const plain = readOperation(operation);
     if (plain !== null) return this.#plain(plain);
     const etcd =

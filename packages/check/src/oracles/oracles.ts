@@ -147,6 +147,7 @@ function modelOf(
     members,
     isApproval: (approval, replacement) => isApproval(harness, approval, replacement),
     epoch: context?.epoch,
+    played: harness.played,
     previous: context?.previous?.model,
     time: {
       hostKeys: harness.clockKeys,

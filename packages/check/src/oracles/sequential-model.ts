@@ -7,6 +7,7 @@ import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Observer } from "../harness/observer.ts";
+import type { PlayedService } from "../harness/played-service.ts";
 import type { LogEntry } from "./global-log.ts";
 import type { AdmissionRequest, Memberships } from "./memberships.ts";
 import { ModelClients } from "./model-clients.ts";
@@ -55,6 +56,8 @@ export interface SequentialModelOptions {
   readonly time?: ModelTimeOptions;
   /** Absent in a cluster that accepts no changes. */
   readonly epoch?: ModelEpoch | undefined;
+  /** Gets the operations in the place of the model of the store. Replies are then not judged here. */
+  readonly played?: PlayedService | undefined;
   /** The model of the previous epoch, whose state this model takes over. */
   readonly previous?: SequentialModel | undefined;
 }
@@ -73,7 +76,7 @@ export class SequentialModel implements Observer {
   constructor(options: SequentialModelOptions) {
     const { previous, time = { hostKeys: [], readingsNeeded: 1 } } = options;
     this.#options = options;
-    this.store = previous?.store ?? new ModelStore();
+    this.store = previous?.store ?? new ModelStore(options.played);
     this.time = previous?.time ?? new ModelTime(this.store, time);
     if (previous === undefined) return;
     this.clients = previous.clients;
@@ -110,6 +113,7 @@ export class SequentialModel implements Observer {
   }
 
   replied(replica: ReplicaId, reply: Reply): void {
+    if (this.#options.played !== undefined) return;
     if (this.#options.faulty.has(replica) || reply.type === "refusal") return;
     const { client, timestamp, seq, entry, results } = reply;
     const answer = this.answer(client, timestamp);

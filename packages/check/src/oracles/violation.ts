@@ -26,6 +26,8 @@ export type OracleName =
   | "S19 call order"
   | "S20 restart"
   | "S21 own answer"
+  | "S22 one state"
+  | "S23 watch"
   | "E1 one end"
   | "E2 authorised change"
   | "E3 votes in their epoch"

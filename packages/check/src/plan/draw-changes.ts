@@ -47,7 +47,7 @@ export function suspectsIn(decisions: readonly Decision[]): ReadonlySet<ReplicaI
 
 function withSetup(random: Random, plan: Plan, maxFaulty: number): Plan {
   const choice = random.below(10);
-  if (plan.applications === true) return plan;
+  if (plan.applications === true || plan.callers === true) return plan;
   if (choice >= 5)
     return random.chance(0.8) ? plan : { ...plan, parameters: { ...plan.parameters, featureLevel: 3 } };
   // The room among the f is left to the faults that concern changes.

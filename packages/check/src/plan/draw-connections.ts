@@ -112,7 +112,7 @@ function drawTwins(
 }
 
 /** The replicas that are faulty anyway, and others while there is room among the f. */
-function drawLiars(random: Random, { decisions, n }: Plan, maxFaulty: number): Decision[] {
+export function drawLiars(random: Random, { decisions, n }: Plan, maxFaulty: number): Decision[] {
   if (random.chance(0.2)) return [];
   const suspects = suspectsIn(decisions);
   const others = shuffled(n, random).filter((replica) => !suspects.has(replica));

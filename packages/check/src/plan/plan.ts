@@ -47,6 +47,8 @@ export interface Plan {
   readonly changes?: true;
   /** Whether clients connect again and share keys, and replicas lie to them. */
   readonly connections?: true;
+  /** Whether a workload on the shipped client and gateway takes the place of the clients. */
+  readonly callers?: true;
   /** Present if the signers are external, so that a new one needs the approval of administrators. */
   readonly signers?: "external";
   /** A low limit on the replies that replicas keep. */

@@ -117,19 +117,24 @@ function applyFaults(harness: Harness, tally: Tally): void {
 
 /** Plays a run, and catches what an oracle throws. */
 export function findingOf(harness: Harness, play: () => void): Pick<RunResult, "finding" | "sighting"> {
-  const { engine } = harness.world;
   try {
     play();
     return { finding: null, sighting: null };
   } catch (error) {
-    const at = { at: engine.now, event: engine.happened };
-    if (!(error instanceof Violation)) {
-      const text = errorStack(error);
-      return { finding: { oracle: "no crash", message: text, ...at }, sighting: null };
-    }
-    const seen = { oracle: error.oracle, message: error.message, ...at };
-    return isForeseen(harness, error) ? { finding: null, sighting: seen } : { finding: seen, sighting: null };
+    return findingIn(harness, error);
   }
+}
+
+/** What an error that has ended a run amounts to. */
+export function findingIn(harness: Harness, error: unknown): Pick<RunResult, "finding" | "sighting"> {
+  const { engine } = harness.world;
+  const at = { at: engine.now, event: engine.happened };
+  if (!(error instanceof Violation)) {
+    const text = errorStack(error);
+    return { finding: { oracle: "no crash", message: text, ...at }, sighting: null };
+  }
+  const seen = { oracle: error.oracle, message: error.message, ...at };
+  return isForeseen(harness, error) ? { finding: null, sighting: seen } : { finding: seen, sighting: null };
 }
 
 /** Whether a finding is expected, because the plan itself breaks a trusted subsystem. */

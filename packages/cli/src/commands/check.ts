@@ -1,6 +1,6 @@
 import { runCampaign, type Seeds } from "@destiny/check/campaign/campaign";
 import { recordPlan } from "@destiny/check/campaign/record-plan";
-import { describeFinding, replay } from "@destiny/check/campaign/replay";
+import { describeFinding, type Replayed, replay } from "@destiny/check/campaign/replay";
 import { type NamedSubject, subjectOf } from "@destiny/check/campaign/subject";
 import { missingIn } from "@destiny/check/campaign/vacuity";
 import { faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
@@ -36,6 +36,7 @@ Examples:
   destiny check --protocol dqpbft --applications
   destiny check --changes --seeds 1..300
   destiny check --connections --changes
+  destiny check --callers --replicas 3
   destiny check --intruder --seeds 1..10
   destiny check --intruder --signers external
   destiny check --protocol single-sbft --replicas 6 --slow 1
@@ -56,6 +57,7 @@ interface CheckOptions extends TraceOptions {
   readonly changes?: true;
   readonly connections?: true;
   readonly links?: true;
+  readonly callers?: true;
   readonly signers?: NamedSubject["signers"];
   readonly intruder?: true;
   readonly seeds: Seeds;
@@ -83,6 +85,7 @@ export function checkCommand(): Command {
     )
     .option("--connections", "add reconnections, shared keys, and replicas that lie to clients")
     .addOption(linksOption())
+    .addOption(callersOption())
     .addOption(
       new Option(
         "--signers <kind>",
@@ -124,6 +127,28 @@ function linksOption(): Option {
   );
 }
 
+function callersOption(): Option {
+  const others = [
+    "applications",
+    "changes",
+    "connections",
+    "links",
+    "intruder",
+    "signers",
+    "replies",
+    "trace",
+  ];
+  const text =
+    "run the client library and the gateway for etcd's clients, and judge what they tell their callers";
+  return new Option("--callers", text).conflicts(others);
+}
+
+async function replayOf(subject: NamedSubject, seed: number): Promise<Replayed> {
+  if (subject.callers !== true) return replay(subjectOf(subject), seed);
+  const { replayCallers } = await import("@destiny/check/campaign/callers-campaign");
+  return replayCallers(subjectOf(subject), seed);
+}
+
 async function check(options: CheckOptions): Promise<void> {
   const {
     protocol,
@@ -134,6 +159,7 @@ async function check(options: CheckOptions): Promise<void> {
     changes,
     connections,
     links,
+    callers,
     signers,
     intruder,
     replay: seed,
@@ -150,6 +176,7 @@ async function check(options: CheckOptions): Promise<void> {
     changes,
     connections,
     links,
+    callers,
     signers,
     intruder,
   };
@@ -157,7 +184,7 @@ async function check(options: CheckOptions): Promise<void> {
   checkOwnProtocol(subject);
   const trace = traceOf(options);
   if (seed === undefined) return campaign(subject, options);
-  const replayed = replay(subjectOf(subject), seed);
+  const replayed = await replayOf(subject, seed);
   if (json) printJson(replayed);
   else printLine(describeFinding(replayed));
   if (trace !== null) saveTrace(trace, recordPlan(subjectOf(subject), replayed.plan, trace));
@@ -165,12 +192,12 @@ async function check(options: CheckOptions): Promise<void> {
   if (replayed.finding !== null) throw new Failure(`seed ${seed} violates ${replayed.finding.oracle}`);
 }
 
-function checkOwnProtocol({ protocol, n, slow, changes }: NamedSubject): void {
+function checkOwnProtocol({ protocol, n, slow, changes, callers }: NamedSubject): void {
   if (protocolOf(protocol).source === undefined) return;
   const { c } = faultsOf(protocol, n, slow);
-  if (changes === true && c !== slow)
+  if ((changes === true || callers === true) && c !== slow)
     throw new UsageError(
-      `${protocol} has a fault model of its own, so its clusters keep their size: leave out --changes`,
+      `${protocol} has a fault model of its own, so its clusters keep their size: leave out --${callers ? "callers" : "changes"}`,
     );
 }
 
@@ -208,7 +235,7 @@ async function campaign(subject: NamedSubject, { seeds, jobs, json }: CheckOptio
   progress.clear();
   const seconds = (performance.now() - startedAt) / 1000;
   const [first] = result.failures;
-  const shrunk = first === undefined ? null : replay(subjectOf(subject), first.seed);
+  const shrunk = first === undefined ? null : await replayOf(subject, first.seed);
   const report = { subject, seconds, result, shrunk };
   if (json) printJson(checkReport(report));
   else printLine(describeCheck(report));

@@ -31,6 +31,7 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
     changes,
     connections,
     links,
+    callers: subject.callers,
     signers,
     intruder,
     seeds,
@@ -75,7 +76,7 @@ export function describeCheck({ subject, seconds, result, shrunk }: CheckReport)
  * be recorded.
  */
 export function viewAdvice(subject: NamedSubject, seed: number): readonly string[] {
-  if (subject.changes === true) return [];
+  if (subject.changes === true || subject.callers === true) return [];
   const file = `seed-${seed}.trace`;
   return [
     "\nTo see the violation in a diagram:",
@@ -89,7 +90,7 @@ function replayCommand(subject: NamedSubject, seed: number): string {
   const { protocol, n, slow, replies, signers, intruder } = subject;
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
   const style = replies === undefined ? "" : ` --replies ${replies}`;
-  const added = (["applications", "changes", "connections", "links"] as const)
+  const added = (["applications", "changes", "connections", "links", "callers"] as const)
     .map((flag) => (subject[flag] === true ? ` --${flag}` : ""))
     .join("");
   const trust = `${intruder === true ? " --intruder" : ""}${signers === "external" ? " --signers external" : ""}`;

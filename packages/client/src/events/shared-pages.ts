@@ -57,7 +57,7 @@ export class SharedPages {
    * Returns the cache for all streams in this process that trust the same cluster description. Use this cache
    * only for events that every client may read, and only while the reader stays in its present epoch.
    */
-  static ofCluster({ cluster, timing }: CertifiedReader): SharedPages {
+  static ofCluster({ cluster, timing }: Pick<CertifiedReader, "cluster" | "timing">): SharedPages {
     const cachesByCluster = cachesByProcess.get(timing) ?? new Map<string, WeakRef<SharedPages>>();
     cachesByProcess.set(timing, cachesByCluster);
     const name = JSON.stringify(clusterDescriptionToJson(cluster));

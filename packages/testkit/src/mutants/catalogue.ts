@@ -2,6 +2,7 @@ import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
 import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { APPROVAL_BUGS } from "./bugs/approvals.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
+import { CALLER_BUGS } from "./bugs/callers.ts";
 import { CLIENT_CHANGE_BUGS } from "./bugs/client-changes.ts";
 import { CLIENT_BUGS } from "./bugs/clients.ts";
 import { COLLECTION_BUGS } from "./bugs/collections.ts";
@@ -52,6 +53,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...BLAME_BUGS,
   ...REPLICA_BUGS,
   ...CLIENT_BUGS,
+  ...CALLER_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
   ...COLLECTION_BUGS,

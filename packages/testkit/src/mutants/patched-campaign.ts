@@ -17,12 +17,12 @@ export function firstObjection(
   edits: readonly Edit[],
   bug: Pick<
     PlantedBug,
-    "protocol" | "replicas" | "applications" | "changes" | "connections" | "links" | "oracle"
+    "protocol" | "replicas" | "applications" | "changes" | "connections" | "links" | "callers" | "oracle"
   >,
   seeds: Seeds,
   played: (seed: number) => void = () => undefined,
 ): Promise<Objection | null> {
-  const { protocol, replicas: n, applications, changes, connections, links, oracle = "" } = bug;
+  const { protocol, replicas: n, applications, changes, connections, links, callers, oracle = "" } = bug;
   const stopsAt = (finding: Finding): boolean => finding.oracle.startsWith(oracle);
   return withPatch(edits, async (env) => {
     const hang = new AbortController();
@@ -31,7 +31,7 @@ export function firstObjection(
       watchdog.refresh();
       played(seeds.first + done - 1);
     };
-    const subject = { protocol, n, slow: 0, applications, changes, connections, links };
+    const subject = { protocol, n, slow: 0, applications, changes, connections, links, callers };
     const campaign = runCampaign({ ...subject, seeds, jobs: 1, signal: hang.signal, onSeed, stopsAt, env });
     const { failures } = await campaign.finally(() => clearTimeout(watchdog));
     const last = failures.at(-1);

@@ -29,6 +29,8 @@ export interface PlantedBug extends Edit {
   readonly connections?: boolean;
   /** Whether the random simulation has thin links and a burst, as with `destiny check --links`. */
   readonly links?: boolean;
+  /** Whether the random simulation runs the shipped client and gateway, as with `destiny check --callers`. */
+  readonly callers?: boolean;
   /** The oracle that has to notice the bug in the random simulation. A seed in which another oracle objects first does not count. */
   readonly oracle?: OracleName | undefined;
   /**

@@ -1,0 +1,86 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { Random } from "@destiny/core/kernel/random";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
+import { LyingEventSource } from "../applications/lying-event-source.ts";
+import { lieInPolls } from "../applications/lying-poll-answers.ts";
+import { lieInReads } from "../applications/lying-read-signer.ts";
+import type { Harness } from "../harness/harness.ts";
+import { oneOf } from "../plan/plan.ts";
+import type { Tally } from "../run/tally.ts";
+
+const LATE_MICROS_MAX = 2_000_000;
+
+interface Liar {
+  readonly harness: Harness;
+  readonly self: ReplicaId;
+  readonly random: Random;
+  /** The answers that liars have had certified, for any client and in any epoch. */
+  readonly earlier: CertifiedRead[];
+  readonly events: LyingEventSource;
+}
+
+interface ReadLie {
+  readonly name: string;
+  /** The lie fits every topic if this is absent. */
+  readonly topic?: ReadTopic;
+  tell(read: ClientRead, liar: Liar): void;
+}
+
+/** What a faulty replica may do with a client's read. */
+const READ_LIES: readonly ReadLie[] = [
+  { name: "withheld answer", tell: () => undefined },
+  {
+    name: "false refusal",
+    tell: (read, { random }) => read.reply(oneOf(Object.values(ReadRefusal), random)),
+  },
+  {
+    name: "earlier answer",
+    tell: (read, { earlier, random }) => read.reply(oneOf([ReadRefusal.Nothing, ...earlier], random)),
+  },
+  {
+    name: "late answer",
+    tell: (read, liar) =>
+      withTrueAnswer(read, liar, (real) =>
+        liar.harness.world.engine.after(liar.random.below(LATE_MICROS_MAX), () => read.reply(real)),
+      ),
+  },
+  {
+    name: "changed answer",
+    tell: (read, liar) =>
+      withTrueAnswer(read, liar, (real) => {
+        const place = liar.random.below(real.answer.length + 1);
+        read.reply({ ...real, answer: real.answer.map((byte, at) => (at === place ? byte ^ 1 : byte)) });
+      }),
+  },
+  { name: "false page of events", topic: ReadTopic.Events, tell: (read, { events }) => events.open(read) },
+];
+
+/** Makes the lying servers of an epoch lie in reads: to clients, and in their shares and answers to peers. */
+export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: Tally): void {
+  for (const decision of harness.plan.decisions) {
+    if (decision.kind !== "lying-server") continue;
+    const { replica: self, seed } = decision;
+    const events = new LyingEventSource(harness, self, seed, earlier);
+    const liar = { harness, self, earlier, events, random: new Random(seed).fork(2) };
+    lieInReads(harness, self, seed, tally);
+    lieInPolls(harness, self, seed, tally);
+    harness.falseReads.set(self, (read) => {
+      const fitting = READ_LIES.filter(({ topic = read.topic }) => topic === read.topic);
+      const lie = oneOf(fitting, liar.random);
+      tally.fault(`read: ${lie.name}`);
+      lie.tell(read, liar);
+    });
+  }
+}
+
+/** Has the replica's own code answer the read. A refusal goes to the client. */
+function withTrueAnswer(read: ClientRead, liar: Liar, use: (real: CertifiedRead) => void): void {
+  const reply: ClientRead["reply"] = (outcome) => {
+    if (typeof outcome === "number") return read.reply(outcome);
+    liar.earlier.push(outcome);
+    use(outcome);
+  };
+  liar.harness.read(liar.self, { ...read, reply });
+}

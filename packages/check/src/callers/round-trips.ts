@@ -1,0 +1,60 @@
+import type { Client } from "@destiny/client/calls/client";
+import type { Protocol } from "@destiny/core/catalogue";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { invariant, present } from "@destiny/core/kernel/invariant";
+import { newClusterParameters } from "@destiny/core/parameters";
+import { LinkedCluster } from "../links/linked-cluster.ts";
+import { DELAYS } from "../links/simulate-links.ts";
+
+const ROUND_TRIP: Micros = 100_000;
+const WITHIN_SITE: Micros = 200;
+const SECOND: Micros = 1_000_000;
+const SECONDS_MAX = 60;
+
+/** Correct replicas of the store at sites that are a round trip of 100 ms apart. Bandwidth has no limit. */
+export class Sites {
+  readonly cluster: LinkedCluster;
+  /** By network address. */
+  readonly #sites: ReplicaId[];
+
+  constructor(protocol: Protocol, n: number) {
+    const sites = Array.from({ length: n }, (_, self) => self);
+    this.#sites = sites;
+    this.cluster = new LinkedCluster({
+      ...{ protocol, n, seed: 1, delays: DELAYS, mesh: { rates: [] } },
+      parameters: newClusterParameters(n, { replies: "proven" }),
+      latency: () => ({ micros: (from, to) => roundTripOf(sites[from], sites[to]) / 2 }),
+    });
+    this.cluster.world.start();
+  }
+
+  /** Connects a client at the site of a replica, which is its coordinator. */
+  connect(site: ReplicaId): Client {
+    this.#sites.push(site);
+    this.cluster.connect((replica) => roundTripOf(site, replica), site);
+    return present(this.cluster.clients.at(-1), "a client");
+  }
+
+  /** Lets a second pass, makes a call, and returns its duration in round trips, to one decimal place. */
+  async roundTrips(call: () => Promise<unknown>): Promise<number> {
+    const { timing, world } = this.cluster;
+    await timing.run(SECOND);
+    const began = world.engine.now;
+    let ended: Micros | undefined;
+    const end = (): void => {
+      ended = world.engine.now;
+    };
+    const result = call();
+    result.then(end, end);
+    for (let second = 0; ended === undefined; second += 1) {
+      invariant(second < SECONDS_MAX, "a call ends");
+      await timing.run(SECOND);
+    }
+    await result;
+    return Math.round((10 * (ended - began)) / ROUND_TRIP) / 10;
+  }
+}
+
+function roundTripOf(site: ReplicaId | undefined, other: ReplicaId | undefined): Micros {
+  return site === other ? WITHIN_SITE : ROUND_TRIP;
+}

@@ -1,0 +1,80 @@
+import type { Micros } from "@destiny/core/kernel/ids";
+import { Random } from "@destiny/core/kernel/random";
+import type { CertifiedRead } from "@destiny/core/wire/client-reads";
+import { LyingServers } from "../byzantine/lying-servers.ts";
+import { EpochCluster } from "../epochs/cluster.ts";
+import type { EpochHarness } from "../epochs/epoch-harness.ts";
+import { applyMachineFaults } from "../epochs/machine-faults.ts";
+import { Operator } from "../epochs/operator.ts";
+import { describeMachines, healMachines, watchEpoch } from "../epochs/run-with-changes.ts";
+import { Saboteurs } from "../epochs/sabotage.ts";
+import { type OracleName, Violation } from "../oracles/violation.ts";
+import { oneOf } from "../plan/plan.ts";
+import { boundOf } from "../run/recovery.ts";
+import { countEpoch, findingIn, type RunOptions, type RunResult } from "../run/run.ts";
+import { Tally } from "../run/tally.ts";
+import { lieToReaders } from "./read-lies.ts";
+import { Stage } from "./stage.ts";
+import { storeWorkload } from "./store/store-workload.ts";
+import type { Workload } from "./workload.ts";
+
+/** Each seed runs one of these. */
+const WORKLOADS: readonly (() => Workload)[] = [storeWorkload];
+const LOOK_MICROS: Micros = 200_000;
+
+/** Plays a plan whose callers run the shipped client and gateway, and judges what they were told. */
+export async function runWithCallers(
+  { plan, protocol }: Pick<RunOptions, "plan" | "protocol">,
+  workload: Workload = oneOf(WORKLOADS, new Random(plan.seed))(),
+): Promise<RunResult> {
+  const tally = new Tally();
+  const cluster = new EpochCluster(plan, protocol, tally, workload);
+  const stage = new Stage(cluster);
+  const finding = await play(cluster, stage, workload).then(
+    () => null,
+    (error: unknown) => findingIn(cluster.newest, error).finding,
+  );
+  const traceHash = cluster.trace.hash;
+  stage.close();
+  for (const harness of cluster.epochs) countEpoch(harness, harness.oracles, tally);
+  tally.add("events", cluster.engine.happened);
+  tally.add("runs with callers");
+  return { finding, sighting: null, tally, traceHash };
+}
+
+async function play(cluster: EpochCluster, stage: Stage, workload: Workload): Promise<void> {
+  const { engine, plan } = cluster;
+  /** `lack` says what has not happened yet. */
+  const demandInTime = async (oracle: OracleName, lack: () => string | false | undefined): Promise<void> => {
+    const began = engine.now;
+    while (lack() && engine.now < began + boundOf(cluster.newest)) await stage.timing.run(LOOK_MICROS);
+    stage.told.check();
+    if (lack()) throw new Violation(oracle, `${lack()}: ${describeMachines(cluster)}`);
+  };
+  const operator = new Operator(cluster);
+  let isAnswered = false;
+  workload.run(stage).then(() => {
+    isAnswered = true;
+  }, stage.fail);
+  applyFaults(cluster, operator);
+  cluster.start();
+  await stage.timing.run(plan.troubleMicros);
+  healMachines(cluster);
+  await demandInTime("L13 change", () => !operator.isDone && "a change never completes");
+  stage.isTroubled = false;
+  await demandInTime("L1 liveness", () => !isAnswered && "a caller gets no answer after the trouble");
+  await demandInTime("L12 readers", () => stage.told.behind?.concat(" stays behind"));
+}
+
+function applyFaults(cluster: EpochCluster, operator: Operator): void {
+  const [saboteurs, liars] = [new Saboteurs(cluster), new LyingServers(cluster.tally)];
+  const certified: CertifiedRead[] = [];
+  const open = (harness: EpochHarness): void => {
+    watchEpoch(cluster, harness, [saboteurs.enter(harness)]);
+    liars.enter(harness);
+    lieToReaders(harness, certified, cluster.tally);
+  };
+  applyMachineFaults(cluster, () => operator.isDone);
+  open(cluster.newest);
+  cluster.epochListeners.push(open);
+}

@@ -1,0 +1,89 @@
+import type { Client } from "@destiny/client/calls/client";
+import { SharedPages } from "@destiny/client/events/shared-pages";
+import { present } from "@destiny/core/kernel/invariant";
+import { Random } from "@destiny/core/kernel/random";
+import { pause } from "@destiny/system/time/waits";
+import type { EpochCluster } from "../epochs/cluster.ts";
+import { startClient, verifierOf } from "../links/simulated-client.ts";
+import { VirtualTiming } from "../links/virtual-timing.ts";
+import { Told } from "../oracles/told.ts";
+import { shuffled } from "../plan/plan.ts";
+import type { Tally } from "../run/tally.ts";
+import { CallerLinks } from "./caller-links.ts";
+
+/** Keeps the callers' random stream and keys apart from all others. */
+const STREAM = 7_000;
+const PAUSE_MILLIS_MAX = 600;
+const CUT_MILLIS_MAX = 3_000;
+
+/** What a workload gets from a run. */
+export class Stage {
+  readonly timing: VirtualTiming;
+  readonly random: Random;
+  readonly tally: Tally;
+  readonly told: Told;
+  /** False once the faults and the changes of the plan are over. */
+  isTroubled = true;
+  readonly #cluster: EpochCluster;
+  readonly #clients: Client[] = [];
+  /** A process refers to these caches weakly, and a run must not depend on the garbage collector. */
+  readonly #caches: SharedPages[] = [];
+
+  constructor(cluster: EpochCluster) {
+    this.#cluster = cluster;
+    this.timing = new VirtualTiming(cluster.engine);
+    this.random = new Random(cluster.plan.seed).fork(STREAM);
+    this.tally = cluster.tally;
+    this.told = new Told(cluster.trace, cluster.tally);
+  }
+
+  /** Starts the library's client in a process of its own, which may be cut off from some replicas for a while. */
+  connect(): Client {
+    const { newest, epochs, plan } = this.#cluster;
+    const random = new Random(this.random.next());
+    const id = newest.world.trust.clientKey(STREAM + this.#clients.length);
+    const pool = new CallerLinks(this.#cluster, this.timing, id, random);
+    const client = startClient(newest, {
+      ...{ id, random, pool, first: random.below(plan.n), timing: this.timing.ofNewProcess() },
+      proofs: (epoch) => verifierOf(present(epochs[epoch], "an epoch that has begun")),
+    });
+    const keepCache = (): void => void this.#caches.push(SharedPages.ofCluster(client));
+    keepCache();
+    pool.epochs?.listen({ leave() {}, enter: keepCache });
+    this.#clients.push(client);
+    if (random.chance(0.5)) this.#cutLater(pool, random);
+    return client;
+  }
+
+  /** Repeats a step with pauses, until it has begun after the trouble and has resolved with true. */
+  async repeat(step: () => Promise<boolean>): Promise<void> {
+    for (let isDone = false; !isDone; ) {
+      await pause(this.timing, this.random.below(PAUSE_MILLIS_MAX));
+      const { isTroubled } = this;
+      isDone = (await step()) && !isTroubled;
+    }
+  }
+
+  /** Ends the run with this error. A `Violation` names its oracle, and any other error counts as a crash. */
+  readonly fail = (error: unknown): void => {
+    if (this.#clients.length === 0) return;
+    this.timing.after(0, () => {
+      throw error;
+    });
+  };
+
+  /** Closes all clients. Later errors of callers do not count. */
+  close(): void {
+    for (const client of this.#clients.splice(0)) void client.close();
+  }
+
+  #cutLater(links: CallerLinks, random: Random): void {
+    const { n, troubleMicros } = this.#cluster.plan;
+    this.timing.after(random.below(troubleMicros) / 1_000, () => {
+      const { cut } = links.current;
+      for (const replica of shuffled(n, random).slice(1 + random.below(n - 1))) cut.add(replica);
+      this.tally.fault("caller cut off");
+      this.timing.after(random.below(CUT_MILLIS_MAX), () => cut.clear());
+    });
+  }
+}

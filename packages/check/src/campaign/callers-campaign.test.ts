@@ -1,0 +1,35 @@
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { expect, test } from "vitest";
+import { Tally } from "../run/tally.ts";
+import { playCallers, replayCallers } from "./callers-campaign.ts";
+import { subjectOf } from "./subject.ts";
+import { missingInCallers } from "./vacuity.ts";
+
+const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0 });
+const DQPBFT = subjectOf({ protocol: "dqpbft", n: 4, slow: 0 });
+const FULL_SEEDS = 40;
+
+test("callers are told only the truth under faults, lies and changes, and a seed gives the same trace twice", async () => {
+  const [hybrid, byzantine] = [await playCallers(DESTINY, 35), await playCallers(DQPBFT, 6)];
+  expect([hybrid.finding, byzantine.finding]).toEqual([null, null]);
+  expect((await replayCallers(DESTINY, 35)).traceHash).toBe(hybrid.traceHash);
+  hybrid.tally.merge(byzantine.tally);
+  // A change to the product changes what a seed meets.
+  for (let seed = 1; seed <= FULL_SEEDS && missingInCallers(hybrid.tally).length > 0; seed += 1)
+    hybrid.tally.merge((await playCallers(DESTINY, seed)).tally);
+  expect(missingInCallers(hybrid.tally)).toEqual([]);
+}, 180_000);
+
+test.runIf(IS_FULL_RUN).each([DESTINY, DQPBFT])(
+  "$protocol.name: a campaign with callers shows no violation",
+  async (subject) => {
+    const all = new Tally();
+    for (let seed = 1; seed <= FULL_SEEDS; seed += 1) {
+      const { finding, tally } = await playCallers(subject, seed);
+      expect(finding, `seed ${seed}`).toBeNull();
+      all.merge(tally);
+    }
+    expect(missingInCallers(all)).toEqual([]);
+  },
+  900_000,
+);

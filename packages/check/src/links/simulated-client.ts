@@ -1,0 +1,73 @@
+import { Client } from "@destiny/client/calls/client";
+import type { ClientParts } from "@destiny/client/calls/client-parts";
+import { CONNECT_DEFAULTS, type FullOptions } from "@destiny/client/calls/connect-options";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import type { ReplyVerifier } from "@destiny/client/proof-verifier";
+import type { Digest } from "@destiny/core/kernel/ids";
+import type { Random } from "@destiny/core/kernel/random";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import { repliesOf } from "@destiny/core/parameters";
+import type { Service } from "@destiny/core/service/service";
+import { subjectOf } from "@destiny/core/wire/read-messages";
+import { fromDigest } from "@destiny/core/wire/reader";
+import { lastingOf } from "@destiny/core/wire/statement";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
+
+type Cluster = ReplicaCluster<Service>;
+
+interface SimulatedParts extends Pick<Required<ClientParts>, "first" | "pool" | "timing" | "proofs"> {
+  readonly id: Digest;
+  readonly random: Random;
+  /** Replaces defaults of the client. */
+  readonly options?: Partial<FullOptions>;
+}
+
+/** Starts the library's client with the keys, the clock and the randomness of a simulation. */
+export function startClient(cluster: Cluster, { id, random, options, ...parts }: SimulatedParts): Client {
+  const { world } = cluster;
+  const client = new Client({
+    ...parts,
+    ...{ hasNewKey: false, sharesLinks: false, onEpoch: undefined, release: async () => undefined },
+    cluster: describeCluster(cluster),
+    options: {
+      ...CONNECT_DEFAULTS,
+      coordinator: "nearest",
+      leavesSlow: true,
+      followsAdvice: true,
+      ...options,
+    },
+    key: { publicKey: fromDigest(id), sign: world.trust.clientSigner(id) },
+    sources: {
+      clock: () => world.wallTime,
+      randomBytes: (length) => Uint8Array.from({ length }, () => random.below(256)),
+    },
+  });
+  client.start();
+  return client;
+}
+
+/** The description needs no addresses and no keys, because links and certificates are simulated. */
+export function describeCluster({ world, faults, protocol, parameters }: Cluster): ClusterDescription {
+  const isPlain = repliesOf(protocol, parameters) === "plain";
+  return {
+    ...lastingOf(world.trust.preamble),
+    ...{ faults, replicas: [], pipeline: parameters.pipeline, featureLevel: rulesOf(parameters).level },
+    replyScheme: isPlain ? { kind: "plain" } : { kind: "list", threshold: faults.oneCorrect, keys: [] },
+  };
+}
+
+/** Verifies certificates with the simulated keys of one epoch. */
+export function verifierOf({ world: { trust } }: Cluster): ReplyVerifier {
+  return {
+    prove: async ({ seq, entry }, root, aggregate) => {
+      const claim = { type: "execution", seq, entry, root } as const;
+      return trust.holds({ type: "certificate", claim, aggregate }) ? aggregate : null;
+    },
+    isRead: async (topic, { question, answer, certificate }) => {
+      const subject = subjectOf(topic, question, digestOf);
+      const claim = { type: "read", subject, answer: digestOf(answer) } as const;
+      return trust.holds({ type: "certificate", claim, aggregate: certificate });
+    },
+  };
+}
