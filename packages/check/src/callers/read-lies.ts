@@ -67,6 +67,8 @@ export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: 
     lieInReads(harness, self, seed, tally);
     lieInPolls(harness, self, seed, tally);
     harness.falseReads.set(self, (read) => {
+      // A client goes on asking a replica only while that replica answers.
+      if (liar.random.chance(0.5)) return withTrueAnswer(read, liar, read.reply);
       const fitting = READ_LIES.filter(({ topic = read.topic }) => topic === read.topic);
       const lie = oneOf(fitting, liar.random);
       tally.fault(`read: ${lie.name}`);

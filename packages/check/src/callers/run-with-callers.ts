@@ -1,5 +1,5 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import { Random } from "@destiny/core/kernel/random";
+import { present } from "@destiny/core/kernel/invariant";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { LyingServers } from "../byzantine/lying-servers.ts";
 import { EpochCluster } from "../epochs/cluster.ts";
@@ -9,24 +9,30 @@ import { Operator } from "../epochs/operator.ts";
 import { describeMachines, healMachines, watchEpoch } from "../epochs/run-with-changes.ts";
 import { Saboteurs } from "../epochs/sabotage.ts";
 import { type OracleName, Violation } from "../oracles/violation.ts";
-import { oneOf } from "../plan/plan.ts";
 import { boundOf } from "../run/recovery.ts";
 import { countEpoch, findingIn, type RunOptions, type RunResult } from "../run/run.ts";
 import { Tally } from "../run/tally.ts";
+import { AccountsWorkload } from "./accounts-workload.ts";
 import { lieToReaders } from "./read-lies.ts";
 import { Stage } from "./stage.ts";
 import { storeWorkload } from "./store/store-workload.ts";
 import type { Workload } from "./workload.ts";
 
-/** Each seed runs one of these. */
-const WORKLOADS: readonly (() => Workload)[] = [storeWorkload];
+/** The seeds run these in turn. */
+const WORKLOADS: readonly (() => Workload)[] = [
+  storeWorkload,
+  storeWorkload,
+  storeWorkload,
+  () => new AccountsWorkload(),
+];
 const LOOK_MICROS: Micros = 200_000;
 
 /** Plays a plan whose callers run the shipped client and gateway, and judges what they were told. */
-export async function runWithCallers(
-  { plan, protocol }: Pick<RunOptions, "plan" | "protocol">,
-  workload: Workload = oneOf(WORKLOADS, new Random(plan.seed))(),
-): Promise<RunResult> {
+export async function runWithCallers({
+  plan,
+  protocol,
+}: Pick<RunOptions, "plan" | "protocol">): Promise<RunResult> {
+  const workload = present(WORKLOADS[plan.seed % WORKLOADS.length], "a workload")();
   const tally = new Tally();
   const cluster = new EpochCluster(plan, protocol, tally, workload);
   const stage = new Stage(cluster);

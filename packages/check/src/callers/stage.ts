@@ -7,7 +7,7 @@ import type { EpochCluster } from "../epochs/cluster.ts";
 import { startClient, verifierOf } from "../links/simulated-client.ts";
 import { VirtualTiming } from "../links/virtual-timing.ts";
 import { Told } from "../oracles/told.ts";
-import { shuffled } from "../plan/plan.ts";
+import { oneOf, shuffled } from "../plan/plan.ts";
 import type { Tally } from "../run/tally.ts";
 import { CallerLinks } from "./caller-links.ts";
 
@@ -22,6 +22,8 @@ export class Stage {
   readonly random: Random;
   readonly tally: Tally;
   readonly told: Told;
+  /** For each caller, the function that makes it read a key. */
+  readonly witnesses: ((key: string) => Promise<unknown>)[] = [];
   /** False once the faults and the changes of the plan are over. */
   isTroubled = true;
   readonly #cluster: EpochCluster;
@@ -39,12 +41,13 @@ export class Stage {
 
   /** Starts the library's client in a process of its own, which may be cut off from some replicas for a while. */
   connect(): Client {
-    const { newest, epochs, plan } = this.#cluster;
+    const { newest, epochs } = this.#cluster;
     const random = new Random(this.random.next());
     const id = newest.world.trust.clientKey(STREAM + this.#clients.length);
     const pool = new CallerLinks(this.#cluster, this.timing, id, random);
+    const first = oneOf([...newest.replicas, ...newest.faulty], random);
     const client = startClient(newest, {
-      ...{ id, random, pool, first: random.below(plan.n), timing: this.timing.ofNewProcess() },
+      ...{ id, random, pool, first, timing: this.timing.ofNewProcess() },
       proofs: (epoch) => verifierOf(present(epochs[epoch], "an epoch that has begun")),
     });
     const keepCache = (): void => void this.#caches.push(SharedPages.ofCluster(client));
@@ -53,6 +56,12 @@ export class Stage {
     this.#clients.push(client);
     if (random.chance(0.5)) this.#cutLater(pool, random);
     return client;
+  }
+
+  /** Has one caller read a key beside its write, and again at the write's answer, when a stale read is most likely. */
+  async witnessed(key: string, write: Promise<void>): Promise<void> {
+    const read = oneOf(this.witnesses, this.random);
+    await Promise.all([this.random.chance(0.5) && read(key), write.then(() => read(key))]);
   }
 
   /** Repeats a step with pauses, until it has begun after the trouble and has resolved with true. */

@@ -10,9 +10,9 @@ const DQPBFT = subjectOf({ protocol: "dqpbft", n: 4, slow: 0 });
 const FULL_SEEDS = 40;
 
 test("callers are told only the truth under faults, lies and changes, and a seed gives the same trace twice", async () => {
-  const [hybrid, byzantine] = [await playCallers(DESTINY, 35), await playCallers(DQPBFT, 6)];
+  const [hybrid, byzantine] = [await playCallers(DESTINY, 6), await playCallers(DQPBFT, 7)];
   expect([hybrid.finding, byzantine.finding]).toEqual([null, null]);
-  expect((await replayCallers(DESTINY, 35)).traceHash).toBe(hybrid.traceHash);
+  expect((await replayCallers(DESTINY, 6)).traceHash).toBe(hybrid.traceHash);
   hybrid.tally.merge(byzantine.tally);
   // A change to the product changes what a seed meets.
   for (let seed = 1; seed <= FULL_SEEDS && missingInCallers(hybrid.tally).length > 0; seed += 1)

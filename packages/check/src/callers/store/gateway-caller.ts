@@ -4,10 +4,11 @@ import { isTransient } from "@destiny/gateway/etcd/repeat";
 import { pause } from "@destiny/system/time/waits";
 import { Violation } from "../../oracles/violation.ts";
 import { oneOf } from "../../plan/plan.ts";
+import { DEADLINES_MILLIS } from "../connection.ts";
 import { EtcdPort, keysWith } from "./etcd-port.ts";
 import { GatewayWatcher } from "./gateway-watcher.ts";
 import { textOf } from "./store-history.ts";
-import { DEADLINES_MILLIS, KEYS, LARGE_KEYS, PREFIXES, type StoreScene } from "./store-scene.ts";
+import { KEYS, LARGE_KEYS, PREFIXES, type StoreScene } from "./store-scene.ts";
 
 const CALLS_MAX = 6;
 /** The calls of a burst begin at these times, so that some meet in one turn and others find a read under way. */
@@ -42,6 +43,7 @@ export class GatewayCaller {
     const { stage } = this.#scene;
     const { random, timing } = stage;
     const watcher = new GatewayWatcher(this.#scene, this.#port);
+    stage.witnesses.push((key) => this.#isAnswered(this.#range(key, 0)));
     await stage.repeat(async () => {
       watcher.act(this.#pastRevision());
       const calls = Array.from({ length: 1 + random.below(CALLS_MAX) }, () =>
@@ -55,7 +57,7 @@ export class GatewayCaller {
   #anyCall(): Promise<void> {
     const { random } = this.#scene.stage;
     const [key, prefix, choice] = [oneOf(KEYS, random), oneOf(PREFIXES, random), random.below(24)];
-    if (choice < 7) return this.#put([key]);
+    if (choice < 7) return this.#scene.stage.witnessed(key, this.#put([key]));
     if (choice < 9) return this.#put(KEYS);
     if (choice < 11) return this.#putWithMissingLease(key);
     if (choice < 12) return this.#delete(key.slice(0, -1));

@@ -5,8 +5,6 @@ import type { StoreHistory } from "./store-history.ts";
 export const KEYS: readonly string[] = ["/a/0", "/a/1", "/z/0", "/z/1"];
 export const LARGE_KEYS: readonly string[] = ["/m/0", "/m/1", "/m/2"];
 export const PREFIXES: readonly string[] = ["/", "/", "/a/", "/z/", "/z/0"];
-/** With the short deadline, calls fail during the trouble and may still execute. */
-export const DEADLINES_MILLIS: readonly number[] = [3_000, 30_000];
 
 /** What the callers of the store share. */
 export interface StoreScene {

@@ -1,0 +1,89 @@
+import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
+import { collection } from "@destiny/core/service/collection";
+import { defineService } from "@destiny/core/service/define-service";
+import { OperationKind } from "@destiny/core/service/operation";
+import { demand } from "../oracles/violation.ts";
+import { oneOf } from "../plan/plan.ts";
+import { Connection } from "./connection.ts";
+import type { Stage } from "./stage.ts";
+import type { Workload } from "./workload.ts";
+
+const ACCOUNTS = ["a", "b", "c"];
+const CONNECTIONS = 3;
+
+type Deposit = { readonly account: string; readonly amount: number };
+
+const SERVICE = defineService({
+  name: "accounts",
+  collections: { balances: collection<number>() },
+  commands: {
+    deposit({ balances }, { account, amount }: Deposit) {
+      const balance = (balances.get(account) ?? 0) + amount;
+      balances.set(account, balance);
+      return balance;
+    },
+  },
+  queries: { balance: ({ balances }, account: string) => balances.get(account) ?? 0 },
+});
+
+/** A service with a collection, and programs that deposit amounts and read balances. All amounts differ. */
+export class AccountsWorkload implements Workload {
+  /** The model. Version v is the state after the first v deposits. */
+  readonly #deposits: Deposit[] = [];
+  #lastAmount = 0;
+
+  createService(): ReturnType<Workload["createService"]> {
+    return SERVICE.create();
+  }
+
+  onExecuted(operation: Uint8Array): void {
+    if (operation[0] !== OperationKind.Command) return;
+    const [, deposit] = decodeJson(operation.subarray(1)) as [string, Deposit];
+    const isNew = this.#deposits.every(({ amount }) => amount !== deposit.amount);
+    demand(isNew, "S21 own answer", () => `the deposit of ${deposit.amount} executes twice`);
+    this.#deposits.push(deposit);
+  }
+
+  async run(stage: Stage): Promise<void> {
+    const { random } = stage;
+    const runs = Array.from({ length: CONNECTIONS }, () => {
+      const connection = new Connection(stage);
+      const read = (account: string): Promise<void> => this.#read(stage, connection, account);
+      const write = (account: string): Promise<void> =>
+        stage.witnessed(account, this.#deposit(stage, connection, account));
+      stage.witnesses.push((account) => connection.isAnswered(read(account)));
+      return stage.repeat(() =>
+        connection.burst(() => oneOf([read, write], random)(oneOf(ACCOUNTS, random))),
+      );
+    });
+    await Promise.all(runs);
+  }
+
+  async #deposit({ told }: Stage, connection: Connection, account: string): Promise<void> {
+    const amount = ++this.#lastAmount;
+    const tell = told.begin(`the deposit of ${amount} to ${account}`, connection);
+    const body = encodeJson(["deposit", { account, amount }]);
+    const balance = decodeJson(await connection.execute(OperationKind.Command, body));
+    const isOwn = (version: number): boolean => this.#deposits[version - 1]?.amount === amount;
+    tell({
+      text: `${balance}`,
+      isWrite: true,
+      versions: () => this.#versionsWith(account, balance).filter(isOwn),
+    });
+  }
+
+  async #read({ told }: Stage, connection: Connection, account: string): Promise<void> {
+    const tell = told.begin(`the query of the balance of ${account}`, connection);
+    const balance = decodeJson(
+      await connection.execute(OperationKind.Query, encodeJson(["balance", account])),
+    );
+    tell({ text: `${balance}`, versions: () => this.#versionsWith(account, balance) });
+  }
+
+  #versionsWith(account: string, balance: unknown): number[] {
+    const balances = [0];
+    for (const each of this.#deposits)
+      balances.push((balances.at(-1) ?? 0) + (each.account === account ? each.amount : 0));
+    return balances.flatMap((each, version) => (each === balance ? version : []));
+  }
+}
