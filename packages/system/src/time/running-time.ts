@@ -59,7 +59,7 @@ export class Countdown {
  * Calls back when the present turn of the event loop has handled its input. A call from such a callback waits
  * for the next turn.
  */
-export function atEndOfTurn(callback: () => void): void {
+function atEndOfTurn(callback: () => void): void {
   setImmediate(callback);
 }
 

@@ -20,7 +20,7 @@ export class Countdown {
 }
 
 /** Uses no timer, because browsers delay the timers of a hidden page by a second or more. */
-export function atEndOfTurn(callback: () => void): void {
+function atEndOfTurn(callback: () => void): void {
   queueMicrotask(callback);
 }
 
