@@ -1,17 +1,25 @@
 import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "../wire/value.ts";
-import { Branch, decodeRecord, encodeBranch, encodedIn, encodeRecord, type Node, Page } from "./node.ts";
+import {
+  Branch,
+  CELLS,
+  decodeRecord,
+  encodeBranch,
+  encodedIn,
+  encodeRecord,
+  type Node,
+  Page,
+} from "./node.ts";
 import type { NodeStore } from "./node-store.ts";
-import { BUFFER_BYTES, takeBuffer } from "./page-buffers.ts";
+import { BUFFER_BYTES, giveBuffer, takeBuffer } from "./page-buffers.ts";
 
 /** Default capacity of the cache of nodes that are also on disk: 96 MiB. */
 const HOT_BYTES_MAX = 100_663_296;
-/**
- * The estimated heap overhead of a page beyond its bytes. `BRANCH_OVERHEAD` is the size of a branch with its
- * children.
- */
+/** The estimated heap overhead of a page beyond its bytes, of a branch, and of each child of a branch. */
 const PAGE_OVERHEAD = 300;
-const BRANCH_OVERHEAD = 3_000;
+const BRANCH_OVERHEAD = 280;
+const CHILD_OVERHEAD = 170;
+const EVICTED_MAX = 4_096;
 
 /** A node on disk is missing, unreadable or does not match its digest. */
 export class DamagedStateError extends Error {
@@ -30,6 +38,8 @@ export class HotNodes {
   #nextId: number;
   /** The cached nodes that are also on disk, and so may be evicted. */
   #evictable: Node[] = [];
+  /** The bytes of evicted pages, of which the running command may still have brief views. */
+  readonly #evicted: Uint8Array[] = [];
   #evictionCursor = 0;
   #bytes = 0;
   #droppedCount = 0;
@@ -77,8 +87,8 @@ export class HotNodes {
   }
 
   /**
-   * A page's bytes, loaded into the cache if necessary. Do not retain the result: the bytes stay valid, but a
-   * reference keeps them in memory after eviction.
+   * A page's bytes, loaded into the cache if necessary. They are only a brief view, unless the
+   * caller sets `hasViews`.
    */
   bytesOf(page: Page): Uint8Array {
     page.isUsed = true;
@@ -107,6 +117,16 @@ export class HotNodes {
     const bytes = node instanceof Page ? record : encodedIn(record);
     if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);
     return bytes;
+  }
+
+  /** Lets other pages have the buffers of evicted pages. To be called between commands, when no brief view is left. */
+  reuseEvicted(): void {
+    while (this.#evicted.length > 0) giveBuffer(this.#evicted.pop() as Uint8Array);
+  }
+
+  /** Whether a page is saved, and neither a reader nor the store has a view of its bytes. */
+  hasOwnBuffer(page: Page): boolean {
+    return page.id > 0 && !page.hasViews && this.#store.hasReleased?.(page.id) !== false;
   }
 
   /** Evicts a saved page that a tree has replaced. Older checkpoints read it from the store. */
@@ -157,7 +177,7 @@ export class HotNodes {
 
   /** Writes a page whose digest is set to the store. The page may be evicted afterwards. */
   save(page: Page): void {
-    page.hasViews = true;
+    page.hasViews ||= this.#store.hasReleased === undefined;
     this.#save(page, page.bytes as Uint8Array);
   }
 
@@ -190,15 +210,15 @@ export class HotNodes {
   }
 
   #addToCache(node: Node): void {
-    this.#evictable.push(node);
     this.#bytes += estimatedBytes(node);
-    // The last remaining node is never evicted, whatever the limit is: the caller needs the node just added.
-    while (this.#bytes > this.#bytesMax && this.#evictable.length > 1) this.#sweep();
+    while (this.#bytes > this.#bytesMax && this.#evictable.length > 0) this.#sweep();
+    // The new node is never evicted, whatever the limit is: the caller needs that node.
+    this.#evictable.push(node);
   }
 
   /** One step of the clock algorithm: evicts the node at the hand unless it was used since the last visit. */
   #sweep(): void {
-    if (this.#evictionCursor >= this.#evictable.length - 1) this.#evictionCursor = 0;
+    if (this.#evictionCursor >= this.#evictable.length) this.#evictionCursor = 0;
     const node = this.#evictable[this.#evictionCursor] as Node;
     if (node.isUsed) {
       node.isUsed = false;
@@ -208,12 +228,20 @@ export class HotNodes {
     const last = this.#evictable.pop() as Node;
     if (last !== node) this.#evictable[this.#evictionCursor] = last;
     this.#bytes -= estimatedBytes(node);
-    if (node instanceof Page) node.bytes = null;
+    this.#evictionCursor += 1;
+    if (node instanceof Page) this.#evict(node);
     else node.cells = null;
   }
 
+  #evict(page: Page): void {
+    const { bytes } = page;
+    page.bytes = null;
+    if (bytes?.buffer.byteLength !== BUFFER_BYTES || !this.hasOwnBuffer(page)) return;
+    if (this.#evicted.length < EVICTED_MAX) this.#evicted.push(bytes);
+  }
+
   #readAndDecode(id: number, depth: number): ReturnType<typeof decodeRecord> {
-    const record = this.#read(id);
+    const record = this.#read(id, true);
     try {
       return decodeRecord(record, depth);
     } catch (error) {
@@ -256,7 +284,7 @@ export function measure(branch: Branch, cells: readonly Node[]): void {
 }
 
 function estimatedBytes(node: Node): number {
-  if (!(node instanceof Page)) return BRANCH_OVERHEAD;
+  if (!(node instanceof Page)) return BRANCH_OVERHEAD + CHILD_OVERHEAD * Math.min(node.pages, CELLS);
   if (node.bytes === null) return 0;
   return PAGE_OVERHEAD + (node.bytes.buffer.byteLength === BUFFER_BYTES ? BUFFER_BYTES : node.length);
 }

@@ -21,10 +21,12 @@ export interface NodeStore {
   /** Hints that these nodes will be read next. */
   prefetch?(ids: readonly number[]): void;
   /**
-   * Writes a node. The caller must not change `bytes` afterwards. `former` is the id of a similar page, which
-   * may have been deleted since.
+   * Writes a node. The caller must not change `bytes` until {@link hasReleased} allows it. `former` is the id of a
+   * similar page, which may have been deleted since.
    */
   write(id: number, bytes: Uint8Array, former?: number): void;
+  /** Whether the store has no view any more of the bytes that were written for this node, and has given out none. */
+  hasReleased?(id: number): boolean;
   /** Hints that the writes so far belong to a state transfer, and need not yield to writes of the log. */
   hurry?(): void;
   /** Tells the operator of a node that could not be read for a peer. The replica goes on. */

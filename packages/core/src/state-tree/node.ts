@@ -46,7 +46,7 @@ export class Page {
   former = 0;
   /** Whether the page was read recently, which protects it from eviction. */
   isUsed = false;
-  /** Whether a reader or the store may still have a view of the bytes, so that no entry may move within them. */
+  /** Whether a reader may still have a view of the bytes, so that no entry may move within them. */
   hasViews = false;
 
   constructor(fields: Pick<Page, "depth" | "owner" | "length" | "bytes">) {
@@ -205,7 +205,7 @@ export function stubOf({ depth, isBranch, digest, length, pages }: ChildSummary)
 }
 
 function writeBranch(children: readonly Node[], depth: number): Writer {
-  const out = new Writer(1 + children.length * (CHILD_BYTES + ID_BYTES)).u8(Leaf.TreeBranch);
+  const out = Writer.pooled(1 + children.length * (CHILD_BYTES + ID_BYTES)).u8(Leaf.TreeBranch);
   for (const node of children) {
     const isBranch = node instanceof Branch;
     invariant(node.digest !== null, "a branch is sealed after what is below it");

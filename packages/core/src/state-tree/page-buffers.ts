@@ -2,7 +2,8 @@
 
 /** A page that grows has a buffer of this size, so that the page is not copied again before it is divided. */
 export const BUFFER_BYTES = 4_096;
-const FREE_MAX = 256;
+/** A checkpoint evicts as many pages at once as commands have changed before it: up to 64 MiB. */
+const FREE_MAX = 16_384;
 
 /** The unused buffers for pages, and for pages that have grown too large and are about to be divided. */
 const FREE: readonly [ArrayBufferLike[], ArrayBufferLike[]] = [[], []];

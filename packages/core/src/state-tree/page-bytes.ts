@@ -76,7 +76,7 @@ function withRestAt(page: Uint8Array, rest: number, end: number, placing: Placin
     (end > rest ? resized : page).copyWithin(end, rest, page.length);
     return resized;
   }
-  if (end === rest) return new Uint8Array(page);
+  if (end === rest && placing === "exact") return new Uint8Array(page);
   const copy = placing === "exact" ? new Uint8Array(length) : takeBuffer(length, !isIndivisible(page));
   copy.set(page.subarray(0, Math.min(rest, end)));
   copy.set(page.subarray(rest), end);

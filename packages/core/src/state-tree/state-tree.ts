@@ -30,7 +30,7 @@ export const PAGE_BYTES_MAX = 4_032;
 export interface Entries {
   /**
    * Returns a view of the value, which is valid until this key changes. With `isBrief`, the view is valid only
-   * until any key changes, and later changes need not copy its page.
+   * until any key changes or the command ends, and later changes need not copy its page.
    */
   get(key: Uint8Array, isBrief?: boolean): Uint8Array | undefined;
   /** Sets a value, and says whether the key had one. The bytes are copied. */
@@ -146,8 +146,8 @@ export class StateTree implements Entries {
     const bytes = this.#nodes.bytesOf(page);
     const found = pageBytes.findEntry(bytes, key);
     if (this.#overwrite(page, bytes, found, value)) return found >= 0;
-    // A page that was read from the store passes its buffer on to the page that replaces it.
-    const mayMove = (page.owner === this.#owner || page.id > 0) && !page.hasViews;
+    // A saved page passes its buffer on to the page that replaces it.
+    const mayMove = page.owner === this.#owner ? !page.hasViews : this.#nodes.hasOwnBuffer(page);
     this.#nodes.drop(page);
     const next = pageBytes.changed(bytes, found, value && { key, value }, mayMove ? "in place" : "roomy");
     const growth = next.length - bytes.length;

@@ -33,8 +33,12 @@ export class SimulatedNodes implements NodeStore {
     return this.#nodes.get(id);
   }
 
+  hasReleased(): boolean {
+    return true;
+  }
+
   write(id: number, bytes: Uint8Array): void {
-    this.#nodes.set(id, bytes);
+    this.#nodes.set(id, new Uint8Array(bytes));
     this.#end = Math.max(this.#end, id + 1);
     this.#fresh.push(id);
   }

@@ -19,8 +19,12 @@ export class ModelDisk implements NodeStore {
     return this.nodes.get(id);
   }
 
+  hasReleased(): boolean {
+    return true;
+  }
+
   write(id: number, bytes: Uint8Array): void {
-    this.nodes.set(id, bytes);
+    this.nodes.set(id, new Uint8Array(bytes));
   }
 
   /** A checkpoint is saved; only these stay beside it. Deletes what none of them has. */

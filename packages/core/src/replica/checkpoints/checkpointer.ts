@@ -291,6 +291,7 @@ export class Checkpointer {
   settle(): void {
     const { orderer, transit } = this.#options;
     this.#nodes.check();
+    this.#nodes.reuseEvicted();
     this.#forms.prepare(orderer().executed, EARLY_WRITE_BYTES);
     if (this.#pending === null) this.#forms.current.writeEarly(EARLY_WRITE_BYTES);
     else this.#hashSlice(SLICE_BYTES);

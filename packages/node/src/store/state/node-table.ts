@@ -125,13 +125,17 @@ export class NodeTable implements NodeStore {
   /** @throws DamagedRecordError when the node's checksum does not match */
   read(id: number, isBrief = false): Uint8Array | undefined {
     const waiting = this.#waiting.get(id);
-    if (waiting !== undefined) return waiting;
+    if (waiting !== undefined) return isBrief ? waiting : new Uint8Array(waiting);
     const { database, file } = this.#options;
     const place = this.#unsyncedPlaces.get(id) ?? this.#places.get(id);
     if (place !== undefined) return readNode(file, { id, place, base: this.#places.baseOf(id) }, isBrief);
     const bytes = this.#inDatabase.has(id) ? database.read(nodeKey(id)) : undefined;
     // A plain Uint8Array is faster to read than a Buffer.
     return bytes === undefined ? undefined : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  hasReleased(id: number): boolean {
+    return !this.#waiting.has(id);
   }
 
   prefetch(ids: readonly number[]): void {
