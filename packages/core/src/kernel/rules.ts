@@ -242,6 +242,8 @@ const FIRST_LEVEL = {
   storageAccount: 6,
   /** The nodes of an index count as the work of searching them, not of parsing them, and new bounds in branches are short. */
   searchedNodes: 6,
+  /** The work of commands makes a checkpoint due, as their size does. */
+  checkpointsByUnits: 6,
   /** A version of a service has rules of its own, which a higher level leaves as they are (`service-rules.ts`). */
   versionRules: 6,
   /** A batch can carry readings of clocks, which give its requests the time without a round. */

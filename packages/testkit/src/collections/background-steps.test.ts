@@ -138,3 +138,18 @@ test("a scheduled command that meets an unfinished index runs again after the bu
   expect([5, 1_004, 1_005].map(scheduledAt)).toEqual([1, 1, 0]);
   expect(stage.failures).toEqual([]);
 });
+
+test.each([
+  [5, false],
+  [6, true],
+])("at level %i, a short command that writes many entries causes a checkpoint: %s", (featureLevel, isDue) => {
+  const { call, status, runUntil } = start("destiny", 0, {
+    service: () => v1.create(),
+    parameters: { featureLevel, checkpointBytes: 20_000 },
+  });
+
+  call(v1.command("fill", 1_000));
+  runUntil(() => status(0).stable > 0);
+
+  expect(status(0).stable > 0).toBe(isDue);
+});

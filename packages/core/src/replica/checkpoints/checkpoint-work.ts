@@ -10,6 +10,8 @@ const COMMAND_BYTES_MIN = 512;
  * wait meanwhile.
  */
 const STEP_BYTES = 4_194_304;
+/** A unit of work counts as this many bytes, because a short command can change thousands of entries. */
+const UNIT_BYTES = 8;
 /** A requested checkpoint comes at least this many slots after the previous checkpoint, whoever asks. */
 const REQUESTED_SLOTS_MIN = 16;
 
@@ -30,6 +32,7 @@ export class CheckpointWork {
   readonly #quota: DiskDemand | undefined;
   #bytes = 0;
   #batchBytes = 0;
+  #units = 0;
   #slots = 0;
   #lastSlot: SequenceNumber = 0;
   #isRequested = false;
@@ -42,6 +45,7 @@ export class CheckpointWork {
 
   get isCheckpointDue(): boolean {
     if (this.#batchBytes >= (this.#quota?.account?.checkpointBytes ?? Number.POSITIVE_INFINITY)) return true;
+    if (this.#units * UNIT_BYTES >= this.#bytesMax) return true;
     return this.#bytes >= this.#bytesMax || (this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN);
   }
 
@@ -65,10 +69,16 @@ export class CheckpointWork {
     this.#bytes += STEP_BYTES;
   }
 
+  /** Counts the units of work of an entry's commands. */
+  addUnits(units: number): void {
+    this.#units += units;
+  }
+
   /** Called when this replica takes a checkpoint, or installs the state of one. */
   reset(): void {
     this.#bytes = 0;
     this.#batchBytes = 0;
+    this.#units = 0;
     this.#slots = 0;
     this.#isRequested = false;
   }

@@ -116,6 +116,10 @@ export class Executor {
     return this.#runner.rounds;
   }
 
+  get chargedWork(): number {
+    return this.#runner.chargedWork;
+  }
+
   /** Background steps run since the start. */
   get steps(): number {
     return this.#runner.steps;

@@ -71,6 +71,8 @@ const OVERLOADED_OUTCOME = encodeOutcome({ ok: false, code: OutcomeCode.Overload
  * (docs/adr/work-limits.md). The tasks of `round-tasks.ts` continue them.
  */
 export class RequestRunner {
+  /** The whole units of work that were charged to identities since the start. */
+  chargedWork = 0;
   readonly rounds: Rounds<RunningEntry>;
   readonly #options: RequestRunnerOptions;
   readonly #operations: OperationRunner;
@@ -296,6 +298,7 @@ export class RequestRunner {
     );
     const { units } = this.#operations.work;
     if (units > freeWork) turns?.charge(caller, units - freeWork);
+    this.chargedWork += Math.max(0, Math.floor(units - freeWork));
     if (awaited === "turn") turns?.waiting.add(caller);
     return awaited;
   }

@@ -1,3 +1,4 @@
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery, Orderer, OrdererSuperior } from "../../ordering/orderer.ts";
 import { batchBytesOf, encodeBatch, requestsOf } from "../../wire/batch.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -101,7 +102,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   parts.window?.onTaken(ordered.value);
   const whole = withReading(ordered, options.hash);
   const delivery = fromGenesis(whole, epoch);
-  const { commands, steps, checkpointRequests } = executor;
+  const { commands, steps, chargedWork, checkpointRequests } = executor;
   const execution = executor.execute(delivery);
   parts.work.add(
     delivery.value.bytes.length,
@@ -109,6 +110,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
     executor.steps - steps,
     ordered.seq,
   );
+  if (rulesOf(options.parameters).checkpointsByUnits) parts.work.addUnits(executor.chargedWork - chargedWork);
   if (executor.checkpointRequests > checkpointRequests) parts.work.request();
   parts.history?.onExecuted(whole, execution?.root ?? null);
   parts.proofs.comparison?.onExecuted(delivery, execution?.root ?? null);
