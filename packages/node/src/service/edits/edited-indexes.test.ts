@@ -106,7 +106,7 @@ test("a start checks all entries if the program's digest has changed, and otherw
   const stored = filled(1_001);
   const edited = numbers({ by: (value) => (value === 1_000 ? 0 : value || -1) });
   const program = (digest: string) => production({ directory, code: { loadedDigest: () => digest } });
-  restart(stored, original, program("a"));
+  restart(original.create(), original, program("a"));
   expect(() => restart(stored, edited, program("b"))).toThrow("other keys");
   expect(() => restart(stored, edited, program("a"))).not.toThrow();
 });

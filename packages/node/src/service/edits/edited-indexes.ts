@@ -57,13 +57,10 @@ export class EditedIndexes {
   }
 
   #check(background: BackgroundWork, refuses: boolean): void {
-    let digest: string | Error | undefined;
-    const countOf = (size: number): number => {
-      if (size <= SAMPLE_ENTRIES || this.#hasChecked) return SAMPLE_ENTRIES;
-      // The digest costs a process, so only a large collection asks for it.
-      digest = this.#options.code?.loadedDigest();
-      return digest === this.#recorded() ? SAMPLE_ENTRIES : size;
-    };
+    // The digest is also recorded for an empty state, which may be large at the next start.
+    const digest = this.#hasChecked ? undefined : this.#options.code?.loadedDigest();
+    const isKnown = this.#hasChecked || digest === this.#recorded();
+    const countOf = (size: number): number => (isKnown ? SAMPLE_ENTRIES : size);
     const changes = background.checkIndexes?.({ countOf, rebuilds: false }) ?? [];
     if (changes.length > 0) {
       const why =
