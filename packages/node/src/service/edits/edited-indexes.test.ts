@@ -111,6 +111,12 @@ test("a start checks all entries if the program's digest has changed, and otherw
   expect(() => restart(stored, edited, program("a"))).not.toThrow();
 });
 
+test("a program without indexes is not run again for its digest", () => {
+  const plain = numbers({});
+  const check = production({ code: { loadedDigest: () => expect.unreachable("a digest") } });
+  expect(() => restart(plain.create(), plain, check)).not.toThrow();
+});
+
 test.each([
   [5, 3, 3],
   [5, 39, 39],

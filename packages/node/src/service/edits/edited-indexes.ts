@@ -57,10 +57,14 @@ export class EditedIndexes {
   }
 
   #check(background: BackgroundWork, refuses: boolean): void {
-    // The digest is also recorded for an empty state, which may be large at the next start.
-    const digest = this.#hasChecked ? undefined : this.#options.code?.loadedDigest();
-    const isKnown = this.#hasChecked || digest === this.#recorded();
-    const countOf = (size: number): number => (isKnown ? SAMPLE_ENTRIES : size);
+    let digest: string | Error | undefined;
+    const countOf = (size: number): number => {
+      if (this.#hasChecked) return SAMPLE_ENTRIES;
+      // The digest runs the program in a further process, so only a collection with indexes asks for it. An
+      // empty one does too, because it may be large at the next start.
+      digest = this.#options.code?.loadedDigest();
+      return digest === this.#recorded() ? SAMPLE_ENTRIES : size;
+    };
     const changes = background.checkIndexes?.({ countOf, rebuilds: false }) ?? [];
     if (changes.length > 0) {
       const why =
