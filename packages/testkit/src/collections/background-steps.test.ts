@@ -20,6 +20,7 @@ const v1 = defineService({
     fill({ numbers }, count: number) {
       for (let at = 0; at < count; at += 1) numbers.set(`${at}`, at);
     },
+    fillLater: (_state, count: number, { schedule }) => void schedule(1, "fill", count),
   },
 });
 
@@ -140,15 +141,16 @@ test("a scheduled command that meets an unfinished index runs again after the bu
 });
 
 test.each([
-  [5, false],
-  [6, true],
-])("at level %i, a short command that writes many entries causes a checkpoint: %s", (featureLevel, isDue) => {
+  [5, "fill", false],
+  [6, "fill", true],
+  [6, "fillLater", true],
+] as const)("at level %i, the many writes of %s cause a checkpoint: %s", (featureLevel, name, isDue) => {
   const { call, status, runUntil } = start("destiny", 0, {
     service: () => v1.create(),
     parameters: { featureLevel, checkpointBytes: 20_000 },
   });
 
-  call(v1.command("fill", 1_000));
+  call(v1.command(name, 1_000));
   runUntil(() => status(0).stable > 0);
 
   expect(status(0).stable > 0).toBe(isDue);

@@ -92,6 +92,7 @@ export class RequestRunner {
     const parts = {
       ...{ service, hash, parameters, epoch, quota, turns, onScheduledFailure, time, keys, unfinished },
       operations: this.#operations,
+      onWork: (units: number) => this.#addWork(units),
       onStep: () => {
         this.#steps += 1;
       },
@@ -101,6 +102,10 @@ export class RequestRunner {
       resumeAll: (entry) => this.#resumeAll(time, entry),
       runTurn: (identity, entry) => this.#runTurn(time, identity, entry),
     });
+  }
+
+  #addWork(units: number): void {
+    this.chargedWork += Math.max(0, Math.floor(units));
   }
 
   /** Background steps run since the start. */
@@ -298,7 +303,7 @@ export class RequestRunner {
     );
     const { units } = this.#operations.work;
     if (units > freeWork) turns?.charge(caller, units - freeWork);
-    this.chargedWork += Math.max(0, Math.floor(units - freeWork));
+    this.#addWork(units - freeWork);
     if (awaited === "turn") turns?.waiting.add(caller);
     return awaited;
   }

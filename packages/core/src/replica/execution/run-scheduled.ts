@@ -21,6 +21,8 @@ export interface ScheduledParts extends OperationRunnerOptions {
   readonly unfinished: UnfinishedCommand;
   /** Absent below feature level 5. */
   readonly turns?: WorkTurns | undefined;
+  /** Is given the units of work of each scheduled command. */
+  readonly onWork: (units: number) => void;
   /** Called when a scheduled command has failed. No client learns of the failure. */
   readonly onScheduledFailure?: ((scheduled: ScheduledCommand, outcome: Outcome) => void) | undefined;
 }
@@ -86,6 +88,7 @@ function runFirstCommand(parts: ScheduledParts, { seq, entry }: Delivery): void 
   const before = operations.work.units;
   const outcome = operations.runOne(operation, occasion, 0);
   const { units } = operations.work;
+  parts.onWork(units - before);
   parts.quota?.sequences?.charge(scheduled.caller);
   const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
   if (charged > before) turns?.addDebt(scheduled.caller, charged - before);
