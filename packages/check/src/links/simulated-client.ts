@@ -35,6 +35,7 @@ export function startClient(cluster: Cluster, { id, random, options, ...parts }:
       coordinator: "nearest",
       leavesSlow: true,
       followsAdvice: true,
+      hasFixedPipeline: options?.pipeline !== undefined,
       ...options,
     },
     key: { publicKey: fromDigest(id), sign: world.trust.clientSigner(id) },

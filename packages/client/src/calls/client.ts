@@ -25,7 +25,7 @@ import type { ProofJob, SessionPort } from "../session/session-port.ts";
 import { Calls } from "./calls.ts";
 import { type ClientListener, type ClientParts, furtherParts } from "./client-parts.ts";
 import type { SubmitOptions } from "./connect-options.ts";
-import { keepNearest } from "./nearest.ts";
+import { keepNearest, type Probe } from "./nearest.ts";
 import { Reachability } from "./reachability.ts";
 import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
 
@@ -68,15 +68,16 @@ export class Client {
   #closing: Promise<void> | undefined;
   readonly #lifetime = new AbortController();
 
-  /** Called only by `openClient`, which creates the parts. */
-  constructor(parts: ClientParts) {
+  /** Called only by `openClient`, which creates the parts. The client continues a probe of its epoch. */
+  constructor(parts: ClientParts, probe?: Probe) {
     const { cluster, options, key, pool, timing = REAL_TIMING } = parts;
     this.timing = timing;
     this.calls = new Calls(parts.queue ?? new CallQueue(options.queueMax, timing), timing);
     this.id = toDigest(key.publicKey);
     this.#parts = parts;
-    this.#pool = new SharedLinks(pool);
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
+    const continued = this.#cluster === cluster ? probe : undefined;
+    this.#pool = continued?.links ?? new SharedLinks(pool);
     this.#proofs = new EpochVerifiers(cluster, parts.proofs);
     this.#proofs.enter(this.#cluster);
     this.#chosenCoordinator = positionIn(this.#cluster, cluster, options.coordinator);
@@ -85,7 +86,12 @@ export class Client {
       this.#chosenCoordinator ??
       positionIn(this.#cluster, cluster, parts.first) ??
       this.id;
-    const signer = createSigner(parts, parts.isSessionless ? {} : this.#cluster, first, parts.sources);
+    const signer = createSigner(
+      parts,
+      parts.isSessionless ? {} : this.#cluster,
+      continued ?? first,
+      parts.sources,
+    );
     this.#clientId = signer.client;
     const session = sessionOptionsOf(this.#cluster, options, first);
     this.#session = new Session(session, signer, this.#createSessionPort(), this.calls.queue);

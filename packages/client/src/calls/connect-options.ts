@@ -30,7 +30,10 @@ export interface ConnectOptions {
    * `openClient` does not wait, and submissions wait for the replicas until their deadline.
    */
   readonly awaitReplicas?: boolean;
-  /** Maximum number of requests in flight: 8 by default, and never more than the cluster allows. */
+  /**
+   * Maximum number of requests in flight, and never more than the cluster allows. The default is 8, or 16 while
+   * a distant cluster has spare time.
+   */
   readonly pipeline?: number;
   /** Maximum number of submissions that wait for room in the pipeline; 1024 by default. */
   readonly queueMax?: number;
@@ -72,6 +75,8 @@ export interface FullOptions
   readonly leavesSlow: boolean;
   /** Whether the client moves where its coordinator advises. */
   readonly followsAdvice: boolean;
+  /** Whether the program has chosen `pipeline`. */
+  readonly hasFixedPipeline?: boolean;
 }
 
 /** The defaults of the numeric options. */
@@ -100,6 +105,7 @@ export function withDefaults(options: ConnectOptions): FullOptions {
     deadlineMillis: wholeNumberOption(options, "deadlineMillis"),
     connectMillis: wholeNumberOption(options, "connectMillis"),
     pipeline,
+    hasFixedPipeline: options.pipeline !== undefined,
     queueMax: wholeNumberOption(options, "queueMax"),
     retryMillis: wholeNumberOption(options, "retryMillis"),
     retryMaxMillis: wholeNumberOption(options, "retryMaxMillis"),

@@ -47,6 +47,24 @@ test("a new client has the nearest replica for its coordinator", async () => {
   expect(client.coordinator).toBe(2);
 });
 
+test.each([{}, { seed: new Uint8Array(32) }])(
+  "a client goes on with the hello of its probe (%#)",
+  async (key) => {
+    const cluster = { ...(await replicasAt([100_000, 100_000, 0])), featureLevel: 5 };
+    const fakes = open.filter((each) => each instanceof FakeReplica);
+    const connections = () => fakes.map((fake) => fake.connections);
+    const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
+
+    const client = await openClient({ cluster, proofs, retryMillis: 8_000, ...key });
+    client.submit(Uint8Array.of(1)).catch(() => undefined);
+
+    await expect.poll(() => fakes[2]?.received.map(({ type }) => type)).toEqual(["hello", "submit"]);
+    await expect.poll(connections).toEqual([0, 0, 1]);
+    await client.close();
+    await expect.poll(connections).toEqual([0, 0, 0]);
+  },
+);
+
 test("or the one that its program names", async () => {
   const cluster = await replicasAt([0, 0, 0]);
   const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);

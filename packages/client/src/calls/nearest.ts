@@ -1,6 +1,7 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
+import type { ClientId } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
@@ -8,7 +9,7 @@ import type { ClusterDescription } from "../cluster-description.ts";
 import { drawClientId } from "../links/draw-session.ts";
 import { hellosOf } from "../links/hellos.ts";
 import { type Link, LinkPool } from "../links/link-pool.ts";
-import type { FullOptions } from "./connect-options.ts";
+import { SharedLinks } from "../links/shared-links.ts";
 
 const SEED_BYTES = 32;
 /** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
@@ -35,26 +36,6 @@ const SEEK_AGAIN_MILLIS = 600_000;
 
 /** The clients of one process take the buckets in turn. */
 let lastBucket: number | undefined;
-
-/**
- * The replica at which a new client should begin, if the options prefer one. `key` is one that the
- * cluster admits.
- */
-export async function firstCoordinator(
-  cluster: ClusterDescription,
-  { coordinator, connectMillis }: FullOptions,
-  key?: Ed25519Key,
-): Promise<ReplicaId | undefined> {
-  if (coordinator === "nearest")
-    return drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)), key);
-  return coordinator === "assigned" ? undefined : coordinator;
-}
-
-/** Generates the seed of a new key whose initial coordinator is the preferred replica, if there is one. */
-export async function drawSeed(cluster: ClusterDescription, options: FullOptions): Promise<Uint8Array> {
-  const wanted = await firstCoordinator(cluster, options);
-  return wanted === undefined ? randomBytes(SEED_BYTES) : seedFor(wanted, cluster.faults.n);
-}
 
 interface Search {
   readonly key: Ed25519Key;
@@ -104,8 +85,44 @@ export async function drawNearest(
   signal: AbortSignal,
   key: Ed25519Key = openEd25519().keyFromSeed(randomBytes(SEED_BYTES)),
 ): Promise<ReplicaId | undefined> {
+  const probe = await probeNearest({ cluster, key, signal, pool: new LinkPool(cluster) });
+  probe?.link?.close();
+  return probe?.replica;
+}
+
+/** A link on which a hello has measured the round trip to a replica. */
+export interface Probe {
+  readonly replica: ReplicaId;
+  /** The id in the hello. If it has a session, the replica is that session's first coordinator. */
+  readonly client: ClientId;
+  /** Gives the same link to a further user with that id. */
+  readonly links: SharedLinks;
+  readonly link: Link | null;
+}
+
+/** As {@link drawNearest}, but leaves the link to the chosen replica open. The caller closes that link. */
+export async function probeNearest(
+  survey: Omit<RoundTripSurvey, "replicas" | "graceMillis">,
+): Promise<Probe | undefined> {
+  const { cluster } = survey;
   const replicas = sampleReplicas(cluster);
-  const answers = await measureRoundTrips({ cluster, key, replicas, signal, graceMillis: GRACE_MILLIS });
+  const answers = await measureRoundTrips({ ...survey, replicas, graceMillis: GRACE_MILLIS });
+  const replica = drawFrom(answers, cluster);
+  for (const probe of answers.probes) if (probe.replica !== replica) probe.link?.close();
+  if (replica === undefined) return undefined;
+  return answers.probes.find((probe) => probe.replica === replica) ?? newProbe(survey, replica);
+}
+
+/** A probe that has no link yet. */
+function newProbe(
+  { cluster, key, pool }: Pick<RoundTripSurvey, "cluster" | "key" | "pool">,
+  replica: ReplicaId,
+): Probe {
+  const client = drawClientId(cluster, toDigest(key.publicKey), replica);
+  return { replica, client, links: new SharedLinks(pool), link: null };
+}
+
+function drawFrom(answers: Answers, cluster: ClusterDescription): ReplicaId | undefined {
   if (answers.hasBuckets !== true) return chooseFrom(answers);
   // Buckets rotate among the leaders, so none is near, and a client cannot move later.
   lastBucket = (lastBucket ?? randomInt(cluster.faults.n)) + 1;
@@ -136,11 +153,13 @@ export async function findNearer(
   signal: AbortSignal,
 ): Promise<ReplicaId | undefined> {
   const replicas = [...new Set([coordinator, ...sampleReplicas(cluster)])];
+  const pool = new LinkPool(cluster);
   const least = new Map<ReplicaId, Micros>();
   let nearest: ReplicaId | undefined;
   for (let i = 0; i < MEASUREMENTS_BEFORE_MOVE && !signal.aborted; i += 1) {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(MEASUREMENT_MILLIS)]);
-    const { trips } = await measureRoundTrips({ cluster, key, replicas, signal: limit });
+    const { trips, probes } = await measureRoundTrips({ cluster, key, replicas, pool, signal: limit });
+    for (const { link } of probes) link?.close();
     for (const [replica, trip] of trips) {
       least.set(replica, Math.min(trip, least.get(replica) ?? trip));
     }
@@ -165,6 +184,7 @@ interface RoundTripSurvey {
   readonly cluster: ClusterDescription;
   readonly key: Ed25519Key;
   readonly replicas: readonly ReplicaId[];
+  readonly pool: LinkPool;
   /** Ends the survey. */
   readonly signal: AbortSignal;
   /** Ends the survey this long after the first answer. */
@@ -181,15 +201,14 @@ export interface Answers {
   readonly hasBuckets?: boolean;
 }
 
-/** Sends a hello to each replica over a new connection, and measures the round-trip times. */
-async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
+/** Sends a hello to each replica over a new connection, and measures the round-trip times. The links stay open. */
+async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers & { probes: readonly Probe[] }> {
   const { cluster, replicas, signal, graceMillis } = survey;
-  const pool = new LinkPool(cluster);
   const trips = new Map<ReplicaId, Micros>();
   const crowded = new Set<ReplicaId>();
   const proposers = new Set<ReplicaId>();
   let assigns = false;
-  let links: readonly (Link | null)[] = [];
+  let probes: readonly Probe[] = [];
   let grace: NodeJS.Timeout | undefined;
   await new Promise<void>((resolve) => {
     const waiting = new Set(replicas);
@@ -210,12 +229,12 @@ async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
       if (it.crowded) crowded.add(replica);
     };
     const events = { up, down: settle, message: () => undefined, notice };
-    links = replicas.map((replica) => {
-      const client = drawClientId(cluster, toDigest(survey.key.publicKey), replica);
-      return pool.open(replica, { ...hellosOf(cluster.cluster, client, survey.key), events });
+    probes = replicas.map((replica) => {
+      const probe = newProbe(survey, replica);
+      const user = { ...hellosOf(cluster.cluster, probe.client, survey.key), events };
+      return { ...probe, link: probe.links.open(replica, user) };
     });
   });
   clearTimeout(grace);
-  for (const link of links) link?.close();
-  return { trips, crowded, hasBuckets: !assigns && proposers.size > 1 };
+  return { probes, trips, crowded, hasBuckets: !assigns && proposers.size > 1 };
 }

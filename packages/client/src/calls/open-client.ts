@@ -1,14 +1,10 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { LinkPool } from "../links/link-pool.ts";
 import type { OpenLocalLink } from "../links/local-links.ts";
 import { openProofVerifier } from "../proof-verifier.ts";
 import { Client } from "./client.ts";
 import { type ConnectOptions, withDefaults } from "./connect-options.ts";
-import { drawSeed, firstCoordinator } from "./nearest.ts";
-
-const SEED_BYTES = 32;
+import { placeClient } from "./first-coordinator.ts";
 
 /**
  * Connects to a cluster. Rejects with {@link ConnectError} if too few replicas answer in time, with
@@ -19,36 +15,29 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
   const { cluster } = options;
   const begun = runningMillis();
   const full = withDefaults(options);
-  const seed = options.seed ?? (await drawSeed(cluster, full));
-  if (seed.length !== SEED_BYTES)
-    throw new RangeError(`a client's seed has ${SEED_BYTES} bytes, not ${seed.length}`);
-  const key = openEd25519().keyFromSeed(seed);
-  const hasNewKey = options.seed === undefined;
-  const choosesFirst = !hasNewKey && rulesOf(cluster).clientSessions && options.awaitReplicas !== false;
-  const first = choosesFirst ? await firstCoordinator(cluster, full, key) : undefined;
-  const opened =
-    options.proofs === undefined
-      ? await openProofVerifier(cluster, options.log)
-      : { proofs: options.proofs, close: async () => undefined };
   const pool = options.links ?? new LinkPool(cluster, options.pool);
-  const shared = {
-    cluster,
-    pool,
-    onEpoch: options.onEpoch,
-    openLocalLink,
-    sharesLinks: options.links !== undefined,
-    proofs: opened.proofs,
-    release: opened.close,
-  };
-  const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
-  const client = new Client({ ...shared, options: { ...full, connectMillis }, key, hasNewKey, first });
+  const sharesLinks = options.links !== undefined;
+  const isOwnPool = !sharesLinks && openLocalLink === undefined && pool instanceof LinkPool;
+  const { probe, ...placed } = await placeClient(options, full, isOwnPool ? pool : undefined);
+  const hasNewKey = options.seed === undefined;
+  let client: Client | undefined;
   try {
+    const { proofs, close: release } =
+      options.proofs === undefined
+        ? await openProofVerifier(cluster, options.log)
+        : { proofs: options.proofs, close: async () => undefined };
+    const shared = { cluster, pool, onEpoch: options.onEpoch, openLocalLink, sharesLinks, proofs, release };
+    const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
+    client = new Client({ ...shared, ...placed, options: { ...full, connectMillis }, hasNewKey }, probe);
     client.start();
+    // The session now holds the link, and must be able to close it at the end of the epoch.
+    probe?.link?.close();
     if (options.awaitReplicas !== false) await client.reached();
     if (!hasNewKey) client.seekNearest();
     return client;
   } catch (error) {
-    await client.close();
+    probe?.link?.close();
+    await client?.close();
     throw error;
   }
 }

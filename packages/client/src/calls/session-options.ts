@@ -3,6 +3,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
+import { type ClientId, sessionOf } from "@destiny/core/wire/client-id";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
@@ -22,6 +23,8 @@ export function sessionOptionsOf(
   first: ReplicaId | Digest,
 ): SessionOptions {
   const { epoch = 0, faults, replyScheme, pipeline } = cluster;
+  // Without sessions, all connections of a key share the cluster's pipeline.
+  const isFixed = options.hasFixedPipeline === true || !rulesOf(cluster).clientSessions;
   return {
     epoch,
     faults,
@@ -33,6 +36,7 @@ export function sessionOptionsOf(
     leavesSlow: options.leavesSlow,
     followsAdvice: options.followsAdvice,
     pipeline: Math.min(options.pipeline, pipeline),
+    distantPipeline: Math.min((isFixed ? 1 : 2) * options.pipeline, pipeline),
     retryMicros: options.retryMillis * 1000,
     retryMaxMicros: options.retryMaxMillis * 1000,
   };
@@ -47,17 +51,20 @@ export interface Sources {
 /**
  * Creates the signer of a connection that begins in the epoch `current`: with a session that starts at
  * `first` if the epoch has client sessions, and otherwise with reserved timestamps, unless the key was made
- * for this connection.
+ * for this connection. `first` may also be a probe, whose session is then continued.
  */
 export function createSigner(
   { cluster, key, hasNewKey }: { cluster: Preamble; key: Ed25519Key; hasNewKey: boolean },
   current: Parameters<typeof rulesOf>[0],
-  first: ReplicaId | Digest,
+  first: ReplicaId | Digest | { readonly client: ClientId },
   sources: Sources = { randomBytes },
 ): RequestSigner {
   const withoutSession = hasNewKey ? {} : { randomBytes: sources.randomBytes };
   const separation = rulesOf(current).clientSessions
-    ? { session: drawSession(first, sources.randomBytes) }
+    ? {
+        session:
+          typeof first === "object" ? sessionOf(first.client) : drawSession(first, sources.randomBytes),
+      }
     : withoutSession;
   return new RequestSigner(cluster, key, new Timestamps(sources.clock), separation);
 }

@@ -36,3 +36,15 @@ test("a coordinator's report limits bundles to its batches, but not below 32 KiB
   });
   expect(sizes).toEqual([100_000, 32_768]);
 });
+
+test.each([
+  { cluster: "near", millis: [5], expected: [8, undefined] },
+  { cluster: "distant", millis: [300], expected: [16, 20_000] },
+  { cluster: "distant and then busy", millis: [300, 400], expected: [8, undefined] },
+])("the number and the spacing of requests to a cluster that is $cluster", ({ millis, expected }) => {
+  const window = new SendWindow(8, 16);
+  for (const latency of millis)
+    for (let i = 0; i < 30; i += 1)
+      window.onAnswered({ bytes: 1, sentAt: 0, servedBefore: 0 }, 1000 * latency);
+  expect([window.places, window.spacingMicros]).toEqual(expected);
+});

@@ -15,6 +15,12 @@ const GROWTH_MAX = 8;
 /** A coordinator repeats its report every second while that report matters. */
 const REPORT_MICROS: Micros = 3_000_000;
 
+/**
+ * A cluster is distant if no reply is quicker than `micros`. It has spare time while replies take at most
+ * `slowdownMax` times as long as the quickest.
+ */
+const DISTANT = { micros: 60_000, slowdownMax: 1.15 };
+
 /** What the window needs to know of an answered request. */
 interface Answered {
   readonly bytes: number;
@@ -39,15 +45,30 @@ export class SendWindow {
    * the first reply.
    */
   replyMicros: Micros = 0;
+  /** No further request is sent while this many are in flight. */
+  places: number;
   readonly #pipeline: number;
+  readonly #distantPipeline: number;
   #latency: Micros = 0;
   #deviation: Micros = 0;
   #leastLatency: Micros = Number.POSITIVE_INFINITY;
   #report: QueueReport | undefined;
   #reportedAt: Micros = 0;
 
-  constructor(pipeline: number) {
+  constructor(pipeline: number, distantPipeline: number = pipeline) {
+    this.places = pipeline;
+    this.#distantPipeline = distantPipeline;
     this.#pipeline = pipeline;
+  }
+
+  /**
+   * The interval between requests at which the pipeline lasts until the next reply. Undefined unless the
+   * latency is due to distance, and not to load.
+   */
+  get spacingMicros(): Micros | undefined {
+    const [mean, least] = [this.#latency, this.#leastLatency];
+    if (Math.min(mean, least) < DISTANT.micros || mean > DISTANT.slowdownMax * least) return undefined;
+    return mean / Math.max(1, this.places - 1);
   }
 
   /** Takes the coordinator's report of its queue. */
@@ -82,6 +103,9 @@ export class SendWindow {
     this.replyMicros = Math.ceil(this.#latency + spread);
     // A connection that begins under load never sees the latency of idle links.
     this.#leastLatency = Math.min(this.#leastLatency, latency, QUEUE_MICROS);
+    // While the places become fewer, every second reply still frees one.
+    const places = this.places + (this.spacingMicros === undefined ? -0.5 : 1);
+    this.places = Math.max(this.#pipeline, Math.min(places, this.#distantPipeline));
 
     const report = now - this.#reportedAt < REPORT_MICROS ? this.#report : undefined;
     const least = (report?.wait ?? 0) > QUEUE_MICROS ? BUNDLE_BYTES_MIN : WINDOW_BYTES_MIN;

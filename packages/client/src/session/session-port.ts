@@ -81,6 +81,8 @@ export interface SessionOptions {
    * number of replies that replicas keep for a client.
    */
   readonly pipeline: number;
+  /** Replaces `pipeline` while the latency is due to distance, and not to load. */
+  readonly distantPipeline?: number;
   /** How long to wait for a reply before the first retry (`Tc` in the specification dqbft.md, 4.1). */
   readonly retryMicros: Micros;
   /** Longest wait between two retry steps. */

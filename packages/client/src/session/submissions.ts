@@ -20,7 +20,10 @@ interface Permit {
   check(submission: Submission, now: Micros): boolean | "refused";
 }
 
-type Options = Pick<SessionOptions, "pipeline" | "epoch" | "namesPredecessors" | "mayBeLarge">;
+type Options = Pick<
+  SessionOptions,
+  "pipeline" | "distantPipeline" | "epoch" | "namesPredecessors" | "mayBeLarge"
+>;
 
 /**
  * Takes bundles from the client's queue while the pipeline and the window have room, and holds them until
@@ -56,7 +59,7 @@ export class Submissions implements Taker {
     this.#options = options;
     this.#queue = queue;
     this.session = session;
-    this.window = new SendWindow(options.pipeline);
+    this.window = new SendWindow(options.pipeline, options.distantPipeline);
     queue.attach(this);
   }
 
@@ -276,7 +279,8 @@ export class Submissions implements Taker {
   #room(): number {
     const [oldest] = this.#signed.values();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    const places = this.#hasHadReply || oldest.isClaim ? this.#options.pipeline : 1;
+    const { pipeline, distantPipeline = pipeline } = this.#options;
+    const places = this.#hasHadReply || oldest.isClaim ? Math.min(this.window.places, distantPipeline) : 1;
     if (this.#skippedCount > 0 || this.#signedCount - oldest.place >= places) return -1;
     return this.#signedBytes < this.window.bytes ? Number.POSITIVE_INFINITY : SHORT_BYTES_MAX;
   }

@@ -1,4 +1,7 @@
 import { expect, test } from "vitest";
+import { FaultModel } from "../kernel/fault-model.ts";
+import { UNMEASURED_LINKS } from "../kernel/peer-links.ts";
+import { Transit } from "../kernel/transit.ts";
 import { BatchPacer } from "./batch-pacer.ts";
 import type { Effect } from "./effects.ts";
 import { Port } from "./port.ts";
@@ -7,10 +10,10 @@ const DELAY = 5;
 const busy = { full: false, idle: false };
 const idle = { ...busy, idle: true };
 
-function made(): { pacer: BatchPacer; delays: number[] } {
+function made(transit?: Transit): { pacer: BatchPacer; delays: number[] } {
   const delays: number[] = [];
   const push = (effect: Effect): void => void (effect.type === "set-timer" && delays.push(effect.delay));
-  return { pacer: new BatchPacer(new Port({ push }, 0), 1, DELAY), delays };
+  return { pacer: new BatchPacer(new Port({ push }, 0), 1, DELAY, transit), delays };
 }
 
 /** The first of all, which is under way from here on. */
@@ -44,3 +47,23 @@ test("a full proposal never waits", () => {
   begin(pacer);
   expect(pacer.ready({ count: 1, ...busy, full: true })).toBe(true);
 });
+
+test.each([
+  [{ roundTrip: 100_000 }, DELAY, true],
+  [{ roundTrip: 100_000 }, DELAY - 1, false],
+  [{ roundTrip: 1_000 }, DELAY, false],
+  [{ roundTrip: 100_000, loadDelay: 30_000 }, DELAY, false],
+  [{ roundTrip: 100_000, queueDelay: 200_000 }, DELAY, false],
+])(
+  "on links with %o, an item that comes %i after a proposal is proposed at once: %s",
+  (link, after, isReady) => {
+    let now = 100;
+    const links = { ...UNMEASURED_LINKS, now: () => now, of: () => ({ ...UNMEASURED_LINKS.of(1), ...link }) };
+    const transit = new Transit(0, FaultModel.byzantine(4), links);
+    transit.survey();
+    const { pacer } = made(transit);
+    begin(pacer);
+    now += after;
+    expect(pacer.ready({ count: 1, ...busy })).toBe(isReady);
+  },
+);

@@ -1,5 +1,8 @@
 import type { Micros, TimerId } from "../kernel/ids.ts";
+import type { Transit } from "../kernel/transit.ts";
 import type { Port } from "./port.ts";
+
+type Distance = Pick<Transit, "isLimitedByDistance" | "links">;
 
 /** The state of a proposer's queue, as passed to {@link BatchPacer.ready}. */
 export interface Waiting {
@@ -24,12 +27,17 @@ export interface Waiting {
  *
  * A single client is therefore served at once. Many clients, whose next commands arrive at about the same
  * time, share one proposal, which saves signatures.
+ *
+ * On long links, a proposal in flight does not mean that the replicas are busy. While they are not, an item
+ * does not wait for such a proposal if that is older than the delay.
  */
 export class BatchPacer {
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #timer: TimerId;
   readonly #delay: Micros;
+  readonly #transit: Distance | undefined;
+  #proposedAt: Micros = 0;
   /** Number of items proposed since the proposer was last idle. */
   #inFlight = 0;
   /** The queue length at which an idle proposer proposes without waiting for the delay. */
@@ -37,7 +45,8 @@ export class BatchPacer {
   #isTimerSet = false;
   #hasDelayPassed = false;
 
-  constructor(port: Port, timer: TimerId, delay: Micros) {
+  constructor(port: Port, timer: TimerId, delay: Micros, transit?: Distance) {
+    this.#transit = transit;
     this.#port = port;
     this.#timer = timer;
     this.#delay = delay;
@@ -54,7 +63,9 @@ export class BatchPacer {
     }
     if (waiting.count === 0) return false;
     const isTime =
-      waiting.full || this.#hasDelayPassed || (waiting.idle && waiting.count >= this.#targetLength);
+      waiting.full ||
+      this.#hasDelayPassed ||
+      (waiting.idle ? waiting.count >= this.#targetLength : this.#maySkipDelay);
     if (isTime && waiting.held !== true) return true;
     if (!this.#isTimerSet) {
       this.#isTimerSet = true;
@@ -63,9 +74,15 @@ export class BatchPacer {
     return false;
   }
 
+  get #maySkipDelay(): boolean {
+    const transit = this.#transit;
+    return transit?.isLimitedByDistance === true && transit.links.now() - this.#proposedAt >= this.#delay;
+  }
+
   /** Records a proposal of `count` items and cancels the timer. */
   proposed(count: number): void {
     this.#inFlight += count;
+    this.#proposedAt = this.#transit?.links.now() ?? 0;
     this.#targetLength = Math.max(1, count);
     this.#hasDelayPassed = false;
     if (this.#isTimerSet) this.#port.cancelTimer(this.#timer);

@@ -27,6 +27,8 @@ const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
 /** An agreement waits for busy processors this many more times than a round trip: to verify, to sign and to sync. */
 const LOAD_DELAYS = 4;
+/** Links are long from this round trip on. Processors have spare time while load causes at most this share of it. */
+const LONG_LINKS = { micros: 20_000, loadShare: 1 / 8 };
 /** Rates are averages over about this time. */
 const RATE_MICROS: Micros = 1_000_000;
 /**
@@ -228,6 +230,12 @@ export class Transit {
   /** Whether links or processors are so busy that the latency of every coordinator varies. */
   get isLoaded(): boolean {
     return this.areLinksFull || this.isBacklogged || this.loadDelay > QUEUED_MICROS;
+  }
+
+  /** Whether the last survey has found long links, and neither queues nor busy processors. */
+  get isLimitedByDistance(): boolean {
+    if (this.roundTrip < LONG_LINKS.micros || this.isQueueing || this.isBacklogged) return false;
+    return this.loadDelay <= LONG_LINKS.loadShare * this.roundTrip;
   }
 
   /** The time that these bytes need at the best rate that f + 1 links have reached. */

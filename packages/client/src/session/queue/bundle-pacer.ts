@@ -1,4 +1,6 @@
+import type { Micros } from "@destiny/core/kernel/ids";
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
+import type { SendWindow } from "../send-window.ts";
 
 /**
  * Usual limit on the time for which an operation waits for the reply to an earlier request. A cluster in
@@ -30,8 +32,18 @@ export function returningBytesOf(operations: number, bytes: number): number {
   return operations >= RETURN.operationsMin || bytes >= RETURN.bytesMin ? RETURN.share * bytes : 0;
 }
 
-/** How long an operation may wait for further ones. `replyMicros` is that of the `SendWindow`. */
-export function holdMillisOf(inFlight: number, replyMicros: number): number {
+/** How long an operation may wait for further ones, if the lane's last request has left `sinceSent` ago. */
+export function holdMillisOf(
+  inFlight: number,
+  { replyMicros, spacingMicros }: Pick<SendWindow, "replyMicros" | "spacingMicros">,
+  sinceSent: Micros,
+): number {
+  const longest = longestHoldOf(inFlight, replyMicros);
+  if (spacingMicros === undefined) return longest;
+  return Math.min(longest, Math.max(0, Math.floor((spacingMicros - sinceSent) / 1000)));
+}
+
+function longestHoldOf(inFlight: number, replyMicros: Micros): number {
   if (inFlight < LONG_HOLD.inFlightMin) return HOLD_MILLIS;
   const millis = Math.ceil((LONG_HOLD.share * replyMicros) / 1000);
   return Math.min(Math.max(millis, HOLD_MILLIS), LONG_HOLD.millisMax);

@@ -71,6 +71,7 @@ export class BundlingLane extends Lane<OperationCall> {
   /** The barrier of a call that was sent and has not ended. Until then, only urgent operations are sent. */
   #barrier: Sequencing | undefined;
   readonly #inFlight = new Set<readonly OperationCall[]>();
+  #sentAt: Micros = 0;
   #sentTotals: SentTotals = { commands: 0, resultBytes: 0 };
 
   constructor(name: LaneName, takers: Takers, policy: Readonly<QueuePolicy>, timing: Timing) {
@@ -82,7 +83,9 @@ export class BundlingLane extends Lane<OperationCall> {
       this.#isDue = true;
       if (this.waiting.size > 0) this.offer(timing.runningMillis() * 1000);
     };
-    this.#pacer = new BundlePacer(timing, send, () => holdMillisOf(this.#inFlight.size, takers.replyMicros));
+    this.#pacer = new BundlePacer(timing, send, () =>
+      holdMillisOf(this.#inFlight.size, takers, timing.runningMillis() * 1000 - this.#sentAt),
+    );
   }
 
   get hasShortCall(): boolean {
@@ -131,6 +134,7 @@ export class BundlingLane extends Lane<OperationCall> {
     this.#raiseBarrier(calls.at(-1)?.sequencing);
     this.#inFlight.add(calls);
     const sent = { ...packCalls(calls), before, after, at: this.#timing.runningMillis() * 1000 };
+    this.#sentAt = sent.at;
     sent.submission.budget = budget;
     if (budget !== undefined) this.#budgets.onSent(budget);
     return {

@@ -11,7 +11,8 @@ const BUNDLES_EACH = 3;
 
 /** What a queue needs of a session that takes its bundles. The object stays the same through all epochs. */
 export interface Taker {
-  readonly window: Pick<SendWindow, "bundleBytes" | "replyMicros">;
+  readonly window: Pick<SendWindow, "bundleBytes" | "replyMicros"> &
+    Partial<Pick<SendWindow, "spacingMicros">>;
   readonly bytesInFlight: number;
   /** The number of bundles that the session has taken and not signed. */
   readonly unsignedCount: number;
@@ -50,6 +51,11 @@ export class Takers {
   get replyMicros(): Micros {
     if (!this.isSpread) return this.first.window.replyMicros;
     return Math.max(...this.#linked().map(({ window }) => window.replyMicros));
+  }
+
+  /** As that of the `SendWindow`. Commands are spread only while links are the limit. */
+  get spacingMicros(): Micros | undefined {
+    return this.isSpread ? undefined : this.first.window.spacingMicros;
   }
 
   /** The size at which a bundle is full. */

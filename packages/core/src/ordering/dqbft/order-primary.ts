@@ -41,7 +41,7 @@ export class OrderPrimary {
     const { context, port, timer, instances, headers, isSlow, assignments, log } = options;
     const { parameters, faults } = context;
     this.readings = new ReferenceReadings(context, headers);
-    this.#pacer = new BatchPacer(port, timer, parameters.orderBatchDelay);
+    this.#pacer = new BatchPacer(port, timer, parameters.orderBatchDelay, context.transit);
     this.#queue = new OrderQueue(
       { n: faults.n, entriesMax: parameters.orderEntriesMax, ...parameters },
       {

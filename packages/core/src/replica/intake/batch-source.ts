@@ -1,6 +1,6 @@
 import { BatchPacer } from "../../effects/batch-pacer.ts";
 import type { TimerId } from "../../kernel/ids.ts";
-import type { PeerLinks } from "../../kernel/peer-links.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import type { Batches } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
 import { encodeBatch } from "../../wire/batch.ts";
@@ -16,7 +16,7 @@ const LIGHT_BATCH_BYTES = 4_096;
 
 export interface BatchSourceOptions extends TimedBatchesOptions {
   readonly parameters: Pick<Parameters, "batchDelay" | "batchBytes" | "suspicionDelay">;
-  readonly links?: PeerLinks | undefined;
+  readonly transit?: Transit | undefined;
   readonly checkpointer: Pick<Checkpointer, "holds">;
   readonly epoch: Pick<EpochState, "hasEnded">;
 }
@@ -36,9 +36,9 @@ export class BatchSource implements Batches {
 
   constructor(options: BatchSourceOptions) {
     this.#options = options;
-    this.window = options.links && new ProposalWindow(options.links, options.parameters.batchBytes);
+    this.window = options.transit && new ProposalWindow(options.transit.links, options.parameters.batchBytes);
     this.timed = new TimedBatches(options);
-    this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay);
+    this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay, options.transit);
   }
 
   /** Begins a status period. */
