@@ -124,3 +124,10 @@ test("streams in Node and through relays continue without a gap when their repli
   }
   expect(seen).toEqual(readers.map(() => [1, 2, 3, 4, 5, 6, 7, 8, 9]));
 });
+
+test('a stream after "now" has the event of the next call and no earlier one, with a replica down', async () => {
+  const events = db.events(counter, { after: "now" });
+  await count(2);
+  expect([(await events.next()).value.data, (await events.next()).value.data]).toEqual([10, 11]);
+  await events.return?.();
+});

@@ -132,7 +132,7 @@ export const MESH_ROWS: readonly Row[] = [
   ],
   ...[
     "Anchor FetchState HandoverShare ExecSig ExecProof CheckpointSig CheckpointProof Status Milestones",
-    "ReadAsk ReadShare Poll PollAnswer ResultsAsk ResultsAnswer AssignRequest Complaint Contradiction Roster",
+    "ReadAsk ReadFollow ReadShare Poll PollAnswer ResultsAsk ResultsAnswer AssignRequest Complaint Contradiction Roster",
     "ClockAsk ClockAnswer HeaderRelay Need Rejoin Challenge Health Reinstate Pull FetchBodies Body FetchNewView",
     "Prepare CommitSig Commit ViewChange NewView NewViewAck ViewState HybsterCommit HybsterCertificate",
     "PrePrepare PbftPrepare PbftCommit PbftViewChange PbftViewChangeAck PbftNewView PbftViewChangeForward",

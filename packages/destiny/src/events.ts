@@ -14,7 +14,8 @@ import type { EventAccess, Transport } from "./transport.ts";
 export interface EventOptions {
   /**
    * The cursor of the last event that the caller has handled. If undefined or null, the stream begins with
-   * the oldest event that is kept.
+   * the oldest event that is kept. With `"now"` it begins after the newest event, and has the events of all
+   * later calls of this connection.
    */
   readonly after?: string | null | undefined;
   /** Ends the stream, without an error. */
@@ -66,8 +67,7 @@ export function serviceEvents(
     return version === undefined ? read : Object.defineProperty(read, "version", { value: version });
   };
   try {
-    const number = after === undefined || after === null ? undefined : numberOfCursor(log, after);
-    return log.stream({ after: number, signal, service: service?.name, present, explain });
+    return log.stream({ after: startOf(log, after), signal, service: service?.name, present, explain });
   } catch (error) {
     throw toDestinyError(error);
   }
@@ -79,6 +79,11 @@ export function eventStream<T>(
   options: EventStreamOptions<T>,
 ): AsyncIterableIterator<T> {
   return logOf(transport).stream({ ...options, explain });
+}
+
+function startOf(log: EventAccess, after: EventOptions["after"]): EventStreamOptions<unknown>["after"] {
+  if (after === undefined || after === null) return undefined;
+  return after === "now" && log.newest !== undefined ? log.newest : numberOfCursor(log, after);
 }
 
 function logOf({ events }: Transport): EventAccess {

@@ -4,6 +4,8 @@ import { spreadWhenAdvised } from "@destiny/client/calls/session-group";
 import { spareSessionsOf } from "@destiny/client/calls/spare-sessions";
 import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
+import { HeldCalls } from "@destiny/client/events/held-calls";
+import { readNewestEvent } from "@destiny/client/events/read-log";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
@@ -48,12 +50,13 @@ export async function openConnection(
     });
     client.calls.configure({ isOrdered: options.ordered !== false });
     if (options.ordered === false && coordinator === undefined) spreadWhenAdvised(client);
-    const sessions = spareSessionsOf(client);
+    const [sessions, held] = [spareSessionsOf(client), new HeldCalls(client.timing)];
     return new Connection({
       id: toHex(client.id),
       events: {
         cluster: surroundings.cluster.cluster,
         stream: (asked) => new EventStream(client.reader, asked),
+        newest: (signal) => held.behind(readNewestEvent(client.reader, { signal })),
       },
       issuer: {
         id: toHex(surroundings.cluster.cluster),
@@ -66,7 +69,7 @@ export async function openConnection(
         const { signal } = call;
         const deadlineMillis = call.timeoutMillis ?? timeoutMillis;
         const given = { deadlineMillis, resultBytesMax, signal, receipt, sequencing };
-        const executed = sessions.execute(bytes, given);
+        const executed = held.run(given, (limited) => sessions.execute(bytes, limited));
         return surroundings.links === undefined ? executed : executed.catch(rethrowDoubted);
       },
       close: () => {

@@ -34,6 +34,8 @@ export interface Operation {
 export interface EventAccess {
   /** The cluster's identity, which cursors name. */
   readonly cluster: string;
+  /** Finds the number of the newest event, before any later call of the connection executes. */
+  readonly newest?: (signal: AbortSignal) => Promise<number>;
   /** Opens an `EventStream`. */
   stream<T>(options: EventStreamOptions<T>): AsyncIterableIterator<T> & { readonly position?: number };
 }

@@ -2,6 +2,7 @@ import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import { FOLLOW_LIMITS } from "@destiny/core/replica/reads/followed-read";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   ALL_EVENTS,
@@ -14,7 +15,7 @@ import {
 import type { Invocation } from "@destiny/core/service/invocation";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { type Message, MessageKind, NOTHING } from "@destiny/core/wire/messages";
-import { ReadAsk, ReadShare, subjectOf } from "@destiny/core/wire/read-messages";
+import { ReadAsk, ReadFollow, ReadShare, subjectOf } from "@destiny/core/wire/read-messages";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Parcel } from "@destiny/simulator/network/network";
@@ -304,4 +305,22 @@ test.each(["restart", "state transfer"])("a replica serves and signs the events 
   scene.simulation.crash(1);
   expect(scene.readNow(2, 16)).toEqual(commands.slice(16));
   expect(scene.readNow(2, 0)).toEqual({ type: "expired", last: 16 });
+});
+
+test("a peer gets unasked shares only within the limits, and only for a while", () => {
+  const scene = new Scene();
+  scene.emit("a");
+  const follow = (request: Uint8Array): void =>
+    scene.inject(2, 1, new ReadFollow({ topic: ReadTopic.Events, request }));
+  const followKey = (...key: number[]): void =>
+    follow(encodeEventRequest({ filter: { key: Uint8Array.from(key), isPrefix: false }, after: 1 }));
+  follow(encodeEventRequest({ filter: ALL_EVENTS, after: 1 }));
+  for (let key = 1; key < FOLLOW_LIMITS.readsMax; key += 1) followKey(key);
+  followKey();
+  follow(Uint8Array.of(9));
+  scene.emit("b");
+  expect([scene.count(MessageKind.ReadShare), scene.world.reports.length]).toEqual([1, 1]);
+  scene.world.run(6 * SECOND);
+  scene.emit("c");
+  expect(scene.count(MessageKind.ReadShare)).toBe(1);
 });

@@ -2,6 +2,11 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import {
+  type ChangeRequest,
+  decodeChangeRequest,
+  encodeChangeRequest,
+} from "@destiny/core/replica/state/events/change-questions";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { LyingEventSource } from "../applications/lying-event-source.ts";
 import { lieInPolls } from "../applications/lying-poll-answers.ts";
@@ -55,7 +60,25 @@ const READ_LIES: readonly ReadLie[] = [
       }),
   },
   { name: "false page of events", topic: ReadTopic.Events, tell: (read, { events }) => events.open(read) },
+  otherChanges("changes after a gap", ({ after }) => ({ after: after + 1 })),
+  otherChanges("changes of other keys", ({ filter }) => ({
+    filter: { ...filter, isPrefix: false },
+    wanted: 1,
+  })),
+  otherChanges("changes without previous values", () => ({ withValues: false })),
 ];
+
+/** A true and certified page of the store's history, for another request. */
+function otherChanges(name: string, alter: (asked: ChangeRequest) => Partial<ChangeRequest>): ReadLie {
+  const tell: ReadLie["tell"] = (read, liar) => {
+    const asked = decodeChangeRequest(read.request);
+    const request = encodeChangeRequest({ ...asked, ...alter(asked) });
+    withTrueAnswer(read, liar, () =>
+      liar.harness.world.engine.after(0, () => withTrueAnswer({ ...read, request }, liar, read.reply)),
+    );
+  };
+  return { name, topic: ReadTopic.Changes, tell };
+}
 
 /** Makes the lying servers of an epoch lie in reads: to clients, and in their shares and answers to peers. */
 export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: Tally): void {

@@ -5,8 +5,8 @@ import { Sites } from "./round-trips.ts";
 import { EtcdPort } from "./store/etcd-port.ts";
 
 test.each([
-  { protocol: "dqpbft", n: 4, expected: { get: 2.6, put: 2.6, putToEvent: 5.3 } },
-  { protocol: "destiny", n: 5, expected: { get: 2.6, put: 2.6, putToEvent: 5.2 } },
+  { protocol: "dqpbft", n: 4, expected: { get: 2.6, put: 2.6, putToEvent: 2.6 } },
+  { protocol: "destiny", n: 5, expected: { get: 2.6, put: 2.6, putToEvent: 2.6 } },
 ])(
   "$protocol: the round trips of a gateway at a site without the primary",
   async ({ protocol, n, expected }) => {

@@ -25,7 +25,7 @@ export function eventsCommand(): Command {
     .description("print the events of the cluster's own service as they come")
     .option(
       "--after <cursor>",
-      "begin after the event with this cursor (default: with the oldest that is kept)",
+      'begin after the event with this cursor, or "now" (default: with the oldest that is kept)',
     )
     .addOption(countOption("events"))
     .addHelpText("after", EXAMPLES);

@@ -122,7 +122,7 @@ export class Client {
     const first = this.coordinator ?? defaultCoordinatorOf(this.#clientId, this.#cluster.faults.n);
     this.#reader ??= new CertifiedReader({
       ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool), timing: this.timing },
-      ...{ proofs: proofs ?? undefined, first, client: this.#clientId },
+      ...{ proofs: proofs ?? undefined, first, home: () => this.coordinator, client: this.#clientId },
     });
     if (this.#lifetime.signal.aborted) void this.#reader.close();
     return this.#reader;

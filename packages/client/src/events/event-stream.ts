@@ -14,6 +14,7 @@ import {
 } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { type CertifiedReader, EpochEndedError } from "../reads/certified-reader.ts";
+import { PageReader } from "../reads/page-reader.ts";
 import type { EventPage } from "./read-log.ts";
 import { type NamedFilter, SharedPages } from "./shared-pages.ts";
 import type { Waiter } from "./shared-work.ts";
@@ -30,6 +31,7 @@ const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
  */
 export class EventStream<T> implements AsyncIterableIterator<T> {
   readonly #reader: CertifiedReader;
+  readonly #pageReader: PageReader;
   readonly #options: EventStreamOptions<T>;
   readonly #filter: NamedFilter;
   #pages: SharedPages | undefined;
@@ -56,15 +58,19 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   /** Removes the stream's listeners from its signal and its reader. */
   #release: (() => void) | undefined;
   #hasEnded = false;
+  /** Settles when the function in the option `after` has found the position. */
+  readonly #located: Promise<void> | undefined;
 
   /** Throws `RangeError` for a filter that is too long, and `BadCursorError`. */
   constructor(reader: CertifiedReader, options: EventStreamOptions<T>) {
-    const { after = 0, filter: { key, isPrefix } = ALL_EVENTS } = options;
+    const { after: start = 0, filter: { key, isPrefix } = ALL_EVENTS } = options;
+    const after = typeof start === "function" ? 0 : start;
     if (!Number.isInteger(after) || after < 0 || after > COUNTER_MAX)
       throw new BadCursorError(`${after} is not the number of an event`);
     if (key.length > FILTER_BYTES_MAX)
       throw new RangeError(`a key or a prefix has at most ${FILTER_BYTES_MAX} bytes, not ${key.length}`);
     this.#reader = reader;
+    this.#pageReader = new PageReader(reader);
     this.#options = options;
     this.#filter = {
       key: Uint8Array.from(key),
@@ -74,6 +80,9 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     this.#asked = this.#filter;
     this.#position = after;
     this.#maySkipExpired = options.after === undefined;
+    this.#located = typeof start === "function" ? this.#locate(start) : undefined;
+    // `next` reports the error. A stream that nobody reads must not end the process.
+    this.#located?.catch(() => undefined);
   }
 
   /** The number of the newest event up to which the stream has yielded every event that passes its filter. */
@@ -131,9 +140,21 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     this.#release?.();
   }
 
+  async #locate(find: (signal: AbortSignal) => Promise<number>): Promise<void> {
+    const ended = new AbortController();
+    this.#interrupt = () => ended.abort();
+    this.#begin();
+    try {
+      this.#position = await find(ended.signal);
+    } catch (error) {
+      if (!this.#hasEnded) throw error;
+    }
+  }
+
   /** Resolves when there is an event to take, or the stream has ended. */
   async #awaitEvents(): Promise<void> {
     if (this.#release === undefined) this.#begin();
+    if (this.#located !== undefined) await this.#located;
     while (!this.#hasEnded && this.#nextEventIndex >= this.#events.length) {
       if (this.#pages === undefined || this.#chosenIn !== this.#reader.cluster) {
         await this.#choosePages();
@@ -195,7 +216,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   async #fetchPage(pages: SharedPages): Promise<EventPage | undefined> {
     try {
       return await this.#wait<EventPage>((waiter) =>
-        pages.awaitPage(this.#reader, this.#asked, this.#position, waiter),
+        pages.awaitPage(this.#pageReader, this.#asked, this.#position, waiter),
       );
     } catch (error) {
       if (error instanceof EpochEndedError) this.#pages = undefined;

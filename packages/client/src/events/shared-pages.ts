@@ -1,18 +1,12 @@
 import type { Audience } from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import type { Timing } from "@destiny/system/time/running-time";
-import { pause } from "@destiny/system/time/waits";
 import { clusterDescriptionToJson } from "../cluster-description.ts";
 import type { CertifiedReader } from "../reads/certified-reader.ts";
+import type { PageReader } from "../reads/page-reader.ts";
 import { type EventPage, readEventPage, readLogFacts } from "./read-log.ts";
 import { SharedWork, type Waiter } from "./shared-work.ts";
 
-/** Least time between the requests for two consecutive pages. Every page costs the replicas a certificate. */
-const PACE_MILLIS = 50;
-/**
- * After a page of so many events or bytes the stream is probably behind, and asks for the next page at once.
- */
-const LARGE_PAGE_THRESHOLD = { events: 1_024, bytes: 131_072 } as const;
 const KEPT_PAGES_MAX = 64;
 const KEPT_BYTES_MAX = 4_194_304;
 
@@ -25,7 +19,6 @@ export interface NamedFilter extends EventFilter {
 interface CachedPage {
   readonly filter: string;
   readonly page: EventPage;
-  readonly askedAt: number;
 }
 
 /** The service's name, whether its events are public, and the number of the newest event. */
@@ -91,27 +84,15 @@ export class SharedPages {
    * running. Returns the function that cancels this waiter's wait. A fetch fails with `EpochEndedError` when
    * its epoch ends, because the next epoch may have other clients, names and access rules.
    */
-  awaitPage(
-    reader: CertifiedReader,
-    filter: NamedFilter,
-    after: number,
-    waiter: Waiter<EventPage>,
-  ): () => void {
-    const { cluster: within, timing } = reader;
+  awaitPage(reader: PageReader, filter: NamedFilter, after: number, waiter: Waiter<EventPage>): () => void {
+    const within = reader.cluster;
     const fetch = async (signal: AbortSignal): Promise<EventPage> => {
-      const before = this.#cache.find((kept) => kept.filter === filter.name && kept.page.last === after);
-      const early =
-        before === undefined || isLarge(before.page)
-          ? 0
-          : before.askedAt + PACE_MILLIS - timing.runningMillis();
-      if (early > 0) await pause(timing, early);
-      const askedAt = timing.runningMillis();
       const page = await readEventPage(
         reader,
         { filter, after, audience: filter.audience },
         { signal, within },
       );
-      if (page.events !== null) this.#addToCache({ filter: filter.name, page, askedAt });
+      if (page.events !== null) this.#addToCache({ filter: filter.name, page });
       return page;
     };
     return this.#fetches.join(`${after} ${filter.name}`, fetch, waiter);
@@ -124,8 +105,4 @@ export class SharedPages {
       this.#cachedBytes -= this.#cache.pop()?.page.bytes ?? 0;
     }
   }
-}
-
-function isLarge({ after, last, bytes }: EventPage): boolean {
-  return last - after >= LARGE_PAGE_THRESHOLD.events || bytes >= LARGE_PAGE_THRESHOLD.bytes;
 }

@@ -8,9 +8,9 @@ import type { EventFilter } from "@destiny/core/service/invocation";
 export interface EventStreamOptions<T> {
   /**
    * The number of the event after which the stream begins. If absent, the stream begins with the oldest event
-   * that is kept.
+   * that is kept. A function finds the number: it is called at once, and its signal aborts with the stream.
    */
-  readonly after?: number | undefined;
+  readonly after?: number | ((signal: AbortSignal) => Promise<number>) | undefined;
   /** Selects events by key or prefix. If absent, the stream has all events. */
   readonly filter?: EventFilter | undefined;
   /** Narrows the filter: the stream leaves out the events for which this function returns false. */

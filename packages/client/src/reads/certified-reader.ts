@@ -46,6 +46,8 @@ export interface CertifiedReaderOptions {
   readonly isRelayed?: boolean | undefined;
   /** The replica that is asked first; a random one by default. */
   readonly first?: ReplicaId | undefined;
+  /** Returns the replica from which streams read. While there is none, they read from `first`. */
+  readonly home?: (() => ReplicaId | null) | undefined;
   /**
    * Called with the content of a new `client.json` when the reader has followed the cluster to a later epoch.
    */
@@ -64,6 +66,8 @@ export interface ReadOptions {
   readonly accepts: (question: Uint8Array) => boolean;
   /** The replica that is asked first; by default the one that has answered last. */
   readonly first?: ReplicaId | undefined;
+  /** A replica that stays among those that a waiting read asks. */
+  readonly preferred?: ReplicaId | undefined;
   /** Whether a replica must not be asked. */
   readonly skips?: ((replica: ReplicaId) => boolean) | undefined;
   /** Called with the replica whose answer the read accepts. */
@@ -107,6 +111,7 @@ export class CertifiedReader {
   readonly #proofs: EpochVerifiers;
   readonly #stopFollowing: (() => void) | undefined;
   #cluster: ClusterDescription;
+  readonly #home: () => ReplicaId;
   #firstReplica: ReplicaId;
   #rotateAt = Number.POSITIVE_INFINITY;
   #isClosed = false;
@@ -119,6 +124,7 @@ export class CertifiedReader {
     links,
     proofs,
     first,
+    home,
     onEpoch,
     isRelayed = false,
     timing = REAL_TIMING,
@@ -135,7 +141,9 @@ export class CertifiedReader {
     );
     this.#proofs = new EpochVerifiers(cluster, proofs);
     this.#proofs.enter(this.#cluster);
-    this.#firstReplica = first ?? randomInt(this.#cluster.faults.n);
+    const initial = first ?? randomInt(this.#cluster.faults.n);
+    this.#firstReplica = initial;
+    this.#home = () => home?.() ?? initial;
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => {
         for (const { stop } of this.#pendingReads) stop();
@@ -163,6 +171,11 @@ export class CertifiedReader {
     return this.#cluster;
   }
 
+  /** The replica from which streams read. */
+  get home(): ReplicaId {
+    return this.#home() % this.#cluster.faults.n;
+  }
+
   /** The replicas that cannot be reached at present, each with the reason. */
   get troubles(): ReadonlyMap<ReplicaId, string> {
     return this.#links.troubles;
@@ -175,7 +188,7 @@ export class CertifiedReader {
   read(
     topic: number,
     request: Uint8Array,
-    { signal, accepts, first, skips, onAnswer, onRefusal, within }: ReadOptions,
+    { signal, accepts, first, preferred, skips, onAnswer, onRefusal, within }: ReadOptions,
   ): Promise<CertifiedRead> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -197,8 +210,7 @@ export class CertifiedReader {
           faults: this.cluster.faults,
           timing: this.timing,
           first: position,
-          skips,
-          onRefusal,
+          ...{ preferred, skips, onRefusal },
           poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
           holds: async (read) =>
             unlessMalformed(() => accepts(read.question)) === true && this.#proofs.isRead(topic, read),

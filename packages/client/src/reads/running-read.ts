@@ -25,6 +25,7 @@ export interface RunningReadOptions {
   readonly faults: FaultModel;
   readonly timing: Timing;
   readonly first: ReplicaId;
+  readonly preferred?: ReplicaId | undefined;
   readonly skips?: ((replica: ReplicaId) => boolean) | undefined;
   /** Asks one replica, and returns the function that cancels the request. */
   readonly poll: (replica: ReplicaId, done: (outcome: ReadReply["outcome"]) => void) => () => void;
@@ -91,16 +92,24 @@ export class RunningRead {
   }
 
   #askReplicas(): void {
-    const { faults, poll, skips } = this.#options;
+    const { faults, preferred = faults.n } = this.#options;
+    if (this.#parallelMax > 1 && preferred < faults.n) this.#ask(preferred);
     const first = this.#nextReplica;
     for (let step = 0; step < faults.n && this.#openRequests.size < this.#parallelMax; step += 1) {
       const replica = (first + step) % faults.n;
-      if (this.#openRequests.has(replica) || this.#askedInPeriod.has(replica) || skips?.(replica)) continue;
-      this.#nextReplica = (replica + 1) % faults.n;
-      this.#askedInPeriod.add(replica);
-      const cancel = poll(replica, (outcome) => void this.#onOutcome(replica, outcome));
-      this.#openRequests.set(replica, { cancel, periods: 0 });
+      if (this.#ask(replica)) this.#nextReplica = (replica + 1) % faults.n;
     }
+  }
+
+  /** Returns false if the replica must not be asked now. */
+  #ask(replica: ReplicaId): boolean {
+    const { poll, skips } = this.#options;
+    if (this.#openRequests.size >= this.#parallelMax) return false;
+    if (this.#openRequests.has(replica) || this.#askedInPeriod.has(replica) || skips?.(replica)) return false;
+    this.#askedInPeriod.add(replica);
+    const cancel = poll(replica, (outcome) => void this.#onOutcome(replica, outcome));
+    this.#openRequests.set(replica, { cancel, periods: 0 });
+    return true;
   }
 
   async #onOutcome(replica: ReplicaId, outcome: ReadReply["outcome"]): Promise<void> {

@@ -246,6 +246,8 @@ const FIRST_LEVEL = {
   checkpointsByUnits: 6,
   /** A version of a service has rules of its own, which a higher level leaves as they are (`service-rules.ts`). */
   versionRules: 6,
+  /** Replicas certify pages of the store's history, and sign a waiting reader's next pages unasked. */
+  followedReads: 6,
   /** A batch can carry readings of clocks, which give its requests the time without a round. */
   batchTime: 6,
   /** A service runs in a realm of its own, and its modules begin anew at each checkpoint. */

@@ -116,6 +116,7 @@ export const MessageKind = {
   /** Certified reads: asks a peer to sign its answer to a question. */
   ReadAsk: 59,
   ReadShare: 60,
+  ReadFollow: 55,
   /** Linearizable reads of a gateway: asks a member how far it has executed. */
   Poll: 61,
   PollAnswer: 62,

@@ -38,7 +38,18 @@ export const ReadShare: MessageClass<ReadShare> = messageClass("ReadShare", Mess
   share,
 });
 
+/** Asks a peer for its shares of the pages that continue a reader's request, as soon as it has executed them. */
+export interface ReadFollow extends Message {
+  readonly topic: number;
+  readonly request: Uint8Array;
+}
+export const ReadFollow: MessageClass<ReadFollow> = messageClass("ReadFollow", MessageKind.ReadFollow, {
+  topic: u16,
+  request: bytes(QUESTION_BYTES_MAX),
+});
+
 export const READ_MESSAGES: MessageTable = {
   [MessageKind.ReadAsk]: ReadAsk.entry,
+  [MessageKind.ReadFollow]: ReadFollow.entry,
   [MessageKind.ReadShare]: { ...ReadShare.entry, fixedSize: true },
 };

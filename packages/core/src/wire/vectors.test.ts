@@ -23,7 +23,7 @@ import * as messages from "./messages.ts";
 import { Milestones } from "./milestones.ts";
 import { Poll, PollAnswer } from "./poll-messages.ts";
 import { CheckpointProof, CheckpointSig, Status } from "./progress.ts";
-import { ReadAsk, ReadShare } from "./read-messages.ts";
+import { ReadAsk, ReadFollow, ReadShare } from "./read-messages.ts";
 import { Challenge, Health, Reinstate, Rejoin } from "./reinstatement.ts";
 import {
   decodeOutcome,
@@ -208,6 +208,7 @@ describe("frames between replicas", () => {
     ),
     forward: new Forward(request),
     reinstate: new Reinstate({ instance: 2, view: 8, signer: 1, certificate: bytes(5, 0xc0) }),
+    readFollow: new ReadFollow({ topic: 1, request: bytes(3, 1) }),
     readAsk: new ReadAsk({ topic: 1, question: bytes(3, 1) }),
     readShare: new ReadShare({
       subject: digest("question"),

@@ -156,10 +156,10 @@ export interface WatchOptions extends ReadOptions {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   /**
-   * The `revision` of a read, or the `cursor` of the last event that was handled. Without it, the watch
-   * begins at this call.
+   * The `revision` of a read, or the `cursor` of the last event that was handled. Without it, or with
+   * `"now"`, the watch begins at this call.
    */
-  readonly after?: number | undefined;
+  readonly after?: number | "now" | undefined;
   /**
    * Called with a newer cursor when only other keys have changed. Store it like a change's cursor, so that
    * the stored cursor does not expire.

@@ -72,14 +72,14 @@ async function begin<V>(
   const name = key ?? prefix ?? "";
   const revision = await presentRevision(store, name, options ?? {}, returned);
   if (revision === null) return null;
-  if (after !== undefined && after > revision) {
+  if (typeof after === "number" && after > revision) {
     throw new DestinyError(
       "BAD_CURSOR",
       `the store is at revision ${revision}, so ${after} is no revision or cursor of this store`,
     );
   }
   return open({
-    after: Math.max(START, after ?? revision),
+    after: Math.max(START, typeof after === "number" ? after : revision),
     filter: { key: encodeKey(name), isPrefix: key === undefined },
     signal,
     onProgress,
@@ -94,9 +94,9 @@ function checked(options: WatchOptions | undefined): WatchOptions {
   if (onProgress !== undefined && typeof onProgress !== "function")
     throw badArgument("onProgress of watch is a function, which is called with a cursor");
   if (key !== undefined && prefix !== undefined) throw badArgument("watch takes a key or a prefix, not both");
-  if (after !== undefined && !(Number.isInteger(after) && after >= 0)) {
+  if (after !== undefined && after !== "now" && !(Number.isInteger(after) && after >= 0)) {
     throw badArgument(
-      '"after" of watch is the revision of a read or the cursor of an event: a whole number from 0 on',
+      '"after" of watch is the revision of a read or the cursor of an event: a whole number from 0 on, or "now"',
     );
   }
   return options ?? {};

@@ -1,9 +1,13 @@
 import type { Client } from "@destiny/client/calls/client";
 import { DeadlineError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
+import { readChanges } from "@destiny/client/events/read-changes";
 import { readNewestEvent } from "@destiny/client/events/read-log";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import { PageReader } from "@destiny/client/reads/page-reader";
 import type { Digest } from "@destiny/core/kernel/ids";
+import type { ChangeRequest } from "@destiny/core/replica/state/events/change-questions";
+import type { ChangePage } from "@destiny/core/service/traits/service-traits";
 
 /**
  * The cluster's events, as the gateway's own key may read them. The gateway verifies them as any client does.
@@ -12,6 +16,8 @@ export interface GatewayEvents {
   /** The cluster's identity, which is part of every cursor. */
   readonly cluster: Digest;
   read<T>(options: EventStreamOptions<T>): AsyncIterable<T>;
+  /** Returns `readChanges` for one stream of the store's changes. Needs feature level 6. */
+  changes(): (request: ChangeRequest, signal: AbortSignal) => Promise<ChangePage | null>;
   /** The number of the newest event that any replica has. Rejects with an error of the client library. */
   newest(deadlineMillis: number): Promise<number>;
 }
@@ -28,6 +34,10 @@ export function gatewayEvents(
   return {
     cluster,
     read: (options) => new EventStream(client.reader, options),
+    changes: () => {
+      const reader = new PageReader(client.reader);
+      return (request, signal) => readChanges(reader, request, signal);
+    },
     newest: async (deadlineMillis) => {
       const late = new AbortController();
       const { signal } = late;

@@ -403,7 +403,7 @@ test("a watch ends when its token is revoked", async () => {
 test("access rules refuse calls and watches, and a watch of a range asks only for the events that the rules allow", async () => {
   await open();
   store.service.restrict([{ clients: [GatewayBed.KEY], read: [], write: ["a/"] }]);
-  const read = vi.spyOn(bed.context.backend.events, "read");
+  const read = vi.spyOn(bed, "readChanges");
   expect(await ask("KV/Put", PUT)).toBe("7 etcdserver: permission denied");
   const watches = new Call("Watch/Watch");
   expect(await watches.ask({ create: ALL })).toMatchObject({

@@ -62,7 +62,7 @@ export class EtcdStore {
   replies = 0;
   /** The commands that wait for the cluster, and those that have got no reply. */
   readonly commands = { pending: 0, failed: 0 };
-  /** These get each request of this gateway when it is answered, with the store's revision after it. */
+  /** For watches below feature level 6: these get each answered request, with the store's revision after it. */
   readonly answerListeners: Set<(request: EtcdRequest, revision: number) => void> = new Set();
   readonly #context: EtcdContext;
 

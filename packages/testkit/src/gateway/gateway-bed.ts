@@ -1,11 +1,19 @@
 import { EventEmitter, once } from "node:events";
-import { CursorTooOldError } from "@destiny/client/client-errors";
+import { CursorTooOldError, ReadRefusedError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { type Rules, rulesOf } from "@destiny/core/kernel/rules";
+import type { ReadSource } from "@destiny/core/replica/base/read-source";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
+import {
+  type ChangeRequest,
+  decodeChangeQuestion,
+  encodeChangeRequest,
+} from "@destiny/core/replica/state/events/change-questions";
 import { ALL_EVENTS, passes } from "@destiny/core/replica/state/events/event-questions";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
+import type { ChangePage } from "@destiny/core/service/traits/service-traits";
+import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { ReplicaBackend, ReplicaContext } from "@destiny/gateway/backend/backend";
 import { EventStreams, type StreamOptions } from "@destiny/gateway/backend/event-streams";
@@ -25,6 +33,7 @@ export interface LocalService {
   readonly featureLevel?: number;
   readonly events: readonly ServiceEvent[];
   execute(operation: Uint8Array, caller: string): Outcome;
+  changeSource?(): ReadSource;
 }
 
 /** What a test chooses of its gateway. */
@@ -143,6 +152,7 @@ export class GatewayBed {
       events: {
         cluster: "c".repeat(32),
         read: (options) => this.#read(options),
+        changes: () => (request, signal) => this.readChanges(request, signal),
         newest: async () => local.events.length,
       },
       streams: new EventStreams({ unexpected: (error) => void this.unexpected.push(error), ...streams }),
@@ -154,13 +164,26 @@ export class GatewayBed {
     } as ReplicaBackend;
   }
 
+  /** What a replica would certify of the store's history. */
+  async readChanges(request: ChangeRequest, signal: AbortSignal): Promise<ChangePage | null> {
+    for (const bytes = encodeChangeRequest(request); ; await once(this.#executed, "executed", { signal })) {
+      const source = this.#local.changeSource?.();
+      if (source === undefined) throw new ReadRefusedError(ReadRefusal.Unsupported);
+      if (!source.allows(GatewayBed.KEY, bytes)) throw new ReadRefusedError(ReadRefusal.Forbidden);
+      const question = source.resolve(bytes);
+      if (question === null) continue;
+      const encoded = source.answer(question);
+      return typeof encoded === "string" ? null : { ...decodeChangeQuestion(question), encoded };
+    }
+  }
+
   async *#read<T>({
     after = this.expired,
     filter = ALL_EVENTS,
     signal,
     present,
   }: EventStreamOptions<T>): AsyncGenerator<T> {
-    for (let position = after; signal?.aborted !== true; ) {
+    for (let position = Number(after); signal?.aborted !== true; ) {
       if (position < this.expired) throw new CursorTooOldError(position, this.expired);
       const event = this.#local.events[position];
       if (event === undefined) {

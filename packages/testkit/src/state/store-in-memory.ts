@@ -1,6 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { ChangeSource } from "@destiny/core/replica/state/events/change-source";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { failureText } from "@destiny/core/service/failure-text";
 import type { Invocation, ServiceEvent, StateSize } from "@destiny/core/service/invocation";
@@ -8,6 +9,7 @@ import { KeyValue } from "@destiny/core/service/key-value";
 import { DELETION_STEP_TAG } from "@destiny/core/service/key-value/pending-deletion";
 import { OperationKind } from "@destiny/core/service/operation";
 import { MalformedOperation } from "@destiny/core/service/service";
+import { traitsOf } from "@destiny/core/service/traits/traits-of";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
@@ -91,6 +93,17 @@ export class StoreInMemory {
       this.service.apply(Uint8Array.of(DELETION_STEP_TAG), invocation),
     );
     return true;
+  }
+
+  /** A source of certified reads of the history, for the present state. */
+  changeSource(): ChangeSource {
+    const { service, events, restoreMark } = this;
+    const [entries, traits] = [new PartEntries(this.tree, Part.Map), traitsOf(service, rulesOf(this))];
+    return new ChangeSource({
+      service,
+      events: { count: events.length, capacity: 100_000, recentKey: (number) => events[number - 1]?.key },
+      open: (work) => traits.changesIn?.(entries, { work, restoreMark }) ?? null,
+    });
   }
 
   /** All entries of the tree in hexadecimal, the store's own included. */

@@ -1,7 +1,7 @@
 import type { Digest } from "../../kernel/ids.ts";
 
 /** What a certified read is about. The topic is part of the signed statement. */
-export const ReadTopic = { Events: 1, History: 2, Description: 3 } as const;
+export const ReadTopic = { Events: 1, History: 2, Description: 3, Changes: 8 } as const;
 export type ReadTopic = (typeof ReadTopic)[keyof typeof ReadTopic];
 
 /**
@@ -28,4 +28,18 @@ export interface ReadSource {
    * pays for it.
    */
   effort?(question: Uint8Array): number;
+  /** Like `effort`, for a source that measures its work: the units since the last call, also without an answer. */
+  takeEffort?(): number;
+  readonly log?: PagedLog;
+}
+
+/** Describes a source whose readers ask for one page after another. A position counts the log's items. */
+export interface PagedLog {
+  end(): number;
+  /** The position after which a request reads; null if it asks for no page. */
+  positionOf(request: Uint8Array): number | null;
+  /** The request for the same items after another position. */
+  requestAfter(request: Uint8Array, position: number): Uint8Array;
+  /** The position of a reader that has the answer to this question. */
+  lastOf(question: Uint8Array): number;
 }

@@ -11,6 +11,7 @@ import type { PendingCommands } from "../../service/versions/scheduled-commands.
 import type { Change } from "../../wire/change.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import { ClientTable } from "../state/clients/client-table.ts";
+import { ChangeSource, type ChangeSourceParts } from "../state/events/change-source.ts";
 import { EventLog } from "../state/events/event-log.ts";
 import { EventSource } from "../state/events/event-source.ts";
 import { restrictHistory } from "../state/events/restricted-reads.ts";
@@ -131,7 +132,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const unfinished = new UnfinishedCommand();
   const turns = new WorkTurns(unfinished, rules);
   const time = new AgreedTime({ ...options, hostKeys, traits, unfinished });
-  const sources = readSourcesOf(options, events, unfinished);
+  const sources = readSourcesOf(options, events, unfinished, () => quota);
   const accounted = { clients, keys, events, shares, schedule: time.commands };
   const quota: StateQuota | undefined = rules.stateQuota
     ? new StateQuota({ ...options, ...accounted, hostKeys, traits })
@@ -190,13 +191,20 @@ function readSourcesOf(
   options: ExecutionStateOptions,
   events: EventLog,
   unfinished: UnfinishedCommand,
+  quotaOf: () => StateQuota | undefined,
 ): ReadSource[] {
   const { parameters, service, epoch, clientPolicy: policy, readSources = [] } = options;
   const ofDriver = readSources.map((source) => restrictHistory(source, events, epoch?.administrators?.keys));
   // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
   if (parameters.treeFrom !== 0) return ofDriver;
   const rules = rulesOf(parameters);
-  const { suitsOldLibrary } = traitsOf(service, rules);
+  const { suitsOldLibrary, changesIn } = traitsOf(service, rules);
   const clients = rules.eventReaders ? { epoch: epoch?.number ?? 0, policy, suitsOldLibrary } : undefined;
-  return [new EventSource(events, service, unfinished, clients), ...ofDriver];
+  const sources = [new EventSource(events, service, unfinished, clients), ...ofDriver];
+  if (changesIn === undefined || !rules.followedReads) return sources;
+  const open: ChangeSourceParts["open"] = (work) => {
+    const entries = quotaOf()?.serviceEntries;
+    return entries === undefined ? null : changesIn(entries, { work, restoreMark: events.restoreMark });
+  };
+  return [...sources, new ChangeSource({ events, service, open })];
 }

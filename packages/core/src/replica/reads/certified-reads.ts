@@ -2,17 +2,20 @@ import type { ReplicaId } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Parameters } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/client-reads.ts";
-import type { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
+import { ReadAsk, type ReadFollow, ReadShare } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import { READ_TIMER } from "../base/root-timers.ts";
 import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
+import { OwnShares } from "./own-shares.ts";
+import { PagesAhead, type PagesAheadOptions } from "./pages-ahead.ts";
 import { TICK_MICROS } from "./read-budget.ts";
-import { ReadCollector, type ReadCollectorOptions } from "./read-collector.ts";
+import { ReadCollector } from "./read-collector.ts";
 import { ReadSigner } from "./read-signer.ts";
+import { SharesAhead } from "./shares-ahead.ts";
 import { type ClientRead, WaitingReads } from "./waiting-reads.ts";
 
-export interface CertifiedReadsOptions extends ReadCollectorOptions {
+export interface CertifiedReadsOptions extends PagesAheadOptions {
   readonly parameters: Pick<Parameters, "featureLevel">;
   readonly clientPolicy: ClientPolicy;
 }
@@ -29,6 +32,8 @@ export class CertifiedReads {
   readonly #collector: ReadCollector;
   readonly #signer: ReadSigner;
   readonly #waiting: WaitingReads;
+  /** Absent below feature level 6. */
+  readonly #ahead: { readonly pages: PagesAhead; readonly shares: SharesAhead } | undefined;
   #isTicking = false;
   #hasExecuted = false;
 
@@ -36,9 +41,13 @@ export class CertifiedReads {
     this.#options = options;
     const served = rulesOf(options.parameters).applications ? sources : [];
     this.#sources = new Map(served.map((source) => [source.topic, source]));
-    this.#collector = new ReadCollector(options);
-    this.#signer = new ReadSigner({ ...options, sources: this.#sources });
-    this.#waiting = new WaitingReads(this.#collector, options.hash);
+    const [shares, signing] = [new OwnShares(options.jobs), { ...options, sources: this.#sources }];
+    this.#collector = new ReadCollector(options, shares);
+    this.#signer = new ReadSigner(signing, shares);
+    this.#ahead = rulesOf(options.parameters).followedReads
+      ? { pages: new PagesAhead(options, this.#collector), shares: new SharesAhead(signing, this.#signer) }
+      : undefined;
+    this.#waiting = new WaitingReads(this.#collector, options.hash, this.#ahead?.pages);
   }
 
   /** Begins a client's read. Drivers must treat this call as an event. */
@@ -61,18 +70,19 @@ export class CertifiedReads {
     this.#waiting.remove(read);
   }
 
-  onAsk(from: ReplicaId, ask: ReadAsk): void {
-    this.#signer.onAsk(from, ask);
+  receive(from: ReplicaId, message: ReadAsk | ReadFollow | ReadShare): void {
+    if (message instanceof ReadShare) return this.#collector.onShare(from, message);
+    if (message instanceof ReadAsk) this.#signer.onAsk(from, message);
+    else this.#ahead?.shares.onFollow(from, message);
     this.#setTimerIfBusy();
   }
 
-  onShare(from: ReplicaId, share: ReadShare): void {
-    this.#collector.onShare(from, share);
-  }
-
-  /** Notes that the state has changed. The reads continue in {@link proceed}, outside the execution. */
+  /** Called after each entry. The waiting reads continue in {@link proceed}, outside the execution. */
   onExecuted(): void {
     this.#hasExecuted = this.#isTicking;
+    if (!this.#isTicking) return;
+    this.#ahead?.pages.onExecuted();
+    this.#ahead?.shares.onExecuted();
   }
 
   /** Retries the waiting reads and questions, if anything has executed since the last call. */
@@ -87,12 +97,16 @@ export class CertifiedReads {
     this.#isTicking = false;
     this.#signer.tick();
     this.#collector.tick();
+    this.#ahead?.pages.tick();
+    this.#ahead?.shares.tick();
     this.#waiting.tick();
     this.#setTimerIfBusy();
   }
 
   #setTimerIfBusy(): void {
-    if (this.#isTicking || (this.#waiting.isIdle && this.#collector.isIdle && this.#signer.isIdle)) return;
+    if (this.#isTicking) return;
+    const parts = [this.#waiting, this.#collector, this.#signer, this.#ahead?.pages, this.#ahead?.shares];
+    if (parts.every((part) => part?.isIdle !== false)) return;
     this.#isTicking = true;
     this.#options.port.setTimer(READ_TIMER, TICK_MICROS);
   }

@@ -12,7 +12,13 @@ const BYTES_PER_UNIT = 16_384;
 
 /** The cost of answering a question and signing the answer, in units of work. */
 export function costOf(source: ReadSource, question: Uint8Array, answer: Uint8Array): number {
-  return SIGNATURE_UNITS + Math.floor(answer.length / BYTES_PER_UNIT) + (source.effort?.(question) ?? 0);
+  const effort = (source.effort?.(question) ?? 0) + measuredCostOf(source);
+  return SIGNATURE_UNITS + Math.floor(answer.length / BYTES_PER_UNIT) + effort;
+}
+
+/** The work that a source has done and nobody has paid for. */
+export function measuredCostOf(source: ReadSource): number {
+  return source.takeEffort?.() ?? 0;
 }
 
 /**

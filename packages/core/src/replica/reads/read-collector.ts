@@ -1,4 +1,5 @@
 import { ShareCollection } from "../../effects/share-collection.ts";
+import { BoundedMap } from "../../kernel/bounded-map.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import { type Digest, peersOf, type ReplicaId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
@@ -6,7 +7,8 @@ import type { ReadClaim } from "../../wire/claim.ts";
 import type { CertifiedRead } from "../../wire/client-reads.ts";
 import { ANSWER_BYTES_MAX, ReadAsk, type ReadShare, subjectOf } from "../../wire/read-messages.ts";
 import type { ReadSource } from "../base/read-source.ts";
-import { costOf } from "./read-budget.ts";
+import type { OwnShares } from "./own-shares.ts";
+import { costOf, measuredCostOf } from "./read-budget.ts";
 import type { ReadSignerOptions } from "./read-signer.ts";
 
 /** The maximum size of the cache of certified answers, which other readers may ask for too: 16 MiB. */
@@ -15,6 +17,10 @@ const CACHE_BYTES_MAX = 16_777_216;
 const ENTRY_BYTES = 2_048;
 const ASK_AGAIN_TICKS = 4;
 const GIVE_UP_TICKS = 40;
+/** So many shares of each peer are kept for collections that have not begun. */
+const EARLY_SHARES_KEPT = 128;
+
+type Share = Pick<ReadShare, "subject" | "answer" | "share">;
 
 export interface ReadCollectorOptions extends Omit<ReadSignerOptions, "sources"> {
   readonly self: ReplicaId;
@@ -46,8 +52,12 @@ export class ReadCollector {
   /** The certified answers by the digest of topic and question, oldest first. */
   readonly #cache = new Map<Digest, CertifiedRead>();
   #cacheBytes = 0;
+  readonly #ownShares: OwnShares;
+  /** A peer that follows a reader may execute and sign a page before this replica does. */
+  readonly #earlyShares = new Map<ReplicaId, BoundedMap<Digest, Share>>();
 
-  constructor(options: ReadCollectorOptions) {
+  constructor(options: ReadCollectorOptions, ownShares: OwnShares) {
+    this.#ownShares = ownShares;
     this.#options = options;
   }
 
@@ -65,21 +75,23 @@ export class ReadCollector {
     const cached = this.#cache.get(subject);
     if (running !== undefined) running.waiting.push(done);
     else if (cached !== undefined) done(cached);
-    if (running !== undefined || cached !== undefined) return 0;
+    if (running !== undefined || cached !== undefined) return measuredCostOf(source);
 
     const answer = source.answer(question);
     if (typeof answer === "string") {
       done(null);
-      return 1;
+      return 1 + measuredCostOf(source);
     }
     if (answer.length > ANSWER_BYTES_MAX) done(null);
     else this.#beginCollection(subject, new ReadAsk({ topic: source.topic, question }), answer, done);
     return costOf(source, question, answer);
   }
 
-  onShare(from: ReplicaId, { subject, answer, share }: ReadShare): void {
+  onShare(from: ReplicaId, { subject, answer, share }: Share): void {
     const collection = this.#collections.get(subject);
-    if (collection === undefined || !collection.unheard.delete(from)) return;
+    if (collection === undefined)
+      return this.#keepEarly(from, { subject, answer, share: new Uint8Array(share) });
+    if (!collection.unheard.delete(from)) return;
     if (answer !== collection.claim.answer) return this.#options.port.report(from, Misbehaviour.WrongResult);
 
     collection.shares.add(from, answer, share);
@@ -97,17 +109,27 @@ export class ReadCollector {
   }
 
   #beginCollection(subject: Digest, ask: ReadAsk, answer: Uint8Array, done: Done): void {
-    const { self, faults, port, jobs, hash } = this.#options;
+    const { self, faults, port, hash } = this.#options;
     const claim = { type: "read", subject, answer: hash(answer) } as const;
     const [shares, unheard] = [new ShareCollection(), new Set(peersOf(self, faults.n))];
     const collection = { ask, answer, claim, shares, unheard, waiting: [done], age: 0 };
     this.#collections.set(subject, collection);
     port.broadcast(ask);
-    jobs.certify(claim, (result) => {
-      if (result.type !== "certified") return;
-      shares.add(self, claim.answer, result.share);
+    this.#ownShares.sign(claim, (own) => {
+      shares.add(self, own.answer, own.share);
       this.#combine(collection);
     });
+    for (const [peer, early] of this.#earlyShares) {
+      const share = early.get(subject);
+      if (share !== undefined) this.onShare(peer, share);
+    }
+  }
+
+  #keepEarly(from: ReplicaId, share: Share): void {
+    if (this.#cache.has(share.subject)) return;
+    const early = this.#earlyShares.get(from) ?? new BoundedMap<Digest, Share>(EARLY_SHARES_KEPT);
+    this.#earlyShares.set(from, early);
+    early.set(share.subject, share);
   }
 
   #combine(collection: Collection): void {

@@ -1,13 +1,13 @@
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
-import { BoundedMap } from "../../kernel/bounded-map.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { type ReadAsk, ReadShare, subjectOf } from "../../wire/read-messages.ts";
+import { type ReadAsk, type ReadShare, subjectOf } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import type { ReadSource } from "../base/read-source.ts";
-import { costOf, ReadBudget } from "./read-budget.ts";
+import type { OwnShares } from "./own-shares.ts";
+import { costOf, measuredCostOf, ReadBudget } from "./read-budget.ts";
 
 /**
  * The units of work that one peer may cause per tick: twice the budget of a correct peer for its own readers.
@@ -23,7 +23,6 @@ const WAITING_TICKS_MAX = 40;
  * The cost of a question without an answer. A source may have walked through a whole page to find that out.
  */
 const UNANSWERABLE_UNITS = 32;
-const SHARES_KEPT = 1_024;
 
 export interface ReadSignerOptions {
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
@@ -45,9 +44,10 @@ export class ReadSigner {
   readonly #options: ReadSignerOptions;
   readonly #budget = new ReadBudget<ReplicaId>(PEER_UNITS_PER_TICK);
   readonly #waitingByPeer = new Map<ReplicaId, Map<Digest, WaitingQuestion>>();
-  readonly #shares = new BoundedMap<Digest, ReadShare>(SHARES_KEPT);
+  readonly #shares: OwnShares;
 
-  constructor(options: ReadSignerOptions) {
+  constructor(options: ReadSignerOptions, shares: OwnShares) {
+    this.#shares = shares;
     this.#options = options;
   }
 
@@ -65,6 +65,12 @@ export class ReadSigner {
     const asked = { source, question, age: 0 };
     if (this.#serve(from, subject, asked) || waiting.size >= WAITING_PER_PEER_MAX) return;
     this.#waitingByPeer.set(from, waiting.set(subject, asked));
+  }
+
+  /** Sends a share for which the peer has not asked yet. Returns the units of work, which the caller limits. */
+  offer(peer: ReplicaId, source: ReadSource, question: Uint8Array): number {
+    const subject = subjectOf(source.topic, question, this.#options.hash);
+    return (this.#sendShare(peer, subject, source, question) ?? 0) + measuredCostOf(source);
   }
 
   /** Tries the held questions again, after this replica has executed more. */
@@ -88,29 +94,22 @@ export class ReadSigner {
    * must wait.
    */
   #serve(peer: ReplicaId, subject: Digest, { source, question }: WaitingQuestion): boolean {
-    const { port, jobs, hash } = this.#options;
     if (!this.#budget.allows(peer)) return false;
-    const known = this.#shares.get(subject);
-    if (known !== undefined) {
-      this.#budget.spend(peer, 1);
-      port.send(peer, known);
-      return true;
-    }
+    const units = this.#sendShare(peer, subject, source, question);
+    this.#budget.spend(peer, (units ?? 0) + measuredCostOf(source));
+    return units !== null;
+  }
+
+  /** Returns the units of work, or null if this replica has not executed enough. */
+  #sendShare(peer: ReplicaId, subject: Digest, source: ReadSource, question: Uint8Array): number | null {
+    const { port, hash } = this.#options;
+    const send = (share: ReadShare): void => port.send(peer, share);
+    if (this.#shares.reuse(subject, send)) return 1;
     const answer = unlessMalformed(() => source.answer(question));
-    if (answer === "later") return false;
-    if (answer === null || answer === "unknown") {
-      this.#budget.spend(peer, UNANSWERABLE_UNITS);
-      if (answer === null) port.report(peer, Misbehaviour.BadValue);
-      return true;
-    }
-    this.#budget.spend(peer, costOf(source, question, answer));
-    const claim = { type: "read", subject, answer: hash(answer) } as const;
-    jobs.certify(claim, (result) => {
-      if (result.type !== "certified") return;
-      const share = new ReadShare({ ...claim, share: result.share });
-      this.#shares.set(subject, share);
-      port.send(peer, share);
-    });
-    return true;
+    if (answer === "later") return null;
+    if (answer === null) port.report(peer, Misbehaviour.BadValue);
+    if (answer === null || answer === "unknown") return UNANSWERABLE_UNITS;
+    this.#shares.sign({ type: "read", subject, answer: hash(answer) }, send);
+    return costOf(source, question, answer);
   }
 }

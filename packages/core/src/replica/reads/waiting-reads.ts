@@ -4,6 +4,7 @@ import { subjectOf } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import type { ReadSource } from "../base/read-source.ts";
+import type { PagesAhead } from "./pages-ahead.ts";
 import { ReadBudget } from "./read-budget.ts";
 import type { ReadCollector } from "./read-collector.ts";
 
@@ -45,6 +46,7 @@ interface Group {
 export class WaitingReads {
   readonly #collector: ReadCollector;
   readonly #hash: Hash;
+  readonly #ahead: PagesAhead | undefined;
   /** All waiting reads, oldest first, each with the tick at which it expires. */
   readonly #reads = new Map<ClientRead, { readonly group: Group; readonly endTick: number }>();
   readonly #counts = new Map<Digest, number>();
@@ -59,7 +61,8 @@ export class WaitingReads {
   #resolvedThisTick = 0;
   #ticks = 0;
 
-  constructor(collector: ReadCollector, hash: Hash) {
+  constructor(collector: ReadCollector, hash: Hash, ahead?: PagesAhead) {
+    this.#ahead = ahead;
     this.#collector = collector;
     this.#hash = hash;
   }
@@ -152,7 +155,9 @@ export class WaitingReads {
     const { source, request, reads } = group;
     const payer = this.#payerAmong(reads);
     if (payer === undefined) return void this.#overBudgetGroups.add(group);
-    const resolved = unlessMalformed(() => ({ question: source.resolve(request) }));
+    const resolved = unlessMalformed(() => ({
+      question: this.#ahead ? this.#ahead.resolve(source, request, payer.client) : source.resolve(request),
+    }));
     if (resolved === null) return this.#endAll(group, ReadRefusal.Malformed);
     if (resolved.question === null) return;
 

@@ -11,7 +11,7 @@ import { ExecProof, ExecSig, type Message } from "../../wire/messages.ts";
 import { Milestones } from "../../wire/milestones.ts";
 import { Poll, PollAnswer } from "../../wire/poll-messages.ts";
 import { CheckpointProof, CheckpointSig, Status } from "../../wire/progress.ts";
-import { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
+import { ReadAsk, ReadFollow, ReadShare } from "../../wire/read-messages.ts";
 import { ResultsAnswer, ResultsAsk } from "../../wire/result-messages.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
 import type { ClockWitness } from "../clock/clock-witness.ts";
@@ -35,7 +35,7 @@ export interface RootHandlers {
 
 const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
   ...[ExecSig, ExecProof, Poll, PollAnswer, CheckpointSig, Status, Milestones],
-  ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
+  ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadFollow, ReadShare],
   ...[HandoverShare, FetchAnchor, ResultsAsk, ResultsAnswer, ClockAsk],
 ]);
 
@@ -63,8 +63,7 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
   else if (message instanceof ClockAsk) parts.witness.onAsk(from, message);
   else if (message instanceof ClockAnswer) parts.timed.onAnswer(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
-  else if (message instanceof ReadAsk) parts.reads.onAsk(from, message);
-  else if (message instanceof ReadShare) parts.reads.onShare(from, message);
+  else if (isReadMessage(message)) parts.reads.receive(from, message);
   else if (message instanceof ResultsAsk) parts.proofs.comparison?.onAsk(from, message);
   else if (message instanceof ResultsAnswer) parts.proofs.comparison?.onAnswer(from, message);
   else {
@@ -78,4 +77,8 @@ export function enablesNothingElse(message: Message): boolean {
   const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
   if (isOfProof || message instanceof ResultsAsk || message instanceof ResultsAnswer) return true;
   return message instanceof ClockAsk || message instanceof Poll || message instanceof PollAnswer;
+}
+
+function isReadMessage(message: Message): message is ReadAsk | ReadFollow | ReadShare {
+  return message instanceof ReadAsk || message instanceof ReadFollow || message instanceof ReadShare;
 }

@@ -1,6 +1,7 @@
 import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
 import { DecodeError, type Reader } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
+import type { EventFilter } from "../invocation.ts";
 
 /**
  * The first byte of the store's own entries. No stored key contains this byte, so no user's key collides with
@@ -45,6 +46,11 @@ export interface Selection {
 /** All keys that begin with these bytes. */
 export function intervalOfPrefix(prefix: Uint8Array): Interval {
   return { start: prefix, end: joinBytes(prefix, [RESERVED]) };
+}
+
+/** The keys that pass a filter of events. */
+export function intervalOfFilter({ key, isPrefix }: EventFilter): Interval {
+  return isPrefix ? intervalOfPrefix(key) : { start: key, end: joinBytes(key, [0]) };
 }
 
 export function intervalOf({ prefix, from, to }: Selection): Interval {

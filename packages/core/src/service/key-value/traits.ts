@@ -6,6 +6,7 @@ import type { Service } from "../service.ts";
 import type { CommandSteps, KeptHistory, ServiceTraits } from "../traits/service-traits.ts";
 import { RESERVED } from "./bytes.ts";
 import { earlyCheckOf } from "./early-check.ts";
+import { pastChangesOf } from "./etcd/past-changes.ts";
 import { ETCD_TAG } from "./etcd/requests.ts";
 import { DELETION_LIMITS, LEASE_LIMITS } from "./limits.ts";
 import { DELETION_KEY, DELETION_STEP_TAG } from "./pending-deletion.ts";
@@ -21,6 +22,7 @@ export function storeTraits(service: Service, rules: Rules): Partial<ServiceTrai
       : undefined,
     unfinishedKey: DELETION_KEY,
   };
+  const isImporting = (): boolean => service instanceof KeyValue && service.isImporting;
   return {
     clock: clockOf(rules),
     kindOf: (call) => (call[0] === ETCD_TAG ? 256 + (call[1] ?? 0) : (call[0] ?? 0)),
@@ -36,9 +38,13 @@ export function storeTraits(service: Service, rules: Rules): Partial<ServiceTrai
     // A read emits an event when it makes the store keep revisions.
     countsLoneEvents: false,
     historyIn: (entries) => historyOf(new StoreDraft(entries, 0, { featureLevel: rules.level })),
+    changesIn: (entries, context) =>
+      isImporting()
+        ? null
+        : pastChangesOf(new StoreDraft(entries, 0, { ...context, featureLevel: rules.level })),
     earlyCommandOf: (scheduled, isRemoved) =>
       earlyCheckOf(scheduled, isRemoved ? "expireNow" : "expireIfForbidden"),
-    isImporting: () => service instanceof KeyValue && service.isImporting,
+    isImporting,
   };
 }
 

@@ -1,5 +1,6 @@
 import type { Entries } from "../../state-tree/state-tree.ts";
 import type { Outcome } from "../../wire/reply.ts";
+import type { EventFilter, Invocation } from "../invocation.ts";
 
 /** How the replica continues a command that has called `Invocation.requestStep`. */
 export interface CommandSteps {
@@ -35,6 +36,31 @@ export interface KeptHistory {
   trim(retention: Retention): void;
 }
 
+/** Selects among the changes whose events have the numbers `after` + 1 to `last`. */
+export interface ChangeSpan {
+  readonly filter: EventFilter;
+  /** Whether the changes come with the values that they have replaced. */
+  readonly withValues: boolean;
+  readonly after: number;
+  readonly last: number;
+}
+
+/** The selected changes up to the event `last`. No later change has a revision up to `through`. */
+export interface ChangePage {
+  readonly last: number;
+  readonly through: number;
+  /** The same bytes whenever the same span is read. */
+  readonly encoded: Uint8Array;
+}
+
+/** Reads a service's history outside the order. It is valid until the service's entries change. */
+export interface PastChanges {
+  /** The newest revision that gets no further changes. */
+  readonly revision: number;
+  /** Reads as much of an executed span as fits one page. Undefined if the history lacks its beginning. */
+  read(span: ChangeSpan, workMax: number): ChangePage | undefined;
+}
+
 /**
  * What the replica does differently for the store, for collections and for other services, at one feature
  * level. Traits decide results, so a change needs a feature level.
@@ -64,6 +90,8 @@ export interface ServiceTraits {
   readonly countsLoneEvents: boolean;
   /** Null if the service keeps no history yet. */
   historyIn?(entries: Entries): KeptHistory | null;
+  /** Null while the service has no history that clients may read. */
+  changesIn?(entries: Entries, context: Pick<Invocation, "restoreMark" | "work">): PastChanges | null;
   /** Whether a repeat of the command under its idempotency key executes again. */
   isTemporary(outcome: Outcome, command: Uint8Array): boolean;
   /** Whether the text of a failure asks for the operation again, in a request of its own. */

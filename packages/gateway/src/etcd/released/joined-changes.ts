@@ -10,7 +10,6 @@ import type { WatchedEvents } from "../watch/watched-events.ts";
 /** At feature level 4, the history has only what a change has replaced. The events give the key and the new value. */
 export function joinedChanges(eventsAfter: (number: number) => WatchedEvents): ChangePages {
   return {
-    needsEvents: true,
     requestType: () => "changes",
     async deliver(answer, sink) {
       const page = ofType(answer, "changes");

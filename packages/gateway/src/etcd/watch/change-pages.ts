@@ -12,8 +12,6 @@ export interface PageSink {
 
 /** How a feature level gives the pages of the store's history. */
 export interface ChangePages {
-  /** Whether a change is lost when its event has expired. */
-  readonly needsEvents: boolean;
   requestType(feed: "feed" | "largeFeed"): "feed" | "largeFeed" | "changes";
   /** Resolves with the last event and the last revision that the page covers. */
   deliver(answer: EtcdAnswer, sink: PageSink): Promise<{ readonly last: number; readonly through: number }>;
@@ -31,7 +29,6 @@ export function wholeChanges(
     return answer.type === "changes" ? { ...change, ...answer.changes[0] } : change;
   };
   return {
-    needsEvents: false,
     requestType: (feed) => feed,
     async deliver(answer, sink) {
       const page = ofType(answer, "feed");

@@ -7,9 +7,12 @@ import { ofType } from "../../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { keyValueOf, type WatchEvent } from "../messages.ts";
+import { EventSignals } from "../released/event-signals.ts";
 import { joinedChanges } from "../released/joined-changes.ts";
 import { repeated } from "../repeat.ts";
+import { CertifiedChanges } from "./certified-changes.ts";
 import { type ChangePages, wholeChanges } from "./change-pages.ts";
+import type { NewChanges, ReaderPosition } from "./new-changes.ts";
 import { WatchedEvents } from "./watched-events.ts";
 
 /** The memory of a change, apart from its encoded size. */
@@ -48,24 +51,20 @@ export class CompactedError extends Error {
 }
 
 /**
- * Reads the changes of an interval by verified reads of the store's history, which also say up to which
- * revision the changes are complete. The certified events tell when to read.
+ * Reads the changes of an interval from the store's history: by queries while it is behind, and then as they
+ * come. Each page also says up to which revision the changes are complete.
  */
 export class ChangeReader {
-  /** All changes up to this revision are delivered. */
-  through = 0;
   isClosed = false;
   readonly #store: EtcdStore;
   readonly #selection: { readonly keys: Interval; readonly withValues: boolean };
   readonly #sink: ChangeSink;
-  /** The history has been read up to the event with this number. */
-  #examined: number;
+  readonly #position: ReaderPosition;
   /** The changes of a revision that may have more. */
   #partial: KeyChange[] = [];
-  #events: WatchedEvents | undefined;
   /** The events of all keys, while the reader passes a part that has left the history. */
   #gap: WatchedEvents | undefined;
-  #onEvent: (() => void) | undefined;
+  readonly #news: NewChanges;
   readonly #pages: ChangePages;
 
   constructor(
@@ -75,16 +74,25 @@ export class ChangeReader {
   ) {
     this.#store = store;
     this.#selection = selection;
-    this.#examined = after;
+    this.#position = { examined: after, through: 0, wanted: 0 };
     this.#sink = sink;
-    this.#pages = store.rules.keptHistory
-      ? wholeChanges((request) => this.#ask(request), selection.withValues)
-      : joinedChanges((number) => this.#eventsAfter(number));
+    const { followedReads, keptHistory } = store.rules;
+    const signals = followedReads ? undefined : new EventSignals(store, selection.keys, this.#position);
+    this.#news = signals ?? new CertifiedChanges(store, selection, this.#position);
+    this.#pages =
+      keptHistory || signals === undefined
+        ? wholeChanges((request) => this.#ask(request), selection.withValues)
+        : joinedChanges((number) => signals.eventsAfter(number));
+  }
+
+  /** All changes up to this revision are delivered. */
+  get through(): number {
+    return this.#position.through;
   }
 
   /** All changes up to the event with this number are delivered. */
   get after(): number {
-    return (this.#partial[0]?.number ?? this.#examined + 1) - 1;
+    return (this.#partial[0]?.number ?? this.#position.examined + 1) - 1;
   }
 
   /** The memory of the revision of which only a part has been read. */
@@ -92,10 +100,29 @@ export class ChangeReader {
     return this.#partial.reduce((sum, { event }) => sum + memoryOf(event), 0);
   }
 
-  /** Whether an event waits for `readPage`. If none does, `onEvent` is called when one comes. */
-  hasEvent(onEvent: () => void): boolean {
-    this.#onEvent = onEvent;
-    return this.#eventsAfter(this.#examined).isReady;
+  /** Makes `awaitPage` read up to an existing revision, even if no selected key has changed. */
+  want(revision: number): void {
+    if (revision <= Math.max(this.#position.wanted, this.through)) return;
+    this.#position.wanted = revision;
+    this.#news.onWanted();
+  }
+
+  /** Like `readPage`, but waits for a change. The reader's interval must be one key or one prefix. */
+  async awaitPage(): Promise<boolean> {
+    try {
+      const page = await this.#news.next();
+      if (page === null) return await this.readPage();
+      for (const change of page.changes) {
+        this.#complete(change.revision - 1);
+        this.#partial.push(keyChangeOf(change));
+      }
+      this.#endPage(page);
+      // A faulty replica can name too low a revision, which must not keep the last changes from their watches.
+      this.want(this.#partial[0]?.event.kv.modRevision ?? 0);
+      return !page.isFull;
+    } catch (error) {
+      return this.#onFailure(error);
+    }
   }
 
   /**
@@ -104,49 +131,48 @@ export class ChangeReader {
    */
   async readPage(feed: "feed" | "largeFeed" = "feed"): Promise<boolean> {
     try {
-      await this.#checkEvents();
       const type = this.#pages.requestType(feed);
-      const { revision, answer } = await this.#ask({ type, ...this.#selection, after: this.#examined });
+      const { revision, answer } = await this.#ask({
+        type,
+        ...this.#selection,
+        after: this.#position.examined,
+      });
       if (answer.type === "failed") await this.#passGap(answer.compacted);
       else {
         const page = await this.#pages.deliver(answer, {
           complete: (through) => this.#complete(through),
           add: (change) => this.#partial.push(keyChangeOf(change)),
         });
-        this.#examined = Math.max(this.#examined, page.last);
-        this.#complete(page.through);
-        this.#events?.skipThrough(page.last);
+        this.#endPage(page);
       }
       return this.through >= revision;
     } catch (error) {
-      if (this.isClosed) return false;
-      if (!(error instanceof CursorTooOldError)) throw error;
-      throw new CompactedError(
-        await repeated(
-          this.#store.timing,
-          () => this.#store.revision(),
-          () => this.isClosed,
-        ),
-      );
+      return this.#onFailure(error);
     }
   }
 
   /** Ends the deliveries, also in the middle of a page. `after` and `through` have no meaning afterwards. */
   close(): void {
     this.isClosed = true;
-    this.#events?.close();
+    this.#news.close();
     this.#gap?.close();
   }
 
-  /** Rejects if the stream of events has failed, unless only events that no page needs have expired. */
-  async #checkEvents(): Promise<void> {
-    try {
-      if (this.#events?.isReady === true) await this.#events.peek();
-    } catch (error) {
-      if (this.#pages.needsEvents || !(error instanceof CursorTooOldError)) throw error;
-      this.#events?.close();
-      this.#events = undefined;
-    }
+  async #onFailure(error: unknown): Promise<false> {
+    if (this.isClosed) return false;
+    if (!(error instanceof CursorTooOldError)) throw error;
+    throw new CompactedError(
+      await repeated(
+        this.#store.timing,
+        () => this.#store.revision(),
+        () => this.isClosed,
+      ),
+    );
+  }
+
+  #endPage({ last, through }: { readonly last: number; readonly through: number }): void {
+    this.#position.examined = Math.max(this.#position.examined, last);
+    this.#complete(through);
   }
 
   #complete(revision: number): void {
@@ -155,7 +181,7 @@ export class ChangeReader {
       this.#partial = [];
       this.#sink.take(changes);
     }
-    this.through = Math.max(this.through, revision);
+    this.#position.through = Math.max(this.through, revision);
   }
 
   /**
@@ -170,32 +196,17 @@ export class ChangeReader {
     );
     const { after, compacted } = ofType(answer, "located");
     this.#checkOpen();
-    this.#events?.close();
-    this.#events = undefined;
-    this.#gap = new WatchedEvents(this.#store.events, { keys: ALL_KEYS, after: this.#examined });
-    for (; this.#examined < after; this.#gap.advance()) {
+    this.#news.onGap?.();
+    this.#gap = new WatchedEvents(this.#store.events, { keys: ALL_KEYS, after: this.#position.examined });
+    for (; this.#position.examined < after; this.#gap.advance()) {
       const event = await this.#gap.peek();
       this.#checkOpen();
       if (event.number <= after && contains(this.#selection.keys, event.key))
         this.#sink.lose(event, compacted);
-      this.#examined = Math.min(event.number, after);
+      this.#position.examined = Math.min(event.number, after);
     }
     this.#gap.close();
     this.#complete(revision - 1);
-  }
-
-  /** The stream is opened at its first use, because a watch that catches up often has missed nothing. */
-  #eventsAfter(after: number): WatchedEvents {
-    this.#checkOpen();
-    this.#events ??= new WatchedEvents(this.#store.events, {
-      keys: this.#selection.keys,
-      after,
-      onReady: () => this.#onEvent?.(),
-      onProgress: (position) => {
-        this.#examined = Math.max(this.#examined, position);
-      },
-    });
-    return this.#events;
   }
 
   /** Asks until the cluster answers. */

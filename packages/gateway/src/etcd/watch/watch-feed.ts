@@ -1,6 +1,5 @@
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import type { Interval } from "@destiny/core/service/key-value/bytes";
-import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
+import { type Interval, intervalOfFilter } from "@destiny/core/service/key-value/bytes";
 import { pause } from "@destiny/system/time/waits";
 import type { EtcdStore } from "../etcd-store.ts";
 import { Notifier } from "../notifier.ts";
@@ -14,7 +13,7 @@ import {
   memoryOf,
 } from "./change-reader.ts";
 import { WatchIndex } from "./watch-index.ts";
-import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
+import { covers, type Scope, unionOf } from "./watch-scope.ts";
 
 /** A feed keeps its newest changes up to this size, for watches that are a little behind. */
 const RECENT_BYTES_MAX = 16_777_216;
@@ -39,7 +38,6 @@ export class WatchFeed {
   readonly #store: EtcdStore;
   readonly #onClose: () => void;
   readonly #followers = new WatchIndex<Follower>();
-  readonly #work = new Notifier();
   readonly #progress = new Notifier();
   #reader: ChangeReader;
   /** The delivered changes after the event `#recentAfter`, by revision. */
@@ -53,7 +51,6 @@ export class WatchFeed {
     this.#onClose = onClose;
     this.scope = scope;
     this.#reader = this.#startReader(after);
-    store.answerListeners.add(this.#onAnswer);
   }
 
   /** The event and the revision up to which all changes are delivered. */
@@ -83,7 +80,7 @@ export class WatchFeed {
   /** Makes the feed read up to an existing revision, even without an event. Resolves after the next page. */
   approach(revision: number): Promise<void> {
     this.#wantedRevision = Math.max(this.#wantedRevision, revision);
-    this.#work.notify();
+    this.#reader.want(revision);
     return this.#progress.wait();
   }
 
@@ -91,7 +88,7 @@ export class WatchFeed {
   changeScope(scope: Scope): void {
     const { after, isClosed } = this.#reader;
     if (isClosed) return;
-    this.#stopReader();
+    this.#reader.close();
     this.scope = scope;
     this.#reader = this.#startReader(after);
   }
@@ -99,7 +96,7 @@ export class WatchFeed {
   #startReader(after: number): ChangeReader {
     const reader = new ChangeReader(
       this.#store,
-      { keys: keysOf(this.scope), withValues: this.scope.withValues, after },
+      { keys: intervalOfFilter(this.scope), withValues: this.scope.withValues, after },
       {
         take: (changes) => this.#dispatch(changes),
         lose: (event, compacted) => this.#lose(event, compacted),
@@ -110,20 +107,11 @@ export class WatchFeed {
     return reader;
   }
 
-  #stopReader(): void {
-    this.#reader.close();
-    this.#work.notify();
-  }
-
   async #run(reader: ChangeReader): Promise<void> {
-    const wake = (): void => this.#work.notify();
+    reader.want(this.#wantedRevision);
     let isCurrent = true;
     for (let pages = 0; !reader.isClosed; ) {
-      if (!reader.hasEvent(wake) && isCurrent && reader.through >= this.#wantedRevision) {
-        await this.#work.wait();
-        continue;
-      }
-      isCurrent = await reader.readPage(isCurrent ? "feed" : "largeFeed");
+      isCurrent = await (isCurrent ? reader.awaitPage() : reader.readPage("largeFeed"));
       this.#progress.notify();
       pages += 1;
       if (pages % NARROWING_PAGES === 0) this.#narrow();
@@ -146,8 +134,7 @@ export class WatchFeed {
   }
 
   #close(): void {
-    this.#stopReader();
-    this.#store.answerListeners.delete(this.#onAnswer);
+    this.#reader.close();
     this.#onClose();
   }
 
@@ -185,23 +172,6 @@ export class WatchFeed {
     this.#recent = [];
     this.#recentAfter = number;
     this.#recentBytes = 0;
-  }
-
-  /** The answer to a write of this gateway comes sooner than its certified event. */
-  readonly #onAnswer = (request: EtcdRequest, revision: number): void => {
-    if (revision > this.#wantedRevision && this.#writesWatched(request)) void this.approach(revision);
-  };
-
-  #writesWatched(part: EtcdRequest | EtcdStep): boolean {
-    if (part.type === "transaction") return part.success.some((step) => this.#writesWatched(step));
-    if (part.type === "puts") return part.puts.some(({ key }) => this.#isWatched(key));
-    if (part.type === "delete") return this.#isWatched(part.keys.start);
-    return part.type === "put" && this.#isWatched(part.key);
-  }
-
-  #isWatched(key: Uint8Array): boolean {
-    const [follower] = this.#followers.of(key);
-    return follower !== undefined;
   }
 }
 

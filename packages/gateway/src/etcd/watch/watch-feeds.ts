@@ -1,9 +1,10 @@
+import { intervalOfFilter } from "@destiny/core/service/key-value/bytes";
 import type { EtcdStore } from "../etcd-store.ts";
 import { isTransient } from "../repeat.ts";
 import { isDenied } from "./change-reader.ts";
 import { Turns } from "./turns.ts";
 import { WatchFeed } from "./watch-feed.ts";
-import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
+import { covers, type Scope, unionOf } from "./watch-scope.ts";
 
 /**
  * The most watches that read the history by themselves at a time. Each holds a page, and has a read waiting
@@ -57,7 +58,7 @@ export class WatchFeeds {
       .map((feed) => ({ feed, union: unionOf(feed.scope, scope) }))
       .sort((a, b) => b.union.key.length - a.union.key.length);
     if (nearest === undefined) return;
-    await this.#store.ask({ type: "locate", keys: keysOf(nearest.union), revision: 0 }, "located");
+    await this.#store.ask({ type: "locate", keys: intervalOfFilter(nearest.union), revision: 0 }, "located");
     nearest.feed.changeScope(nearest.union);
   }
 

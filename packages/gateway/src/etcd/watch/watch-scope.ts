@@ -1,7 +1,6 @@
-import { joinBytes } from "@destiny/core/kernel/bytes";
 import { passes } from "@destiny/core/replica/state/events/event-questions";
 import type { EventFilter } from "@destiny/core/service/invocation";
-import { type Interval, intervalOfPrefix } from "@destiny/core/service/key-value/bytes";
+import type { Interval } from "@destiny/core/service/key-value/bytes";
 
 /** What a feed reads: the changes of one key or one prefix, with or without previous values. */
 export interface Scope extends EventFilter {
@@ -19,10 +18,6 @@ export function filterOf({ start, end }: Interval): EventFilter {
     return { key: start, isPrefix: false };
   const sharesNextByte = endsAfterOneByte && start[common] === (end[common] ?? 0) - 1;
   return { key: start.subarray(0, common + Number(sharesNextByte)), isPrefix: true };
-}
-
-export function keysOf({ key, isPrefix }: Scope): Interval {
-  return isPrefix ? intervalOfPrefix(key) : { start: key, end: joinBytes(key, [0]) };
 }
 
 export function covers(outer: Scope, inner: Scope): boolean {

@@ -150,32 +150,41 @@ function delayReads(delay: () => Promise<unknown>): void {
   const { reads } = bed.context.backend;
   const read = reads.read.bind(reads);
   reads.read = (...given) => delay().then(() => read(...given));
+  const readChanges = bed.readChanges.bind(bed);
+  bed.readChanges = (...given) => delay().then(() => readChanges(...given));
 }
 
 function eachRevision(count: number): number[][] {
   return Array.from({ length: count }, (_, index) => [index + 2]);
 }
 
-test("200 watches share one stream of events and one read, and get one revision in a response", async () => {
-  const streams = vi.spyOn(bed.context.backend.events, "read");
-  const client = new Client();
-  await put(["k/7"]);
-  for (let i = 0; i < 199; i += 1) await client.watch(`k/${i}`);
-  await client.watch("k/7", { rangeEnd: Buffer.from("k/71"), startRevision: 2, prevKv: true });
-  await nextTurn();
-  const queries = vi.spyOn(memory, "query");
-  await put(["k/7", "k/70", "k/71", "k/7"]);
-  await nextTurn();
-  expect(queries).toHaveBeenCalledTimes(1);
-  expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toHaveLength(1);
-  expect([7, 8, 199].map((id) => client.revisionsOf(id))).toEqual([[[3], [6]], [], [[2], [3], [4], [6]]]);
-  const previous = (id: number): unknown =>
-    client.responses.findLast(({ watchId }) => watchId === id)?.events?.[0]?.prevKv;
-  expect([previous(7), previous(199)]).toMatchObject([null, { modRevision: 3, value: Buffer.alloc(1) }]);
-  for (const close of closers.splice(0)) close();
-  await nextTurn();
-  expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toEqual([]);
-});
+test.each([
+  { level: 5, each: 1 },
+  { level: 6, each: 0 },
+])(
+  "at level $level, 200 watches need $each stream of events and $each query, and get one revision in a response",
+  async ({ level, each }) => {
+    memory.featureLevel = level;
+    const streams = vi.spyOn(bed.context.backend.events, "read");
+    const client = new Client();
+    await put(["k/7"]);
+    for (let i = 0; i < 199; i += 1) await client.watch(`k/${i}`);
+    await client.watch("k/7", { rangeEnd: Buffer.from("k/71"), startRevision: 2, prevKv: true });
+    await nextTurn();
+    const queries = vi.spyOn(memory, "query");
+    await put(["k/7", "k/70", "k/71", "k/7"]);
+    await nextTurn();
+    expect(queries).toHaveBeenCalledTimes(each);
+    expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toHaveLength(each);
+    expect([7, 8, 199].map((id) => client.revisionsOf(id))).toEqual([[[3], [6]], [], [[2], [3], [4], [6]]]);
+    const previous = (id: number): unknown =>
+      client.responses.findLast(({ watchId }) => watchId === id)?.events?.[0]?.prevKv;
+    expect([previous(7), previous(199)]).toMatchObject([null, { modRevision: 3, value: Buffer.alloc(1) }]);
+    for (const close of closers.splice(0)) close();
+    await nextTurn();
+    expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toEqual([]);
+  },
+);
 
 test("narrower access rules end only the watches that they forbid", async () => {
   const client = new Client();
@@ -222,21 +231,46 @@ test("writers do not overtake a watch whose reads stall for 34 MB, and do not wa
   expect(client.revisionsOf(0)).toEqual(eachRevision(DISPLACING));
 });
 
-test("watches get changes whose events have expired, and then the writes of others", async () => {
-  const [client, other] = [new Client(), new EtcdStore(bed.context)];
+test.each([5, 6])(
+  "at level %i, watches get changes whose events have expired, and then the writes of others",
+  async (level) => {
+    memory.featureLevel = level;
+    const [client, other] = [new Client(), new EtcdStore(bed.context)];
+    await client.watch("a");
+    await client.progress();
+    bed.expired = 3;
+    await put(["a", "a"], Buffer.from("old"), other);
+    await client.watch("a", { startRevision: 2 });
+    await client.progress();
+    await put(["a"], Buffer.from("new"), other);
+    await expect
+      .poll(() => [0, 1].map((id) => client.revisionsOf(id)))
+      .toEqual([eachRevision(3), eachRevision(3)]);
+  },
+);
+
+test("a page that names too low a revision does not hold its change back", async () => {
+  const readChanges = bed.readChanges.bind(bed);
+  bed.readChanges = async (request, signal) => {
+    const page = await readChanges(request, signal);
+    return page && { ...page, through: request.wanted };
+  };
+  const client = new Client();
   await client.watch("a");
-  await client.progress();
-  bed.expired = 3;
-  await put(["a", "a"], Buffer.from("old"), other);
-  await client.watch("a", { startRevision: 2 });
-  await client.progress();
-  await put(["a"], Buffer.from("new"), other);
-  await expect
-    .poll(() => [0, 1].map((id) => client.revisionsOf(id)))
-    .toEqual([eachRevision(3), eachRevision(3)]);
+  await put(["a"]);
+  await expect.poll(() => client.revisionsOf(0)).toEqual([[2]]);
 });
 
-test("a watch gets a write of its own gateway without waiting for the certified event", async () => {
+test("a query reads the changes that the replicas cannot certify", async () => {
+  bed.readChanges = async () => null;
+  const client = new Client();
+  await client.watch("a");
+  await put(["a"]);
+  await expect.poll(() => client.revisionsOf(0)).toEqual([[2]]);
+});
+
+test("at level 5, a watch gets a write of its own gateway without waiting for the certified event", async () => {
+  memory.featureLevel = 5;
   const silent = { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => undefined) }) };
   vi.spyOn(bed.context.backend.events, "read").mockReturnValue(silent as never);
   const client = new Client();
@@ -275,7 +309,7 @@ test("a stream that requires a leader outlasts an idle cluster, and ends when th
   expect(await failuresLater()).toEqual(["etcdserver: no leader", undefined]);
 });
 
-test("a feed that is 15 large values behind catches up in three reads", async () => {
+test("a feed that is 15 large values behind catches up with two queries", async () => {
   const client = new Client();
   await client.watch("a");
   await client.progress();
@@ -288,7 +322,7 @@ test("a feed that is 15 large values behind catches up in three reads", async ()
   await client.progress();
   expect(client.revisionsOf(0)).toEqual(eachRevision(15));
   const reads = execute.mock.calls.map(([{ type }]) => type).filter((type) => /feed/i.test(type));
-  expect(reads).toEqual(["feed", "largeFeed", "largeFeed"]);
+  expect(reads).toEqual(["largeFeed", "largeFeed"]);
 });
 
 test.each(["busy", "timed out"] as const)(

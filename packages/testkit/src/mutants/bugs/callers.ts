@@ -2,6 +2,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const ETCD = "docs/adr/etcd-api.md";
 const READS = "docs/adr/certified-reads.md";
+const READ_CHANGES = "packages/client/src/events/read-changes.ts";
 const PUT_BATCHER = "packages/gateway/src/etcd/put-batcher.ts";
 const VERIFIED_READS = "packages/gateway/src/backend/verified-reads.ts";
 
@@ -68,6 +69,27 @@ export const CALLER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: ETCD,
     file: "packages/gateway/src/etcd/watch/watch.ts",
     find: "if (feed.since(this.#after).every(offerOwn)) ",
+    oracle: "S23 watch",
+  },
+  "callers-changes-after-gap": {
+    title: "takes a page of changes that begins elsewhere",
+    source: READS,
+    file: READ_CHANGES,
+    find: "if (page.after !== after) return false;",
+    oracle: "S23 watch",
+  },
+  "callers-changes-of-other-keys": {
+    title: "takes a page with the changes of other keys",
+    source: READS,
+    file: READ_CHANGES,
+    find: "page.filter.isPrefix !== filter.isPrefix || ",
+    oracle: "S23 watch",
+  },
+  "callers-changes-without-values": {
+    title: "takes a page of changes that lacks the previous values",
+    source: READS,
+    file: READ_CHANGES,
+    find: "if (page.withValues !== withValues) return false;",
     oracle: "S23 watch",
   },
   "callers-unverified-page": {

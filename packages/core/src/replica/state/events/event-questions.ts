@@ -162,11 +162,11 @@ export function decodeEventPage(bytes: Uint8Array): NumberedEvent[] {
   );
 }
 
-function writeFilter({ key, isPrefix }: EventFilter, out: Writer): Writer {
+export function writeFilter({ key, isPrefix }: EventFilter, out: Writer): Writer {
   return out.bytes(key).u8(isPrefix ? 1 : 0);
 }
 
-function readFilter(input: Reader): EventFilter {
+export function readFilter(input: Reader): EventFilter {
   return { key: input.bytes(FILTER_BYTES_MAX), isPrefix: input.flag() };
 }
 
@@ -189,7 +189,7 @@ function readBytes(input: Reader): Uint8Array {
   return input.bytes(ANSWER_BYTES_MAX);
 }
 
-function decodeAll<T>(bytes: Uint8Array, read: (input: Reader) => T): T {
+export function decodeAll<T>(bytes: Uint8Array, read: (input: Reader) => T): T {
   const input = new Reader(bytes);
   const value = read(input);
   input.end();

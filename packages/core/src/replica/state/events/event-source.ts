@@ -7,7 +7,7 @@ import { toHex } from "../../../wire/hex.ts";
 import { NOTHING } from "../../../wire/messages.ts";
 import { ANSWER_BYTES_MAX } from "../../../wire/read-messages.ts";
 import { DecodeError } from "../../../wire/reader.ts";
-import { type ReadSource, ReadTopic } from "../../base/read-source.ts";
+import { type PagedLog, type ReadSource, ReadTopic } from "../../base/read-source.ts";
 import { type ClientPolicy, isAdmitted } from "../clients/client-policy.ts";
 import { type EventLog, RECENT_KEYS } from "./event-log.ts";
 import {
@@ -19,6 +19,7 @@ import {
   encodeEvent,
   encodeEventPage,
   encodeEventQuestion,
+  encodeEventRequest,
   encodeLogFacts,
   keyOfEvent,
   type PageQuestion,
@@ -56,6 +57,12 @@ interface Selection {
 /** Answers certified reads from the event log. */
 export class EventSource implements ReadSource {
   readonly topic: ReadTopic = ReadTopic.Events;
+  readonly log: PagedLog = {
+    end: () => this.#log.count,
+    positionOf: (request) => decodeEventRequest(request).after,
+    requestAfter: (request, after) => encodeEventRequest({ ...decodeEventRequest(request), after }),
+    lastOf: (question) => decodeEventQuestion(question).last,
+  };
   readonly #log: EventLog;
   readonly #clients: EpochClients | undefined;
   readonly #unfinished: { readonly isPending: boolean } | undefined;

@@ -178,6 +178,11 @@ export class StateQuota implements DirectPart {
     return capacity === AMPLE ? UNLIMITED : capacity - (this.account?.fixedBytes ?? this.storedBytes);
   }
 
+  /** Undefined before `attach`. */
+  get serviceEntries(): WatchedEntries | undefined {
+    return this.#serviceEntries;
+  }
+
   /** Connects the quota to the tree, before {@link open}. */
   attach(tree: StateTree, serviceEntries: WatchedEntries): void {
     this.#tree = tree;

@@ -26,7 +26,7 @@ const PAGE_BYTES = {
 type ChangesRequest = Extract<EtcdRequest, { readonly after: number }>;
 
 /** Selected changes, and the change before which they end; undefined at the end of the history. */
-interface Page<Change> {
+export interface Page<Change> {
   readonly changes: Change[];
   readonly next: PastChange | undefined;
 }
@@ -121,9 +121,9 @@ function complete(
  * Returns a function that gives the new value of a page's change: what the key's next change has replaced, or
  * else the newest value.
  */
-function newValuesOf(
+export function newValuesOf(
   history: ChangeHistory,
-  { keys }: ChangesRequest,
+  { keys }: Pick<ChangesRequest, "keys">,
   draft: StoreDraft,
   { changes, next }: Page<PastChange>,
 ): (change: PastChange) => Stored | null | undefined {

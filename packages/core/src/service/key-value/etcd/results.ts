@@ -193,7 +193,7 @@ function readStepResult(input: Reader): EtcdStepResult {
   return { type, revision, count, entries, next: input.flag() ? input.bytes(KEY_BYTES_MAX) : null };
 }
 
-function writeWhole(out: Writer, change: WholeChange): void {
+export function writeWhole(out: Writer, change: WholeChange): void {
   const { key, stored } = change;
   writeReplaced(out, change)
     .bytes(key)
@@ -201,7 +201,7 @@ function writeWhole(out: Writer, change: WholeChange): void {
   if (stored !== null) writeRevisions(out, stored.revisions).bytes(stored.value);
 }
 
-function readWhole(input: Reader): WholeChange {
+export function readWhole(input: Reader): WholeChange {
   return {
     ...readReplaced(input),
     key: input.bytes(KEY_BYTES_MAX),

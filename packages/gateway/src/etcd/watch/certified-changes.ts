@@ -1,0 +1,70 @@
+import type { Interval } from "@destiny/core/service/key-value/bytes";
+import { decodeChanges, FULL_PAGE } from "@destiny/core/service/key-value/etcd/past-changes";
+import type { ChangePage } from "@destiny/core/service/traits/service-traits";
+import { pause } from "@destiny/system/time/waits";
+import type { GatewayEvents } from "../../backend/gateway-events.ts";
+import { etcdError } from "../errors.ts";
+import type { EtcdStore } from "../etcd-store.ts";
+import { RETRY_MILLIS } from "../repeat.ts";
+import type { NewChanges, NewPage, ReaderPosition } from "./new-changes.ts";
+import { filterOf, type Scope } from "./watch-scope.ts";
+
+/** Gets the new changes of one key or prefix as certified pages, which need no slot. */
+export class CertifiedChanges implements NewChanges {
+  readonly #store: EtcdStore;
+  readonly #scope: Scope;
+  readonly #position: Readonly<ReaderPosition>;
+  readonly #read: ReturnType<GatewayEvents["changes"]>;
+  #waiting = new AbortController();
+  /** The revision that the newest request has asked for, or 0. */
+  #asked = 0;
+  #wasRefused = false;
+  #isClosed = false;
+
+  constructor(
+    store: EtcdStore,
+    { keys, withValues }: { keys: Interval; withValues: boolean },
+    position: Readonly<ReaderPosition>,
+  ) {
+    this.#store = store;
+    this.#scope = { ...filterOf(keys), withValues };
+    this.#position = position;
+    this.#read = store.events.changes();
+  }
+
+  async next(): Promise<NewPage | null> {
+    const page = await this.#awaitPage();
+    // A lasting cause must not make a busy loop of queries.
+    if (page === null && this.#wasRefused) await pause(this.#store.timing, RETRY_MILLIS);
+    this.#wasRefused = page === null;
+    if (page === null) return null;
+    const { last, through, encoded } = page;
+    const isFull = encoded.length >= FULL_PAGE.bytes || last - this.#position.examined >= FULL_PAGE.changes;
+    return { changes: decodeChanges(encoded), last, through, isFull };
+  }
+
+  onWanted(): void {
+    if (this.#asked === 0) this.#waiting.abort();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#waiting.abort();
+  }
+
+  async #awaitPage(): Promise<ChangePage | null> {
+    const { withValues, ...filter } = this.#scope;
+    while (!this.#isClosed) {
+      const { examined: after, through, wanted } = this.#position;
+      if (this.#waiting.signal.aborted) this.#waiting = new AbortController();
+      const { signal } = this.#waiting;
+      this.#asked = wanted > through ? wanted : 0;
+      try {
+        return await this.#read({ filter, withValues, after, wanted: this.#asked }, signal);
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      }
+    }
+    throw etcdError("stopped");
+  }
+}
