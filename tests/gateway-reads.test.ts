@@ -11,7 +11,7 @@ import { openLog } from "@destiny/node/observability/logger";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { StandaloneGateway } from "@destiny/node/process/standalone-gateway";
 import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
-import { verifyReceipt } from "destiny";
+import { connect, verifyProof, verifyReceipt } from "destiny";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -117,8 +117,32 @@ test("destiny gateway serves the store, and hundreds of its puts or gets share o
   expect(await (await fetch(`${url}/kv/other?consistency=local`)).text()).toBe("new");
 });
 
+test("the library and destiny gateway read without slots, and order a read for a proof or a silent member", async () => {
+  const { reads } = (await openStandalone(cluster.local.description)).context.backend;
+  const db = await connect(cluster.local.directory);
+  onTestFinished(() => db.close());
+  const { seq } = await db.put("vouched", "one").withSlot();
+  const page = await db.range({ prefix: "vouched" });
+  const readAll = async (): Promise<number> => {
+    const start = await cluster.converged();
+    expect(await db.get("vouched")).toBe("one");
+    expect(await db.range({ prefix: "vouched" })).toEqual(page);
+    expect((await reads.read(GET, 30_000, null)).seq).toBeGreaterThanOrEqual(seq);
+    return (await cluster.converged()).commands - start.commands;
+  };
+  await expect.poll(readAll, { timeout: 20_000 }).toBe(0);
+
+  const answered = db.get("vouched");
+  await answered;
+  for (const call of [answered, db.get("vouched")])
+    expect(await verifyProof((await call.withProof()).proof, cluster.local.directory)).toBe(true);
+  cluster.suspend(2);
+  onTestFinished(() => cluster.resume(2));
+  expect((await reads.read(GET, 30_000, null)).outcome.ok).toBe(true);
+});
+
 test("destiny gateway repeats a read whose reply is lost, because no replica has kept the result", async () => {
-  const { backend } = (await openStandalone(cluster.local.description)).context;
+  const { backend } = (await openStandalone({ ...cluster.local.description, hostKeys: undefined })).context;
   await backend.execute(PUT, 30_000);
   const { receive } = Session.prototype;
   let lost: number | undefined;
@@ -144,9 +168,10 @@ test("destiny gateway believes no write, read, event or description on one repli
   const replicas = description.replicas.map((each) =>
     each.id === 0 ? each : { ...each, fingerprint: `${each.id}`.repeat(64) },
   );
-  const { replyScheme } = other.local.description;
-  const { backend } = (await openStandalone({ ...description, replicas, replyScheme }, cluster.seedAt(0, 1)))
-    .context;
+  const { replyScheme, hostKeys } = other.local.description;
+  const { backend } = (
+    await openStandalone({ ...description, replicas, replyScheme, hostKeys }, cluster.seedAt(0, 1))
+  ).context;
   const events = backend.events.read({ signal: AbortSignal.timeout(500), present: (event) => event });
   const [next, ...answers] = await Promise.allSettled([
     events[Symbol.asyncIterator]().next(),

@@ -134,6 +134,7 @@ export const MESH_ROWS: readonly Row[] = [
     "Anchor FetchState HandoverShare ExecSig ExecProof CheckpointSig CheckpointProof Status Milestones",
     "ReadAsk ReadFollow ReadShare Poll PollAnswer ResultsAsk ResultsAnswer AssignRequest Complaint Contradiction Roster",
     "ClockAsk ClockAnswer HeaderRelay Need Rejoin Challenge Health Reinstate Pull FetchBodies Body FetchNewView",
+    "VouchAsk VouchAnswer VouchAgain",
     "Prepare CommitSig Commit ViewChange NewView NewViewAck ViewState HybsterCommit HybsterCertificate",
     "PrePrepare PbftPrepare PbftCommit PbftViewChange PbftViewChangeAck PbftNewView PbftViewChangeForward",
     "CommitStatement PbftViewState PbftStatus PbftDecided PbftEvidence PbftPrepared FetchStatement",

@@ -64,6 +64,8 @@ export interface ClusterDescription {
   readonly pipeline: number;
   /** The epoch's feature level. Absent below level 4, where all versions must write the same description. */
   readonly featureLevel?: number | undefined;
+  /** The replicas' Ed25519 host keys in hex, by id. Present if the replicas vouch for reads without a slot. */
+  readonly hostKeys?: readonly string[] | undefined;
 }
 
 /** The fault model, the keys and the start of an ended epoch, with which that epoch's proofs are verified. */
@@ -108,6 +110,7 @@ export function clusterDescriptionToJson(description: ClusterDescription): Recor
     ...(administrators !== undefined && { administrators }),
     pipeline,
     ...(featureLevel !== undefined && { featureLevel }),
+    ...(description.hostKeys !== undefined && { hostKeys: description.hostKeys }),
     ...(earlier.length > 0 && {
       earlier: earlier.map((each) => ({ ...each, faults: faultsToJson(each.faults) })),
     }),
@@ -130,8 +133,15 @@ function readDescription(shape: Shape): ClusterDescription {
     ...(shape.has("featureLevel") && {
       featureLevel: shape.integer("featureLevel", 1, Number.MAX_SAFE_INTEGER),
     }),
+    ...(shape.has("hostKeys") && { hostKeys: readHostKeys(shape, faults) }),
     ...(shape.has("epoch") && readEpoch(shape, faults)),
   };
+}
+
+function readHostKeys(shape: Shape, { n }: FaultModel): readonly string[] {
+  const keys = shape.hexes("hostKeys", PUBLIC_KEY_BYTES, REPLICAS_MAX);
+  if (keys.length === n) return keys;
+  throw new ShapeError(`the description has ${keys.length} hostKeys for ${n} replicas`);
 }
 
 function readProofKeys(shape: Shape, faults: FaultModel): Omit<EarlierEpoch, "slotsBefore"> {

@@ -15,6 +15,8 @@ export interface Answer<T> {
   /** The slot of the global order in which the call executed. */
   readonly seq: number;
   prove(): Proof | Promise<Proof>;
+  /** Present for a query that was answered without a slot: runs it again in one. */
+  readonly inSlot?: (() => Promise<Answer<T>>) | undefined;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: what a promise rejects with has this type in every other promise.
@@ -28,15 +30,19 @@ export class Call<T> implements Promise<T> {
   readonly [Symbol.toStringTag] = "Call";
   readonly #answer: Promise<Answer<T>>;
   readonly #order: ReceiptOrder;
+  #ordered: Promise<Answer<T>> | undefined;
 
   constructor(answer: Promise<Answer<T>>, order: ReceiptOrder = new ReceiptOrder(undefined)) {
     this.#answer = answer;
     this.#order = order;
   }
 
-  /** The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none. */
+  /**
+   * The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none. A query that
+   * was already answered without a slot runs again, here and in `withSlot`.
+   */
   async withProof(): Promise<Proven<T>> {
-    const answer = await this.#answer;
+    const answer = await this.#inSlot();
     return { value: answer.value, proof: await answer.prove() };
   }
 
@@ -44,8 +50,14 @@ export class Call<T> implements Promise<T> {
    * The value together with `seq`, the slot of the global order in which the call executed. Needs no proof.
    */
   async withSlot(): Promise<{ readonly value: T; readonly seq: number }> {
-    const { value, seq } = await this.#answer;
+    const { value, seq } = await this.#inSlot();
     return { value, seq };
+  }
+
+  #inSlot(): Promise<Answer<T>> {
+    this.#order.needsSlot = true;
+    this.#ordered ??= this.#answer.then((answer) => answer.inSlot?.() ?? answer);
+    return this.#ordered;
   }
 
   /**

@@ -68,7 +68,14 @@ export async function openConnection(
       execute: ({ bytes, resultBytesMax, sequencing }, call, receipt) => {
         const { signal } = call;
         const deadlineMillis = call.timeoutMillis ?? timeoutMillis;
-        const given = { deadlineMillis, resultBytesMax, signal, receipt, sequencing };
+        const given = {
+          deadlineMillis,
+          resultBytesMax,
+          signal,
+          receipt,
+          sequencing,
+          mayBeUnanimous: !sequencing,
+        };
         const executed = held.run(given, (limited) => sessions.execute(bytes, limited));
         return surroundings.links === undefined ? executed : executed.catch(rethrowDoubted);
       },

@@ -104,13 +104,20 @@ async function answer<T>(
     const outcomes = reply.outcomes.slice(position, position + 1);
     order.answered = { operation: operation.bytes, reply: { ...reply, outcomes } };
   }
+  const inSlot =
+    executed.isUnanimous &&
+    (() => answer({ transport, order }, () => operation, { encoding, decode }, withoutSignal(options)));
   try {
-    return { value: decode(resultOf(outcome)), seq: reply.seq, prove };
+    return { value: decode(resultOf(outcome)), seq: reply.seq, prove, inSlot };
   } catch (error) {
     // A result that the call cannot use, such as the store's request to try again, is not the call's outcome.
     if (outcome?.ok === true) order.answered = undefined;
     throw toErrorAfterReply(error);
   }
+}
+
+function withoutSignal({ signal: _signal, ...rest }: CallOptions): CallOptions {
+  return rest;
 }
 
 /** What a caller passed may be no key, no value or no plain data. */

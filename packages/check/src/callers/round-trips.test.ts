@@ -5,8 +5,8 @@ import { Sites } from "./round-trips.ts";
 import { EtcdPort } from "./store/etcd-port.ts";
 
 test.each([
-  { protocol: "dqpbft", n: 4, expected: { get: 2.6, put: 2.6, putToEvent: 2.6 } },
-  { protocol: "destiny", n: 5, expected: { get: 2.6, put: 2.6, putToEvent: 2.6 } },
+  { protocol: "dqpbft", n: 4, expected: { get: 1, put: 2.6, putToEvent: 2.6 } },
+  { protocol: "destiny", n: 5, expected: { get: 1, put: 2.6, putToEvent: 2.6 } },
 ])(
   "$protocol: the round trips of a gateway at a site without the primary",
   async ({ protocol, n, expected }) => {
@@ -14,8 +14,9 @@ test.each([
     const port = new EtcdPort(sites.connect(1), 30_000, (error) => expect.unreachable(String(error)));
     const entry = { key: Buffer.from("key"), value: Buffer.from("value") };
     await sites.roundTrips(() => port.call("put", entry));
-    const get = await sites.roundTrips(() => port.call("range", entry));
     const put = await sites.roundTrips(() => port.call("put", entry));
+    await sites.roundTrips(() => port.call("range", entry));
+    const get = await sites.roundTrips(() => port.call("range", entry));
     const event = new Notifier();
     port.watch(({ events }) => events && event.notify())({ create: entry });
     const putToEvent = await sites.roundTrips(() => Promise.all([event.wait(), port.call("put", entry)]));

@@ -8,11 +8,14 @@ import type { Random } from "@destiny/core/kernel/random";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { repliesOf } from "@destiny/core/parameters";
 import type { Service } from "@destiny/core/service/service";
+import { toHex } from "@destiny/core/wire/hex";
 import { subjectOf } from "@destiny/core/wire/read-messages";
-import { fromDigest } from "@destiny/core/wire/reader";
+import { fromDigest, toDigest } from "@destiny/core/wire/reader";
+import { sameBytes } from "@destiny/core/wire/reply";
 import { lastingOf } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
+import { Trust } from "@destiny/simulator/trust/trust";
 
 type Cluster = ReplicaCluster<Service>;
 
@@ -41,6 +44,8 @@ export function startClient(cluster: Cluster, { id, random, options, ...parts }:
     key: { publicKey: fromDigest(id), sign: world.trust.clientSigner(id) },
     sources: {
       clock: () => world.wallTime,
+      verify: ({ publicKey, message, signature }) =>
+        sameBytes(world.trust.clientSigner(toDigest(publicKey))(message), signature),
       randomBytes: (length) => Uint8Array.from({ length }, () => random.below(256)),
     },
   });
@@ -54,6 +59,8 @@ export function describeCluster({ world, faults, protocol, parameters }: Cluster
   return {
     ...lastingOf(world.trust.preamble),
     ...{ faults, replicas: [], pipeline: parameters.pipeline, featureLevel: rulesOf(parameters).level },
+    ...(rulesOf(parameters).unanimousReads &&
+      world.trust instanceof Trust && { hostKeys: world.trust.hostKeys.map((key) => toHex(key)) }),
     replyScheme: isPlain ? { kind: "plain" } : { kind: "list", threshold: faults.oneCorrect, keys: [] },
   };
 }

@@ -1,7 +1,9 @@
 import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
+import { OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { Executed, VerifiedReply } from "../proofs/verified-reply.ts";
+import type { UnanimousReader } from "../reads/unanimous/unanimous-reader.ts";
 import type { QueuePolicy } from "../session/queue/bundling-lane.ts";
 import {
   type Call,
@@ -38,6 +40,8 @@ export interface ExecuteOptions {
   readonly lane?: LaneName;
   /** Must be the same for all operations of a lane. */
   readonly pack?: Pack;
+  /** Whether a query may be answered by all members, without a slot and a proof. */
+  readonly mayBeUnanimous?: boolean;
 }
 
 /** The unsettled calls that have one signal, and their listener. */
@@ -51,6 +55,7 @@ export class Calls {
   /** While this is set, each new call is rejected with the error that it makes. */
   refusal: (() => Error) | undefined;
   readonly queue: CallQueue;
+  unanimous: UnanimousReader | undefined;
   readonly #timing: Timing;
   readonly #watched = new Map<AbortSignal, Watched>();
   #count = 0;
@@ -94,6 +99,9 @@ export class Calls {
         isSettled: false,
       };
       this.#admit(call, signal);
+      if (options.mayBeUnanimous === true && operation[0] === OperationKind.Query && this.unanimous)
+        return this.unanimous.add(call, lane);
+      this.unanimous?.beforeOrdered(call);
       this.queue.addOperation(call, lane);
     });
   }

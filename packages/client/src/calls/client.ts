@@ -19,6 +19,9 @@ import type { LocalLink } from "../links/local-links.ts";
 import { SharedLinks } from "../links/shared-links.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
+import { ReadLinks } from "../reads/read-links.ts";
+import { BundleSender } from "../reads/unanimous/bundle-sender.ts";
+import { UnanimousReader } from "../reads/unanimous/unanimous-reader.ts";
 import { CallQueue } from "../session/queue/call-queue.ts";
 import { Session } from "../session/session.ts";
 import type { ProofJob, SessionPort } from "../session/session-port.ts";
@@ -96,6 +99,11 @@ export class Client {
     const session = sessionOptionsOf(this.#cluster, options, first);
     this.#session = new Session(session, signer, this.#createSessionPort(), this.calls.queue);
     this.window = this.#session.window;
+    const links = () => new ReadLinks({ preamble: cluster, key, pool: this.#pool, timing }, this.#clientId);
+    this.calls.unanimous = new UnanimousReader(
+      this.calls.queue,
+      new BundleSender(this, links, parts.sources),
+    );
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => this.#leaveEpoch(),
       enter: (next) => this.#enterEpoch(next),
@@ -240,6 +248,7 @@ export class Client {
 
   /** Called when an epoch has ended. Closes the links, because replica ids may change. */
   #leaveEpoch(): void {
+    this.calls.unanimous?.reset();
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
     this.#reachability.reset();
@@ -290,6 +299,8 @@ export class Client {
     this.listener = undefined;
     this.#stopFollowing?.();
     void this.#reader?.close();
+    this.calls.unanimous?.reset();
+    this.calls.unanimous = undefined;
     this.#session.close();
     this.#timer?.stop();
     for (const link of this.#links.values()) link.close();

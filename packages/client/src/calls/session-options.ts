@@ -5,7 +5,7 @@ import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client
 import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import { type ClientId, sessionOf } from "@destiny/core/wire/client-id";
 import type { Preamble } from "@destiny/core/wire/statement";
-import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import type { Ed25519, Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { drawSession } from "../links/draw-session.ts";
 import { RequestSigner } from "../session/request-signer.ts";
@@ -45,6 +45,8 @@ export function sessionOptionsOf(
 /** The wall clock in milliseconds, and the randomness, of a connection. A simulation has its own. */
 export interface Sources {
   readonly clock?: () => number;
+  /** Verifies the signatures of hosts. */
+  readonly verify?: Ed25519["verify"];
   readonly randomBytes: (length: number) => Uint8Array;
 }
 

@@ -44,6 +44,11 @@ export interface VerifiedReply {
 export interface Executed {
   readonly reply: VerifiedReply;
   readonly position: number;
+  /**
+   * Set if all members have vouched for the outcome. The reply then belongs to no request and has no proof,
+   * and in the lane `commands` its `seq` may be 0.
+   */
+  readonly isUnanimous?: true;
 }
 
 /**

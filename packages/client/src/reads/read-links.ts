@@ -14,6 +14,8 @@ import type { LinkEvents } from "../links/link-user.ts";
 /** How long the links stay open after the last read. */
 const IDLE_MILLIS = 2_000;
 const POLL_ID_MODULUS = 2 ** 32;
+/** All readers that share a client's links get each reply, so they draw their ids from one counter. */
+const nextIds = new WeakMap<LinkSource, number>();
 
 /** One request to one replica. */
 export interface Poll {
@@ -48,7 +50,6 @@ export class ReadLinks {
   readonly #linkErrors = new Map<ReplicaId, string>();
   readonly #polls = new Map<number, Poll>();
   readonly #unsentIds = new Set<number>();
-  #nextId = 0;
   readonly #timing: Timing;
   #idleTimer: Pick<Countdown, "stop"> | undefined;
 
@@ -67,8 +68,8 @@ export class ReadLinks {
   /** Starts a poll, and returns the function that cancels it. */
   start(poll: Poll): () => void {
     const { replica } = poll;
-    const id = this.#nextId;
-    this.#nextId = (id + 1) % POLL_ID_MODULUS;
+    const id = nextIds.get(this.#pool) ?? 0;
+    nextIds.set(this.#pool, (id + 1) % POLL_ID_MODULUS);
     this.#polls.set(id, poll);
     this.#unsentIds.add(id);
     const link = this.#links.get(replica) ?? this.#dial(replica);

@@ -230,6 +230,8 @@ const FIRST_LEVEL = {
   bulkDeletions: 6,
   /** Replicas ask each other whether their results differ. Earlier versions cannot decode the question. */
   comparedResults: 6,
+  /** All members vouch for a read without a slot, and clients know their host keys. */
+  unanimousReads: 6,
   /**
    * For a library before 0.5.0, the store leaves the events of binary keys out, and refuses a transaction
    * whose result has a value that the library cannot decode.

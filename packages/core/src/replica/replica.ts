@@ -150,8 +150,8 @@ export class Replica {
       awaitsProofs: () => proofs.waiting,
       tell: (news) => outbox.push({ type: "epoch", news }),
     });
-    this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
-    this.queries = new StateQueries({ ...options, port: this.#port, state, orderer, checkpointer });
+    this.queries = new StateQueries({ ...options, ...common, state, orderer, checkpointer });
+    this.reads = new CertifiedReads({ ...options, ...common }, state.sources, this.queries.unanimous);
     const { polls } = this.queries;
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls, witness, timed };
     this.#balancer = this.#createBalancer(silence);
@@ -280,6 +280,7 @@ export class Replica {
   onLinkDown(peer: ReplicaId): void {
     if (this.#epoch.hasEnded) return;
     this.#status.onLinkDown(peer);
+    this.reads.unanimous?.collector.onLinkDown(peer);
     this.#pump.run();
   }
 
@@ -378,18 +379,14 @@ export class Replica {
     this.#proofs.retire(seq);
     this.#proofs.startFrom(seq);
     this.#handler.onInstalled();
+    this.reads.unanimous?.voucher.onInstalled();
   }
 
   #onTimer(timer: TimerId): void {
     if (timer === timers.STATUS_TIMER) {
       this.#options.transit?.survey();
-      this.#status.renew();
-      this.#handler.renew();
-      this.#proofs.comparison?.renew();
-      this.notices.renew();
-      this.#balancer?.renew();
-      this.#batches.renew();
-      this.#checkpointer.renew();
+      const first = [this.#status, this.#handler, this.#proofs.comparison, this.notices];
+      for (const part of [...first, this.#balancer, this.#batches, this.#checkpointer]) part?.renew();
       this.#readmission.tick();
       this.#epochs.renew();
       this.#clock.renew();
@@ -400,6 +397,7 @@ export class Replica {
     else if (timer === timers.TRANSFER_TIMER) this.#checkpointer.tick();
     else if (timer === timers.TAKING_TIMER) this.#checkpointer.proceed();
     else if (timer === timers.READ_TIMER) this.reads.tick();
+    else if (timer === timers.VOUCH_TIMER) this.reads.unanimous?.tick();
     else if (timer === timers.TIME_TIMER) this.#clock.tick();
     else if (timer === timers.COMPARISON_TIMER) this.#proofs.comparison?.tick();
     else this.#batches.onTimer(timer);

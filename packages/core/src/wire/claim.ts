@@ -15,6 +15,7 @@ import {
   requestStatement,
   trustedMacStatement,
   voteStatement,
+  vouchStatement,
 } from "./statement.ts";
 import type { Hash } from "./value.ts";
 
@@ -40,6 +41,7 @@ export type HostClaim =
   | CheckpointClaim
   | ReadClaim
   | RequestClaim
+  | VouchClaim
   | HandoverClaim;
 
 /** A message bound to one value of the instance's ordering counter: `T` of linear-hybster.md 1. */
@@ -151,6 +153,12 @@ export interface RequestClaim {
   readonly digest: Digest;
 }
 
+/** A member's word on the results of queries, signed with its host key. */
+export interface VouchClaim {
+  readonly type: "vouch";
+  readonly digest: Digest;
+}
+
 /** States that an epoch has ended. */
 export interface HandoverClaim {
   readonly type: "handover";
@@ -224,6 +232,8 @@ export function statementOf(claim: Claim, preamble: Preamble, hash: Hash): Uint8
       return readStatement(lastingOf(preamble), claim.subject, claim.answer);
     case "request":
       return requestStatement(lastingOf(preamble), claim.digest);
+    case "vouch":
+      return vouchStatement(lastingOf(preamble), claim.digest);
     case "handover":
       return handoverStatement(lastingOf(preamble), claim.subject);
   }

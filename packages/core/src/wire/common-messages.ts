@@ -17,6 +17,7 @@ import { RESULT_MESSAGES } from "./result-messages.ts";
 import { ROSTER_MESSAGES } from "./roster.ts";
 import { STATE_TRANSFER_MESSAGES } from "./state-transfer.ts";
 import { SUSPICION_MESSAGES } from "./suspicion.ts";
+import { VOUCH_MESSAGES } from "./unanimous-reads.ts";
 
 const execSig: MessageCodec = {
   write(message, out) {
@@ -74,6 +75,7 @@ export const COMMON_MESSAGES: MessageTable = mergeTables(
   MILESTONE_MESSAGES,
   READ_MESSAGES,
   POLL_MESSAGES,
+  VOUCH_MESSAGES,
   RESULT_MESSAGES,
   CLOCK_MESSAGES,
   EPOCH_MESSAGES,

@@ -120,6 +120,10 @@ export const MessageKind = {
   /** Linearizable reads of a gateway: asks a member how far it has executed. */
   Poll: 61,
   PollAnswer: 62,
+  /** Reads for which all members vouch. */
+  VouchAsk: 188,
+  VouchAnswer: 189,
+  VouchAgain: 190,
   /** Asks the members whether they have other results for recent entries. */
   ResultsAsk: 15,
   ResultsAnswer: 63,

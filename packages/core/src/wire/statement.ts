@@ -59,6 +59,8 @@ export const Purpose = {
   Read: 14,
   /** A share or certificate of the end of an epoch, scheme pi. */
   Handover: 15,
+  /** A host's signature over the results of a bundle of queries. */
+  Vouch: 17,
   /** A client's signature over its request. */
   Request: 20,
   /** A client's signature over its request for another coordinator. */
@@ -236,6 +238,11 @@ export function readStatement(preamble: Preamble, subject: Digest, answer: Diges
  */
 export function readRequestStatement(preamble: Preamble, replica: ReplicaId, request: Digest): Uint8Array {
   return writePreamble(preamble, Purpose.ReadRequest).u16(replica).digest(request).finish();
+}
+
+/** The statement of a vouch, whose digest `vouchDigest` computes. */
+export function vouchStatement(preamble: Preamble, vouch: Digest): Uint8Array {
+  return writePreamble(preamble, Purpose.Vouch, DIGEST_BYTES).digest(vouch).finish();
 }
 
 /** The statement that a client signs to prove its key on one connection (`signed-hello.ts`). */

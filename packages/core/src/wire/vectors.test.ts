@@ -40,6 +40,7 @@ import { FetchNodes, FetchState, StateDigests, StatePages } from "./state-transf
 import * as statements from "./statement.ts";
 import type { SubsystemIdentity } from "./subsystem-identity.ts";
 import { Complaint } from "./suspicion.ts";
+import { VouchAgain, VouchAnswer, VouchAsk } from "./unanimous-reads.ts";
 import { Value } from "./value.ts";
 
 const { MessageKind } = messages;
@@ -236,6 +237,17 @@ describe("frames between replicas", () => {
     const kinds = new Set(Object.values(samples).map(({ kind }) => kind));
     const others = kindsWhere(() => true).filter((kind) => kind < 32 || (kind > 47 && kind < 64)); // Others have files of their own.
     expect([...kinds].sort()).toEqual(others.sort());
+  });
+});
+
+describe("messages of unanimous reads", () => {
+  const [subject, at] = [digest("bundle"), { seq: 130, entry: 1 }];
+  const vouch = { state: { ...at, revisions: [7, 5] }, digests: [digest("a")], signature: bytes(64, 0x10) };
+  pinFrames(file("vouches"), {
+    ask: new VouchAsk({ caller: digest("client"), bundle: bytes(3, 1), ...at }),
+    answer: new VouchAnswer({ subject, vouch, newRun: null }),
+    refusal: new VouchAnswer({ subject, vouch: null, newRun: 9 }),
+    again: new VouchAgain({ collector: 2, subject, ...at }),
   });
 });
 

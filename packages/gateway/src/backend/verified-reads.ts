@@ -5,6 +5,7 @@ import type { Pack } from "@destiny/client/session/queue/call";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Rules } from "@destiny/core/kernel/rules";
+import { type EtcdRequest, etcdTypeOf } from "@destiny/core/service/key-value/etcd/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { OutcomeCode } from "@destiny/core/wire/reply";
@@ -14,6 +15,15 @@ import { WriteTokens } from "./write-tokens.ts";
 
 /** Longer queries are not compared with each other. */
 const SHARED_BYTES_MAX = 4_096;
+/** The results of these requests depend on the time or change with every write, so members seldom agree. */
+const ALWAYS_ORDERED = new Set<EtcdRequest["type"] | undefined>([
+  "lease",
+  "size",
+  "locate",
+  "changes",
+  "feed",
+  "largeFeed",
+]);
 
 interface VerifiedReadsOptions {
   readonly timing?: Timing;
@@ -28,7 +38,7 @@ export function replyOf({ reply, position }: Executed): GatewayReply {
 }
 
 /**
- * The reads of a gateway that has no replica. Every read is ordered and its reply is verified, so a local
+ * The reads of a gateway that has no replica. All members vouch for a read, or else it is ordered, so a local
  * read gets a linearizable answer. Only eleven results of the largest size fit into a reply, so requests are
  * packed by the size of recent results, and a query whose result did not fit is repeated. Such requests have
  * no commands, whose results would be lost. The queries of a request share its proof
@@ -48,11 +58,16 @@ export class VerifiedReads implements Reads {
   }
 
   read(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply> {
-    return this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack });
+    const mayBeUnanimous = suitsVouches(operation);
+    return this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack, mayBeUnanimous });
   }
 
   readLarge(operation: Uint8Array, deadlineMillis: number, isUrgent = false): Promise<GatewayReply> {
-    const large = { resultBytesMax: LIMITS.largeBytesMax, sequencing: { isUrgent } };
+    const large = {
+      resultBytesMax: LIMITS.largeBytesMax,
+      sequencing: { isUrgent },
+      mayBeUnanimous: suitsVouches(operation),
+    };
     return this.#read(operation, { ...large, deadlineMillis, lane: "largeReads", pack: this.#pack });
   }
 
@@ -72,6 +87,7 @@ export class VerifiedReads implements Reads {
           return reply;
         return this.#read(operation, {
           ...options,
+          mayBeUnanimous: false,
           deadlineMillis: left(),
           resultBytesMax: LIMITS.resultBytesMax,
         });
@@ -85,6 +101,10 @@ export class VerifiedReads implements Reads {
       },
     );
   }
+}
+
+function suitsVouches(query: Uint8Array): boolean {
+  return !ALWAYS_ORDERED.has(etcdTypeOf(query.subarray(1)));
 }
 
 /** Encodes queries so that replicas keep no results. Equal queries of the store are sent once. */

@@ -189,6 +189,11 @@ export class Trust {
     return this.#keys.publicKey(`host ${name}`);
   }
 
+  /** The host keys of this epoch's members. */
+  get hostKeys(): readonly Digest[] {
+    return Array.from({ length: this.#options.faults.n }, (_, id) => this.hostKey(this.#signers.name(id)));
+  }
+
   /** Returns a function that signs statements with a client's key. */
   clientSigner(key: Digest): (statement: Uint8Array) => Uint8Array {
     return this.#keys.signer(key);
@@ -217,7 +222,7 @@ export class Trust {
     claim: Claim,
     askSubsystem: (request: CertifyRequest) => CertifyOutcome,
   ): JobResult {
-    if (claim.type === "request") {
+    if (claim.type === "request" || claim.type === "vouch") {
       const certificate = this.#keys.signer(this.hostKey(this.#signers.name(replica)))(
         this.#statement(claim),
       );

@@ -26,6 +26,9 @@ export class CallQueue {
   };
   /** When {@link expire} is due. The sessions' timers watch this time, so a call needs no timer of its own. */
   expireAt: Micros = Number.POSITIVE_INFINITY;
+  /** The number of requests that have ended without a reply. */
+  failures = 0;
+  #afterRequest: (() => void) | undefined;
   readonly #queueMax: number;
   readonly #timing: Timing;
   readonly #requests = new RequestLane(this.takers);
@@ -112,7 +115,15 @@ export class CallQueue {
   settle(submission: Submission, settlement: Settlement): void {
     const taken = this.#taken.get(submission);
     this.#taken.delete(submission);
+    if (taken !== undefined && !settlement.ok) this.failures += 1;
     taken?.bundle.end(settlement);
+    this.#afterRequest?.();
+    this.#afterRequest = undefined;
+  }
+
+  /** Calls back when the next request has ended. Replaces an earlier callback, and must not make a call. */
+  afterNextRequest(callback: () => void): void {
+    this.#afterRequest = callback;
   }
 
   /** Rejects the calls that no session has taken. */
@@ -168,8 +179,9 @@ export class CallQueue {
 
   #cancel(call: Call, reason: unknown): void {
     const taken = call.submission && this.#taken.get(call.submission);
-    if (!taken) return this.#lanes.find(({ waiting }) => waiting.has(call))?.reject(call, reason);
+    if (!taken) this.#lanes.find(({ waiting }) => waiting.has(call))?.reject(call, reason);
     rejectCall(call, reason);
+    if (!taken) return;
     const { submission, calls, outlastsCalls } = taken.bundle;
     if (outlastsCalls && submission.message !== null) return;
     if (calls.every(({ isSettled }) => isSettled)) taken.taker.abandon(submission, reason);

@@ -18,6 +18,8 @@ export const READ_TIMER: TimerId = 7;
 export const COMPARISON_TIMER: TimerId = 8;
 /** Expires when a batch has waited too long for readings of clocks. */
 export const READINGS_TIMER: TimerId = 9;
+/** Expires when the replica should check the reads that wait for vouches. */
+export const VOUCH_TIMER: TimerId = 11;
 
 /** The names under which recordings of simulations show these timers, by timer id. */
 export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
@@ -28,6 +30,7 @@ export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
   [TAKING_TIMER]: "checkpoint",
   [TIME_TIMER]: "clock reading",
   [READ_TIMER]: "waiting reads",
+  [VOUCH_TIMER]: "vouches",
   [COMPARISON_TIMER]: "comparison of results",
   [READINGS_TIMER]: "readings for a batch",
 };

@@ -165,14 +165,19 @@ export class OperationRunner {
    * Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed.
    */
   runUnordered(operation: Uint8Array, caller: Digest): Outcome | null {
-    if (operation[0] !== OperationKind.Query) return MALFORMED;
+    const outcome = this.runBorrowed(operation, caller);
+    // The result is copied, because a service may use its buffer again before the answer has left.
+    return outcome?.ok === true ? { ok: true, result: new Uint8Array(outcome.result) } : outcome;
+  }
+
+  /** Like {@link runUnordered}, but the result is valid only until the service runs again. */
+  runBorrowed(operation: Uint8Array, caller: Digest): Outcome | null {
     this.work.units = 0;
+    if (operation[0] !== OperationKind.Query) return MALFORMED;
     const occasion = { caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
     this.#invocation?.begin(occasion, 0);
     const outcome = this.#call(operation, occasion);
-    if (this.#invocation?.needsTime === true) return null;
-    // The result is copied, because a service may use its buffer again before the answer has left.
-    return outcome?.ok === true ? { ok: true, result: new Uint8Array(outcome.result) } : outcome;
+    return this.#invocation?.needsTime === true ? null : outcome;
   }
 
   /**

@@ -4,7 +4,7 @@ import type { Parameters } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/client-reads.ts";
 import { ReadAsk, type ReadFollow, ReadShare } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
-import type { ReadSource } from "../base/read-source.ts";
+import { type ReadSource, ReadTopic } from "../base/read-source.ts";
 import { READ_TIMER } from "../base/root-timers.ts";
 import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
 import { OwnShares } from "./own-shares.ts";
@@ -13,6 +13,7 @@ import { TICK_MICROS } from "./read-budget.ts";
 import { ReadCollector } from "./read-collector.ts";
 import { ReadSigner } from "./read-signer.ts";
 import { SharesAhead } from "./shares-ahead.ts";
+import type { UnanimousReads } from "./unanimous/unanimous-reads.ts";
 import { type ClientRead, WaitingReads } from "./waiting-reads.ts";
 
 export interface CertifiedReadsOptions extends PagesAheadOptions {
@@ -27,6 +28,8 @@ export interface CertifiedReadsOptions extends PagesAheadOptions {
  * timer and no message.
  */
 export class CertifiedReads {
+  /** Takes the reads of its topic, which arrive in the same frames. */
+  readonly unanimous: UnanimousReads | undefined;
   readonly #options: CertifiedReadsOptions;
   readonly #sources: ReadonlyMap<number, ReadSource>;
   readonly #collector: ReadCollector;
@@ -37,7 +40,8 @@ export class CertifiedReads {
   #isTicking = false;
   #hasExecuted = false;
 
-  constructor(options: CertifiedReadsOptions, sources: readonly ReadSource[]) {
+  constructor(options: CertifiedReadsOptions, sources: readonly ReadSource[], unanimous?: UnanimousReads) {
+    this.unanimous = unanimous;
     this.#options = options;
     const served = rulesOf(options.parameters).applications ? sources : [];
     this.#sources = new Map(served.map((source) => [source.topic, source]));
@@ -52,6 +56,7 @@ export class CertifiedReads {
 
   /** Begins a client's read. Drivers must treat this call as an event. */
   open(read: ClientRead): void {
+    if (read.topic === ReadTopic.Unanimous && this.unanimous) return this.unanimous.open(read);
     const { clientPolicy } = this.#options;
     const source = this.#sources.get(read.topic);
     if (source === undefined) return read.reply(ReadRefusal.Unsupported);

@@ -1,6 +1,7 @@
 import { hash as nodeHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Effect } from "../../effects/effects.ts";
+import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { ROOT } from "../../kernel/ids.ts";
@@ -49,7 +50,16 @@ function stageOf(service: Service = probe.create(), featureLevel = 4) {
   const checkpointer = { transfer: null as TransferProgress | null };
   const outbox = { push: (effect: Effect) => void effects.push(effect) };
   const port = new Port(outbox, ROOT);
-  const queries = new StateQueries({ ...options, state, orderer, checkpointer, outbox, port, runId: 1 });
+  const queries = new StateQueries({
+    ...options,
+    state,
+    orderer,
+    checkpointer,
+    outbox,
+    port,
+    jobs: new Jobs(port),
+    runId: 1,
+  });
   const answers: (StateAnswer | null)[] = [];
   const ask = (name: string, after: OrderPosition = START): void => {
     const operation = encodeOperation(OperationKind.Query, encodeJson([name]));

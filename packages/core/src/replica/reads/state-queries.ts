@@ -1,15 +1,19 @@
+import type { Jobs } from "../../effects/jobs.ts";
 import type { Outbox, Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
-import type { Digest } from "../../kernel/ids.ts";
+import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import type { Outcome } from "../../wire/reply.ts";
+import { VOUCHING_MEMBERS_MAX } from "../../wire/unanimous-reads.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../execution/operation-runner.ts";
 import type { Schedule } from "../execution/time/schedule.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "./order-position.ts";
 import { type PollSource, Polls } from "./polls.ts";
+import { BundleRunner } from "./unanimous/bundle-runner.ts";
+import { UnanimousReads } from "./unanimous/unanimous-reads.ts";
 
 /** The outcome of a query, and the position of the state that the query has seen. */
 export interface StateAnswer extends OrderPosition {
@@ -41,7 +45,9 @@ export interface ExecutedParts {
 }
 
 export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "events" | "schedule"> {
+  readonly self: ReplicaId;
   readonly faults: FaultModel;
+  readonly jobs: Jobs;
   readonly outbox: Outbox;
   readonly port: Port;
   readonly runId?: number | undefined;
@@ -57,6 +63,8 @@ export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "event
 export class StateQueries {
   /** Undefined if the replica takes no part in polls. */
   readonly polls: Polls | undefined;
+  /** Answers clients from this state; undefined if their reads must be ordered. */
+  readonly unanimous: UnanimousReads | undefined;
   readonly #options: StateQueriesOptions;
   readonly #runner: OperationRunner;
   /** Without `plainReferences`, a user's query can change the state, so every replica must run the query. */
@@ -71,11 +79,25 @@ export class StateQueries {
     this.#options = options;
     this.#runner = new OperationRunner({ ...options, events: state.events });
     this.#keepsState = this.#runner.traits.hasPureQueries;
+    this.unanimous = this.#createUnanimous();
     if (runId === undefined || !rulesOf(parameters).polls) return;
     this.polls = new Polls({
       ...{ faults, outbox, port, runId },
       lastEntry: () => (state.members.hasEnded ? null : this.#lastEntry),
       hasReached: (position) => this.hasReached(position),
+    });
+  }
+
+  #createUnanimous(): UnanimousReads | undefined {
+    const { parameters = {}, state, self, jobs, faults, hash, outbox, port, runId } = this.#options;
+    if (runId === undefined || !rulesOf(parameters).unanimousReads) return undefined;
+    // Outside the realm, a query shares the variables of its modules with the commands.
+    if (parameters.uncountedCollections === true || faults.n > VOUCHING_MEMBERS_MAX) return undefined;
+    return new UnanimousReads({
+      ...{ self, jobs, faults, hash, outbox, port, runId },
+      runner: new BundleRunner(this.#runner, state.events, hash),
+      serves: (caller, epoch) =>
+        epoch === state.members.number && this.hasReached(START) && this.admits(caller),
     });
   }
 

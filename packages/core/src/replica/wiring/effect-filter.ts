@@ -21,7 +21,9 @@ export class EffectFilter implements Outbox {
 
   push(effect: Effect): void {
     const { type } = effect;
-    if (type === "certify" && this.#memory !== null) return this.#memory.certify(effect);
+    // A vouch cannot contradict an earlier signature, and a read must not cause a write of milestones.
+    if (type === "certify" && effect.claim.type !== "vouch" && this.#memory !== null)
+      return this.#memory.certify(effect);
     if (type === "send" || type === "broadcast") {
       const { message } = effect;
       if (message instanceof Pull && message.first < message.last && this.#isFetching()) return;

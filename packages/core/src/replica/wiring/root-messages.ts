@@ -20,6 +20,7 @@ import type { TimedBatches } from "../intake/timed-batches.ts";
 import type { StatusExchange } from "../peers/status-exchange.ts";
 import type { CertifiedReads } from "../reads/certified-reads.ts";
 import type { Polls } from "../reads/polls.ts";
+import { isVouchMessage } from "../reads/unanimous/unanimous-reads.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 
 /** The handlers of messages that are addressed to the replica itself and not to an instance. */
@@ -51,7 +52,7 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
   // The messages in `UNCHECKED_KINDS` need no check on arrival. A share is verified when it is combined, a proof of
   // execution by the client, and a piece of a state against the certified root. For the rest, the
   // authenticated link suffices.
-  return UNCHECKED_KINDS.has(message.constructor) ? [] : null;
+  return UNCHECKED_KINDS.has(message.constructor) || isVouchMessage(message) ? [] : null;
 }
 
 /** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */
@@ -64,11 +65,13 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
   else if (message instanceof ClockAnswer) parts.timed.onAnswer(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
   else if (isReadMessage(message)) parts.reads.receive(from, message);
+  else if (isVouchMessage(message)) parts.reads.unanimous?.receive(from, message);
   else if (message instanceof ResultsAsk) parts.proofs.comparison?.onAsk(from, message);
   else if (message instanceof ResultsAnswer) parts.proofs.comparison?.onAnswer(from, message);
   else {
     invariant(message instanceof Status, "the checks must let only a Status message through to here");
     parts.status.onStatus(from, message);
+    parts.reads.unanimous?.collector.onStatus(from);
   }
 }
 
@@ -76,6 +79,7 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
 export function enablesNothingElse(message: Message): boolean {
   const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
   if (isOfProof || message instanceof ResultsAsk || message instanceof ResultsAnswer) return true;
+  if (isVouchMessage(message)) return true;
   return message instanceof ClockAsk || message instanceof Poll || message instanceof PollAnswer;
 }
 

@@ -108,6 +108,11 @@ export function isStoreRequest(operation: Uint8Array): boolean {
   return (operation[0] ?? 0) >= FIRST_TAG;
 }
 
+/** Whether an operation of the store is a {@link TransactionRequest}. */
+export function isTransactionRequest(operation: Uint8Array): boolean {
+  return REQUESTS[(operation[0] ?? 0) - FIRST_TAG] === "transaction";
+}
+
 /** Whether no branch of the request changes a key or a lease, so that the request may be sent as a query. */
 export function onlyReads(request: StoreRequest): boolean {
   if (request.type !== "transaction") return request.type === "timeToLive";

@@ -2,6 +2,7 @@ import type { Rules } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { isUtf8 } from "../../wire/utf8.ts";
 import { KeyValue } from "../key-value.ts";
+import { PagedMap } from "../paged-map.ts";
 import type { Service } from "../service.ts";
 import type { CommandSteps, KeptHistory, ServiceTraits } from "../traits/service-traits.ts";
 import { RESERVED } from "./bytes.ts";
@@ -10,6 +11,7 @@ import { pastChangesOf } from "./etcd/past-changes.ts";
 import { ETCD_TAG } from "./etcd/requests.ts";
 import { DELETION_LIMITS, LEASE_LIMITS } from "./limits.ts";
 import { DELETION_KEY, DELETION_STEP_TAG } from "./pending-deletion.ts";
+import { storeRevisions } from "./read-revisions.ts";
 import { StoreDraft } from "./store-draft.ts";
 
 /** The traits in which the store differs from other services. */
@@ -32,6 +34,7 @@ export function storeTraits(service: Service, rules: Rules): Partial<ServiceTrai
     // lower level has left.
     scheduledMax: rules.largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined,
     hasPureQueries: true,
+    revisions: service.state instanceof PagedMap ? storeRevisions(service.state, rules) : undefined,
     hasBackgroundWork: true,
     steps: rules.workLimits ? deletion : undefined,
     isData: (key) => key[0] !== RESERVED,

@@ -61,6 +61,16 @@ export interface PastChanges {
   read(span: ChangeSpan, workMax: number): ChangePage | undefined;
 }
 
+/** Lets members agree on a result that names a present revision, which writes to other keys raise. */
+export interface ReadRevisions {
+  /** The present revisions, and whether each change of a key up to them has emitted its event. */
+  now(restoreMark: number): { readonly revisions: readonly number[]; readonly hasAllEvents: boolean };
+  /** Overwrites the present revision in a result with 0, and returns its index; undefined if it stays. */
+  erase(query: Uint8Array, result: Uint8Array): number | undefined;
+  /** For a query whose revision was erased: whether a change of one of these keys can change the rest. */
+  dependsOn(query: Uint8Array, keys: readonly Uint8Array[]): boolean;
+}
+
 /**
  * What the replica does differently for the store, for collections and for other services, at one feature
  * level. Traits decide results, so a change needs a feature level.
@@ -81,6 +91,7 @@ export interface ServiceTraits {
   readonly scheduledMax?: number | undefined;
   /** Whether no query can change the state. Otherwise every replica must run each query. */
   readonly hasPureQueries: boolean;
+  readonly revisions?: ReadRevisions | undefined;
   /** Whether the service can need rounds for conversions or to free its history. */
   readonly hasBackgroundWork: boolean;
   readonly steps?: CommandSteps | undefined;

@@ -8,6 +8,7 @@ import {
   type RequestClaim,
   schemeOf,
   statementOf,
+  type VouchClaim,
 } from "@destiny/core/wire/claim";
 import { sameBytes } from "@destiny/core/wire/reply";
 import type { Preamble } from "@destiny/core/wire/statement";
@@ -85,7 +86,7 @@ export class JobRunner {
 
   certify({ job, claim }: Effect & { type: "certify" }): void {
     this.#runningCount += 1;
-    if (claim.type === "request") return this.#signRequest(job, claim);
+    if (claim.type === "request" || claim.type === "vouch") return this.#signAsHost(job, claim);
     if (claim.type === "slot" && this.#options.keys.shareCertificates !== undefined)
       return this.#askSubsystem({
         job,
@@ -138,7 +139,7 @@ export class JobRunner {
   }
 
   /** Signs a request with the host key. */
-  #signRequest(job: Job, claim: RequestClaim): void {
+  #signAsHost(job: Job, claim: RequestClaim | VouchClaim): void {
     const certificate = present(this.#options.hostKey, "a host key").sign(this.#statementOf(claim));
     this.#complete(job, { type: "certified", share: NO_BYTES, certificate });
   }

@@ -1,3 +1,4 @@
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import { identityOf } from "@destiny/core/wire/client-id";
 import {
@@ -14,6 +15,8 @@ import type { ClientLink, ReadHandler } from "./options.ts";
  * answers.
  */
 export const UNREAD_BYTES_MAX = 4_194_304;
+/** The same for reads without a slot: the pages of a long range are answered together. */
+const UNREAD_PAGES_BYTES_MAX = 11_534_336;
 
 type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
 
@@ -67,7 +70,8 @@ function createRead(message: ReadRequest, connection: Connection, take: () => bo
   const { client, id, topic, request } = message;
   const reply: ClientRead["reply"] = (outcome) => {
     if (!take()) return;
-    const isSlow = typeof outcome !== "number" && connection.backlogBytes > UNREAD_BYTES_MAX;
+    const unreadMax = topic === ReadTopic.Unanimous ? UNREAD_PAGES_BYTES_MAX : UNREAD_BYTES_MAX;
+    const isSlow = typeof outcome !== "number" && connection.backlogBytes > unreadMax;
     connection.send(
       encodeReadReply({ client, id, outcome: isSlow ? ReadRefusal.Busy : outcome }),
       `reads ${client}`,

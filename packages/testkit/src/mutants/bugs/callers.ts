@@ -12,9 +12,9 @@ export const CALLER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "gives a read the answer of an equal read that was sent before it began",
     source: "docs/adr/gateway-cost.md",
     file: VERIFIED_READS,
-    find: 'return this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack });',
+    find: 'return this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack, mayBeUnanimous });',
     replace: `const name = operation.join();
-      return (this[name] ??= this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack })
+      return (this[name] ??= this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack, mayBeUnanimous })
         .finally(() => delete this[name]));`,
     oracle: "S12 linearizability",
   },

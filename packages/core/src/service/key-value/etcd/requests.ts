@@ -161,6 +161,12 @@ export function isEtcdRequest(operation: Uint8Array): boolean {
   return operation[0] === ETCD_TAG;
 }
 
+/** The type of an encoded request of etcd's API; undefined for any other operation of the store. */
+export function etcdTypeOf(operation: Uint8Array): EtcdRequest["type"] | undefined {
+  const type = isEtcdRequest(operation) ? REQUESTS[operation[1] ?? -1] : undefined;
+  return type === "chosenLease" ? "lease" : type;
+}
+
 /** Whether `test` holds for a step of either branch, at any depth. */
 function hasStep({ success, failure }: EtcdTransaction, test: (step: EtcdStep) => boolean): boolean {
   const holds = (step: EtcdStep): boolean =>

@@ -1,0 +1,143 @@
+import { randomBytes } from "node:crypto";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
+import type { ReadReply } from "@destiny/core/wire/client-reads";
+import { fromHex } from "@destiny/core/wire/hex";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import {
+  bundleSubject,
+  decodeBundleAnswer,
+  encodeBundle,
+  NONCE_BYTES,
+} from "@destiny/core/wire/unanimous-reads";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import type { Timing } from "@destiny/system/time/running-time";
+import type { ClusterDescription } from "../../cluster-description.ts";
+import type { ReadLinks } from "../read-links.ts";
+import { ReadAccount } from "./read-account.ts";
+import { type Members, type Vouched, verifyVouches } from "./verify-vouches.ts";
+
+/** A bundle without an answer is forgotten after this time. */
+export const BUNDLE_MILLIS_MAX = 2_000;
+/** Long results take time in either way of reading, so the time for their bytes counts as no loss. */
+const BYTES_PER_MILLI = 1_024;
+
+/** What reads without a slot use of their client. */
+export interface ReadingClient {
+  readonly id: Digest;
+  readonly cluster: ClusterDescription;
+  readonly coordinator: ReplicaId | null;
+  readonly isLinked: boolean;
+  readonly timing: Timing;
+  submit(operation: Uint8Array): Promise<unknown>;
+}
+
+/** A simulation has its own randomness and signatures. */
+interface Cryptography {
+  readonly randomBytes: (length: number) => Uint8Array;
+  readonly verify?: Members["verify"];
+}
+
+/** Gets the verified answer; "unsuited" if no query can run outside the order; or null. */
+type OnAnswer = (answer: Vouched | "unsuited" | null) => void;
+
+/** Sends bundles of queries to the client's coordinator, verifies the answers, and keeps the account. */
+export class BundleSender {
+  readonly account: ReadAccount = new ReadAccount();
+  readonly client: ReadingClient;
+  readonly #openLinks: () => ReadLinks;
+  readonly #cryptography: Cryptography;
+  /** The functions that end the bundles under way. */
+  readonly #underWay = new Set<() => void>();
+  #epoch: (Members & { readonly links: ReadLinks }) | undefined;
+  #isOrderingBarrier = false;
+
+  constructor(client: ReadingClient, openLinks: () => ReadLinks, given: Cryptography = { randomBytes }) {
+    this.client = client;
+    this.#openLinks = openLinks;
+    this.#cryptography = given;
+  }
+
+  get canSend(): boolean {
+    return this.client.cluster.hostKeys !== undefined && this.client.isLinked;
+  }
+
+  /** Needs {@link canSend}. Calls `done` once and later, unless {@link reset} comes first. */
+  send(queries: readonly Uint8Array[], needsPosition: boolean, done: OnAnswer): void {
+    const { id, timing, coordinator } = this.client;
+    const members = this.#epoch ?? this.#enterEpoch();
+    const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
+    const request = encodeBundle({ epoch: members.cluster.epoch ?? 0, nonce, needsPosition, queries });
+    const began = timing.runningMillis();
+    const end = (outcome?: ReadReply["outcome"]): void => {
+      stop();
+      const bytes = typeof outcome === "object" ? outcome.answer : null;
+      const found = bytes && this.#verify(bytes, bundleSubject(id, request, digestOf), members);
+      const vouched = found !== "unsuited" && (found?.isConfirmed || !needsPosition) ? found : null;
+      this.#count(began, queries.length, vouched?.outcomes ?? []);
+      done(found === "unsuited" ? found : vouched);
+    };
+    const poll = { replica: coordinator ?? 0, topic: ReadTopic.Unanimous, request, done: end };
+    const cancel = members.links.start(poll);
+    const timer = timing.inBackground(BUNDLE_MILLIS_MAX, () => end());
+    const stop = (): void => {
+      this.#underWay.delete(stop);
+      timer.stop();
+      cancel();
+    };
+    this.#underWay.add(stop);
+  }
+
+  /** Forgets the bundles under way, the links and the members. */
+  reset(): void {
+    for (const stop of this.#underWay) stop();
+    this.#epoch?.links.close();
+    this.#epoch = undefined;
+  }
+
+  #enterEpoch(): Members & { readonly links: ReadLinks } {
+    const { cluster } = this.client;
+    const { verify = openEd25519().verify } = this.#cryptography;
+    const keys = (cluster.hostKeys ?? []).map((key) => fromHex(key));
+    this.#epoch = { cluster, keys, verify, links: this.#openLinks() };
+    return this.#epoch;
+  }
+
+  #verify(bytes: Uint8Array, subject: Digest, members: Members): Parameters<OnAnswer>[0] {
+    const answer = unlessMalformed(() => decodeBundleAnswer(bytes, digestOf));
+    if (answer === null) return null;
+    if (answer.newRuns.length > 0) this.#orderBarrier(answer.newRuns);
+    else if (answer.vouches.length === 0) return "unsuited";
+    return verifyVouches(answer, subject, members);
+  }
+
+  #count(began: number, queries: number, outcomes: Vouched["outcomes"]): void {
+    const now = this.client.timing.runningMillis();
+    let [count, bytes] = [0, 0];
+    for (const outcome of outcomes) {
+      if (outcome !== undefined) count += 1;
+      if (outcome?.ok === true) bytes += outcome.result.length;
+    }
+    this.account.onAnswered(Math.max(0, now - began - bytes / BYTES_PER_MILLI), count / queries, now);
+    if (this.account.takeMeasurement()) this.#orderBarrier([]);
+  }
+
+  #orderBarrier(runIds: readonly number[]): void {
+    if (this.#isOrderingBarrier) return;
+    this.#isOrderingBarrier = true;
+    const { timing } = this.client;
+    const began = timing.runningMillis();
+    void this.client
+      .submit(encodeRunBarrier(runIds))
+      .then(
+        () => this.account.onOrdered(timing.runningMillis() - began),
+        // The members name their runs again in their next answers.
+        () => undefined,
+      )
+      .finally(() => {
+        this.#isOrderingBarrier = false;
+      });
+  }
+}

@@ -1,0 +1,245 @@
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
+import { LIMITS } from "@destiny/core/wire/limits";
+import type { Outcome } from "@destiny/core/wire/reply";
+import type { Countdown, Timing } from "@destiny/system/time/running-time";
+import { BundlePacer, returningBytesOf } from "../../session/queue/bundle-pacer.ts";
+import type { LaneName, OperationCall } from "../../session/queue/call.ts";
+import type { CallQueue } from "../../session/queue/call-queue.ts";
+import { BUNDLE_MILLIS_MAX, type BundleSender } from "./bundle-sender.ts";
+import { fitsBundle, type Read, type ReadBundle, takeBundle } from "./read-bundle.ts";
+import { follows, type Vouched, type VouchedStates } from "./verify-vouches.ts";
+
+/** Further reads go to the client's queue, which limits them. */
+const READS_MAX = 8_192;
+/** The bundles under way, and the expected size of their results. */
+const UNDER_WAY_MAX = { bundles: 64, bytes: 12_582_912 };
+/** The expected size of a large read's result. */
+const PAGE_BYTES = 1_048_576;
+/** While a bundle is under way, reads wait this long for further ones. */
+const HOLD_MILLIS = 10;
+/** A query on which the members have not agreed is ordered for this time. */
+const CONTENDED = { millis: 2_000, queries: 256 };
+
+interface SentBundle extends ReadBundle {
+  readonly expectedBytes: number;
+  /** The value of `#accepted` when the bundle was sent. */
+  readonly after: VouchedStates | undefined;
+  answer?: Vouched | "unsuited" | null;
+}
+
+/**
+ * Answers queries without a slot where all members vouch for the result, and passes the others to the client's
+ * queue (docs/adr/ordered-reads.md). On an ordered connection, reads are sent only while that queue is empty,
+ * end in the order of their calls, and move to the queue together and before any later call.
+ */
+export class UnanimousReader {
+  readonly #queue: CallQueue;
+  readonly #sender: BundleSender;
+  readonly #timing: Timing;
+  readonly #pacer: BundlePacer;
+  /** The reads that are neither answered nor ordered, in the order of their calls. */
+  readonly #reads = new Set<Read>();
+  readonly #unsent = { small: new Set<Read>(), large: new Set<Read>() };
+  readonly #sent = new Set<SentBundle>();
+  readonly #contendedUntil = new BoundedMap<string, number>(CONTENDED.queries);
+  #accepted: VouchedStates | undefined;
+  /** The mean size of the results of the last bundle of small reads. */
+  #resultBytes = 0;
+  /** The newest call that needed a slot for a reason of its own. */
+  #lastOrdered: OperationCall | undefined;
+  /** The queue's failures that an answered call has followed. The others may still execute. */
+  #passedFailures = 0;
+  #timer: Pick<Countdown, "stop"> | undefined;
+  #timerAt = Number.POSITIVE_INFINITY;
+
+  constructor(queue: CallQueue, sender: BundleSender) {
+    this.#queue = queue;
+    this.#sender = sender;
+    this.#timing = sender.client.timing;
+    this.#pacer = new BundlePacer(
+      this.#timing,
+      () => this.#send(),
+      () => HOLD_MILLIS,
+    );
+  }
+
+  /** Called before a call that needs a slot is queued. */
+  beforeOrdered(call: OperationCall): void {
+    if (!this.#isOrdered) return;
+    this.#orderAll();
+    this.#lastOrdered = call;
+  }
+
+  /** Takes a query. */
+  add(call: OperationCall, lane: LaneName): void {
+    if (!this.#sender.canSend || !fitsBundle(call.operation) || this.#reads.size >= READS_MAX) {
+      this.beforeOrdered(call);
+      return this.#queue.addOperation(call, lane);
+    }
+    const { account } = this.#sender;
+    const now = call.queuedAt / 1000;
+    const name = Reflect.apply(String.fromCharCode, null, call.operation);
+    const read: Read = { call, lane, name, dueAt: 0, index: 0 };
+    this.#reads.add(read);
+    if ((this.#contendedUntil.get(name) ?? 0) > now) return this.#giveUp(read);
+    if (!account.isOpen && account.takeProbe(now))
+      this.#sender.send([call.operation], lane !== "commands", () => undefined);
+    if (!account.isOpen || this.#queue.failures > this.#passedFailures) return this.#giveUp(read);
+    if (this.#lastOrdered?.isSettled === false) return this.#orderAll();
+
+    (lane === "largeReads" ? this.#unsent.large : this.#unsent.small).add(read);
+    this.#setDue(read, now);
+    this.#pacer.onQueued(this.#sent.size > 0 && lane !== "largeReads", call.bytes);
+  }
+
+  /** Orders all reads, and closes the links. Called at the end of an epoch and of the client. */
+  reset(): void {
+    this.#orderAll();
+    this.#sender.reset();
+    this.#sent.clear();
+    this.#accepted = undefined;
+    this.#timer?.stop();
+    this.#timerAt = Number.POSITIVE_INFINITY;
+  }
+
+  get #isOrdered(): boolean {
+    return this.#queue.policy.isOrdered;
+  }
+
+  #send(): void {
+    const { small, large } = this.#unsent;
+    const isPossible = this.#sender.canSend && this.#queue.failures === this.#passedFailures;
+    for (const read of [...small, ...large]) if (!isPossible || needsSlot(read)) this.#giveUp(read);
+    // Reads that joined the earlier reads in the queue would keep it from ever becoming empty.
+    if (this.#isOrdered && small.size + large.size > 0 && !this.#queue.isEmpty)
+      return this.#queue.afterNextRequest(() => this.#pacer.onQueued(false));
+    while (small.size > 0 && this.#hasRoom(this.#resultBytes)) this.#sendBundle(small, this.#resultBytes);
+    while (large.size > 0 && this.#hasRoom(LIMITS.largeBytesMax)) this.#sendBundle(large, PAGE_BYTES);
+  }
+
+  #hasRoom(resultBytes: number): boolean {
+    let bytes = resultBytes;
+    for (const { expectedBytes } of this.#sent) bytes += expectedBytes;
+    return this.#sent.size < UNDER_WAY_MAX.bundles && bytes <= UNDER_WAY_MAX.bytes;
+  }
+
+  #sendBundle(unsent: Set<Read>, resultBytes: number): void {
+    const { reads, queries } = takeBundle(unsent, resultBytes);
+    const expectedBytes = queries.length * resultBytes;
+    const sent: SentBundle = { reads, queries, expectedBytes, after: this.#accepted };
+    const now = this.#timing.runningMillis();
+    for (const read of reads) this.#setDue(read, now);
+    this.#sent.add(sent);
+    const needsPosition = reads.some(({ lane }) => lane !== "commands");
+    this.#sender.send(queries, needsPosition, (answer) => {
+      sent.answer = answer;
+      this.#onAnswer(sent);
+    });
+  }
+
+  #onAnswer({ reads }: SentBundle): void {
+    for (const sent of this.#sent) {
+      if (sent.answer !== undefined) this.#settle(sent);
+      else if (this.#isOrdered && sent.reads.some((read) => this.#reads.has(read))) break;
+    }
+    if (reads.length === 1 && this.#unsent.small.size + this.#unsent.large.size === 0) return;
+    const bytes = reads.reduce((sum, { call }) => sum + call.bytes, 0);
+    this.#pacer.gather(this.#queue.policy.hasRemoteCallers ? returningBytesOf(reads.length, bytes) : 0);
+  }
+
+  #settle(sent: SentBundle): void {
+    const { reads, answer } = sent;
+    this.#sent.delete(sent);
+    const vouched = typeof answer === "object" ? answer : null;
+    if (answer !== null) this.#learnFrom(reads, vouched?.outcomes ?? []);
+    const accepted = vouched !== null && this.#keepsOrder(vouched, sent) ? vouched : null;
+    const states = accepted && { ...accepted, outcomes: [] };
+    for (const read of reads) {
+      const outcome = accepted?.outcomes[read.index];
+      if (states === null || outcome === undefined || needsSlot(read)) this.#giveUp(read);
+      else if (this.#reads.delete(read)) this.#resolve(read, outcome, states);
+    }
+  }
+
+  /** A collector can make the members run two bundles that are under way in either order. */
+  #keepsOrder(vouched: Vouched, { after }: SentBundle): boolean {
+    const last = this.#accepted;
+    return !this.#isOrdered || last === undefined || last === after || follows(vouched, last);
+  }
+
+  #learnFrom(reads: readonly Read[], outcomes: Vouched["outcomes"]): void {
+    const until = this.#timing.runningMillis() + CONTENDED.millis;
+    let [count, bytes] = [0, 0];
+    for (const { name, index, lane } of reads) {
+      const outcome = outcomes[index];
+      if (outcome === undefined) this.#contendedUntil.set(name, until);
+      if (outcome?.ok !== true || lane === "largeReads") continue;
+      count += 1;
+      bytes += outcome.result.length;
+    }
+    if (count > 0) this.#resultBytes = bytes / count;
+  }
+
+  #resolve({ call, lane }: Read, shared: Outcome, states: VouchedStates): void {
+    this.#accepted = states;
+    if (call.isSettled) return;
+    call.isSettled = true;
+    const { seq, entry } = states.isConfirmed ? states.latest : { seq: 0, entry: 0 };
+    // A program may change or keep its result.
+    const outcome = shared.ok && lane === "commands" ? { ...shared, result: shared.result.slice() } : shared;
+    const client = this.#sender.client.id;
+    const reply = { client, timestamp: 0, seq, entry, outcomes: [outcome], proof: null };
+    call.resolve({ reply, position: 0, isUnanimous: true });
+  }
+
+  /** Orders a read, on an ordered connection with all others. */
+  #giveUp(read: Read): void {
+    if (!this.#reads.has(read)) return;
+    if (this.#isOrdered) this.beforeOrdered(read.call);
+    else this.#order(read);
+  }
+
+  #orderAll(): void {
+    if (this.#reads.size > 0) for (const read of this.#reads) this.#order(read);
+  }
+
+  #order(read: Read): void {
+    const { call, lane } = read;
+    for (const reads of [this.#reads, this.#unsent.small, this.#unsent.large]) reads.delete(read);
+    if (call.isSettled) return;
+    const [{ resolve }, { failures }, began] = [call, this.#queue, this.#timing.runningMillis()];
+    call.resolve = (executed) => {
+      this.#passedFailures = Math.max(this.#passedFailures, failures);
+      if (lane !== "largeReads") this.#sender.account.onOrdered(this.#timing.runningMillis() - began);
+      resolve(executed);
+    };
+    this.#queue.addOperation(call, lane);
+  }
+
+  /** At least half of a read's remaining time is left for ordering it. */
+  #setDue(read: Read, now: number): void {
+    const patience = read.lane === "largeReads" ? BUNDLE_MILLIS_MAX : this.#sender.account.patience;
+    read.dueAt = now + Math.min(patience, (read.call.deadline / 1000 - now) / 2);
+    this.#wakeAt(read.dueAt, now);
+  }
+
+  #wakeAt(at: number, now: number): void {
+    if (this.#timerAt <= at) return;
+    this.#timer?.stop();
+    this.#timerAt = at;
+    this.#timer = new this.#timing.Countdown(Math.max(1, Math.ceil(at - now)), () => this.#orderLate());
+  }
+
+  #orderLate(): void {
+    const now = this.#timing.runningMillis();
+    this.#timerAt = Number.POSITIVE_INFINITY;
+    for (const read of this.#reads) {
+      if (read.dueAt > now) this.#wakeAt(read.dueAt, now);
+      else this.#giveUp(read);
+    }
+  }
+}
+
+function needsSlot({ call: { receipt } }: Read): boolean {
+  return receipt !== undefined && (receipt.isWanted || receipt.needsSlot === true);
+}

@@ -1,0 +1,80 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { isBefore } from "@destiny/core/replica/reads/order-position";
+import { latestState } from "@destiny/core/replica/reads/unanimous/latest-state";
+import { setRevision } from "@destiny/core/service/key-value/result-revisions";
+import { decodeOutcome, type Outcome } from "@destiny/core/wire/reply";
+import { vouchStatement } from "@destiny/core/wire/statement";
+import {
+  type BundleAnswer,
+  ResultForm,
+  resultsDigest,
+  type StateName,
+  type Vouch,
+  vouchDigest,
+} from "@destiny/core/wire/unanimous-reads";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Ed25519 } from "@destiny/crypto/signatures/ed25519";
+import type { ClusterDescription } from "../../cluster-description.ts";
+
+/** The members of an epoch, as a client verifies their vouches. */
+export interface Members {
+  readonly cluster: ClusterDescription;
+  readonly keys: readonly Uint8Array[];
+  readonly verify: Ed25519["verify"];
+}
+
+/** Where the members were when they vouched for a bundle. */
+export interface VouchedStates {
+  readonly states: readonly StateName[];
+  readonly latest: StateName;
+  /** Whether f + 1 members name `latest`. Otherwise a faulty member may have made it up. */
+  readonly isConfirmed: boolean;
+}
+
+/** A verified answer. A query has no outcome unless all members vouch for the same one. */
+export interface Vouched extends VouchedStates {
+  readonly outcomes: readonly (Outcome | undefined)[];
+}
+
+/** Returns null unless each member has signed for this subject. Fills in the revisions of the answer's results. */
+export function verifyVouches(answer: BundleAnswer, subject: Digest, members: Members): Vouched | null {
+  const { vouches, results } = answer;
+  const { cluster, keys, verify } = members;
+  if (vouches.length !== cluster.faults.n) return null;
+  const own = results.map((result) => digestOf(result));
+  const ownDigest = resultsDigest(own, digestOf);
+  const isSigned = ({ state, digests, signature }: Vouch, member: number): boolean => {
+    const all = digests.length === 0 ? ownDigest : resultsDigest(digests, digestOf);
+    const message = vouchStatement(cluster, vouchDigest(subject, state, all, digestOf));
+    return verify({ publicKey: keys[member] as Uint8Array, message, signature });
+  };
+  if (!vouches.every(isSigned)) return null;
+
+  const { state: latest, count } = latestState(vouches);
+  const isConfirmed = count >= cluster.faults.oneCorrect;
+  const differing = vouches.filter(({ digests }) => digests.length > 0);
+  const outcomes = results.map((result, index) =>
+    differing.every(({ digests }) => digests[index] === own[index])
+      ? outcomeOf(result, isConfirmed ? latest.revisions : [])
+      : undefined,
+  );
+  return { outcomes, latest, isConfirmed, states: vouches.map(({ state }) => state) };
+}
+
+/** Whether the latest state of a correct member in `later` is certain to be no older than that in `earlier`. */
+export function follows(later: VouchedStates, earlier: VouchedStates): boolean {
+  if (later.isConfirmed && !isBefore(later.latest, earlier.latest)) return true;
+  return later.states.every((state, member) => !isBefore(state, earlier.states[member] as StateName));
+}
+
+function outcomeOf(bytes: Uint8Array, revisions: readonly number[]): Outcome | undefined {
+  const form = bytes[0];
+  if (form === undefined) return undefined;
+  const result = bytes.subarray(1);
+  if (form === ResultForm.Failure) return decodeOutcome(result);
+  if (form === ResultForm.Whole) return { ok: true, result };
+  const revision = revisions[form];
+  if (revision === undefined) return undefined;
+  setRevision(result, form, revision);
+  return { ok: true, result };
+}

@@ -1,0 +1,181 @@
+import type { Outbox } from "../../../effects/port.ts";
+import { type Digest, peersOf, type ReplicaId } from "../../../kernel/ids.ts";
+import { ReadRefusal } from "../../../wire/client-reads.ts";
+import {
+  type BundleAnswer,
+  encodeBundleAnswer,
+  type Vouch,
+  VouchAgain,
+  type VouchAnswer,
+  VouchAsk,
+} from "../../../wire/unanimous-reads.ts";
+import { isBefore, type OrderPosition, START } from "../order-position.ts";
+import type { ClientRead } from "../waiting-reads.ts";
+import { latestState } from "./latest-state.ts";
+import { VOUCH_LIMITS } from "./limits.ts";
+import { type Asked, needsConfirmation, type Voucher, type VoucherOptions } from "./voucher.ts";
+
+const NO_BYTES = new Uint8Array(0);
+
+export interface VouchCollectorOptions extends VoucherOptions {
+  readonly outbox: Outbox;
+}
+
+interface Collection {
+  readonly asked: Asked;
+  /** Undefined if the collection only tests whether the late members answer again. */
+  readonly reply: ClientRead["reply"] | undefined;
+  readonly startTick: number;
+  readonly answers: Map<ReplicaId, VouchAnswer>;
+  results: readonly Uint8Array[];
+  bytes: number;
+  /** The digests of `results`. */
+  digests?: readonly Digest[] | undefined;
+  /** The latest position at which members were asked to vouch again. */
+  target: OrderPosition;
+}
+
+/** Collects the vouches of all members for its clients' bundles. The clients verify the signatures. */
+export class VouchCollector {
+  readonly #options: VouchCollectorOptions;
+  readonly #voucher: Voucher;
+  readonly #open = new Map<Digest, Collection>();
+  readonly #heldByClient = new Map<Digest, { bundles: number; bytes: number }>();
+  #heldBytes = 0;
+  /** The peers that have sent no status since the start, or since their links broke. */
+  readonly #unlinked: Set<ReplicaId>;
+  readonly #late = new Set<ReplicaId>();
+  #ticks = 0;
+  #testedAtTick = -1;
+
+  constructor(options: VouchCollectorOptions, voucher: Voucher) {
+    this.#options = options;
+    this.#voucher = voucher;
+    this.#unlinked = new Set(peersOf(options.self, options.faults.n));
+  }
+
+  get isIdle(): boolean {
+    return this.#open.size === 0;
+  }
+
+  /** While a member is away, a read is refused at once, so that its client loses no round trip. */
+  open(asked: Asked, read: Pick<ClientRead, "request" | "reply">): void {
+    if (this.#unlinked.size > 0) return read.reply(ReadRefusal.Unavailable);
+    if (!this.#hasRoom(asked)) return read.reply(ReadRefusal.Busy);
+    if (this.#late.size === 0) return this.#begin(asked, read.request, read.reply);
+
+    read.reply(ReadRefusal.Unavailable);
+    if (this.#testedAtTick === this.#ticks) return;
+    this.#testedAtTick = this.#ticks;
+    this.#begin(asked, read.request, undefined);
+  }
+
+  onAnswer(from: ReplicaId, answer: VouchAnswer): void {
+    const { self, faults } = this.#options;
+    const open = this.#open.get(answer.subject);
+    if (open === undefined) return;
+    this.#late.delete(from);
+    if (answer.vouch === null && answer.newRun === null) return this.#end(open, ReadRefusal.Unavailable);
+    const earlier = open.answers.get(from)?.vouch;
+    if (earlier && answer.vouch && !isBefore(earlier.state, answer.vouch.state)) return;
+
+    open.answers.set(from, answer);
+    if (from === self) open.digests ??= answer.vouch?.digests;
+    if (open.answers.size === faults.n) this.#conclude(open);
+  }
+
+  onStatus(peer: ReplicaId): void {
+    this.#unlinked.delete(peer);
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    if (peer >= this.#options.faults.n) return;
+    this.#unlinked.add(peer);
+    for (const open of this.#open.values()) this.#end(open, ReadRefusal.Unavailable);
+  }
+
+  tick(): void {
+    const { self, faults } = this.#options;
+    this.#ticks += 1;
+    for (const open of this.#open.values()) {
+      const age = this.#ticks - open.startTick;
+      if (age >= VOUCH_LIMITS.lifeTicks) this.#end(open, ReadRefusal.Unavailable);
+      if (age !== VOUCH_LIMITS.lateTicks) continue;
+      for (const peer of peersOf(self, faults.n)) if (!open.answers.has(peer)) this.#late.add(peer);
+    }
+  }
+
+  #begin(asked: Asked, bundle: Uint8Array, reply: Collection["reply"]): void {
+    const { runner, port } = this.#options;
+    const { subject, caller } = asked;
+    const [startTick, answers] = [this.#ticks, new Map()];
+    const open: Collection = { asked, reply, startTick, answers, results: [], bytes: 0, target: START };
+    this.#open.set(subject, open);
+    this.#hold(caller, 1, 0);
+    const results = this.#voucher.ask(asked, runner.position);
+    if (!this.#open.has(subject)) return;
+    if (results !== undefined) {
+      open.results = results;
+      open.bytes = results.reduce((sum, { length }) => sum + length, 0);
+      this.#hold(caller, 0, open.bytes);
+      if (open.bytes === 0) return this.#end(open, { newRuns: [], vouches: [], results });
+    }
+    port.broadcast(new VouchAsk({ caller, bundle, ...runner.position }));
+  }
+
+  /** Called whenever all members have answered. */
+  #conclude(open: Collection): void {
+    const { faults } = this.#options;
+    const answers = [...open.answers].sort(([a], [b]) => a - b).map(([, answer]) => answer);
+    const newRuns = answers.flatMap(({ newRun }) => newRun ?? []);
+    if (newRuns.length > 0) return this.#end(open, { newRuns, vouches: [], results: [] });
+    const vouches = answers.flatMap(({ vouch }) => vouch ?? []);
+    const { state, count } = latestState(vouches);
+    if (count < faults.oneCorrect && needsConfirmation(open.asked.bundle, state.revisions))
+      return this.#askAgain(open, state, count);
+    const short = vouches.map((vouch) => withoutKnown(vouch, open.digests ?? []));
+    this.#end(open, { newRuns, vouches: short, results: open.results });
+  }
+
+  #askAgain(open: Collection, target: OrderPosition, count: number): void {
+    const { port, faults } = this.#options;
+    if (!isBefore(open.target, target)) return;
+    // The first answers name the latest position, so only a faulty member can raise it.
+    if (open.target !== START) return this.#end(open, ReadRefusal.Unavailable);
+
+    open.target = target;
+    const again = new VouchAgain({ ...open.asked, ...target });
+    if (count + 1 < faults.oneCorrect) port.broadcast(again);
+    this.#voucher.again(again);
+  }
+
+  #end({ asked, reply, bytes }: Collection, outcome: BundleAnswer | ReadRefusal): void {
+    this.#open.delete(asked.subject);
+    this.#hold(asked.caller, -1, -bytes);
+    if (reply === undefined) return;
+    if (typeof outcome === "number") return reply(outcome);
+    const answer = { question: NO_BYTES, answer: encodeBundleAnswer(outcome), certificate: NO_BYTES };
+    // The state may rest on an own vote that is not durable yet, so the answer waits like a reply.
+    this.#options.outbox.push({ type: "answer", deliver: () => reply(answer) });
+  }
+
+  #hasRoom({ caller, subject }: Asked): boolean {
+    const { bundles = 0, bytes = 0 } = this.#heldByClient.get(caller) ?? {};
+    if (bundles >= VOUCH_LIMITS.clientBundles || bytes >= VOUCH_LIMITS.clientHeldBytes) return false;
+    if (this.#open.size >= VOUCH_LIMITS.bundles || this.#heldBytes >= VOUCH_LIMITS.heldBytes) return false;
+    return !this.#open.has(subject);
+  }
+
+  #hold(caller: Digest, bundles: number, bytes: number): void {
+    const held = this.#heldByClient.get(caller) ?? { bundles: 0, bytes: 0 };
+    held.bundles += bundles;
+    held.bytes += bytes;
+    this.#heldBytes += bytes;
+    if (held.bundles === 0) this.#heldByClient.delete(caller);
+    else this.#heldByClient.set(caller, held);
+  }
+}
+
+function withoutKnown(vouch: Vouch, known: readonly Digest[]): Vouch {
+  return vouch.digests.every((digest, index) => digest === known[index]) ? { ...vouch, digests: [] } : vouch;
+}

@@ -1,0 +1,199 @@
+import type { Jobs } from "../../../effects/jobs.ts";
+import type { Port } from "../../../effects/port.ts";
+import type { FaultModel } from "../../../kernel/fault-model.ts";
+import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
+import type { Delivery } from "../../../ordering/orderer.ts";
+import { requestsOf } from "../../../wire/batch.ts";
+import {
+  type QueryBundle,
+  resultsDigest,
+  VouchAgain,
+  VouchAnswer,
+  vouchDigest,
+} from "../../../wire/unanimous-reads.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { isBefore, type OrderPosition } from "../order-position.ts";
+import { ReadBudget } from "../read-budget.ts";
+import type { BundleRunner, Findings } from "./bundle-runner.ts";
+import { VOUCH_LIMITS } from "./limits.ts";
+import { namesRun } from "./run-barrier.ts";
+
+export interface VoucherOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  readonly hash: Hash;
+  readonly port: Port;
+  readonly jobs: Jobs;
+  readonly runId: number;
+  readonly runner: BundleRunner;
+  /** Whether this caller's queries may run on the present state as queries of this epoch. */
+  readonly serves: (caller: Digest, epoch: number) => boolean;
+}
+
+/** A bundle, as a member is asked about it. */
+export interface Asked {
+  readonly collector: ReplicaId;
+  readonly subject: Digest;
+  readonly caller: Digest;
+  readonly bundle: QueryBundle;
+}
+
+interface OpenBundle extends Asked {
+  readonly endTick: number;
+  /** The first vouch waits for this position, and a further one is for exactly this position. */
+  target: OrderPosition;
+  /** Null before the first vouch. */
+  findings: Findings | null;
+  vouches: number;
+}
+
+/** Whether f + 1 members must name the same state. */
+export function needsConfirmation(bundle: QueryBundle, revisions: readonly number[]): boolean {
+  return bundle.needsPosition || revisions.length > 0;
+}
+
+/** A member's part in reads without a slot: it runs bundles, and signs what it has found. */
+export class Voucher {
+  readonly #options: VoucherOptions;
+  readonly #send: (collector: ReplicaId, answer: VouchAnswer) => void;
+  /** By collector and subject, oldest first. */
+  readonly #open: readonly Map<Digest, OpenBundle>[];
+  /** The open bundles whose targets have not executed. */
+  readonly #waiting = new Set<OpenBundle>();
+  readonly #clients = new ReadBudget<string>(VOUCH_LIMITS.clientUnits);
+  readonly #collectors = new ReadBudget<ReplicaId>(VOUCH_LIMITS.collectorUnits);
+  readonly #total = new ReadBudget<null>(VOUCH_LIMITS.totalUnits);
+  /** Whether a barrier that names this run has executed since the start and the last state transfer. */
+  #isPastBarrier = false;
+  #hasExecuted = false;
+  #ticks = 0;
+
+  constructor(options: VoucherOptions, send: (collector: ReplicaId, answer: VouchAnswer) => void) {
+    this.#options = options;
+    this.#send = send;
+    this.#open = Array.from({ length: options.faults.n }, () => new Map());
+  }
+
+  get isIdle(): boolean {
+    return !this.#hasOpen && this.#clients.isIdle && this.#collectors.isIdle && this.#total.isIdle;
+  }
+
+  /** Answers once `after` has executed. Returns the results if the bundle has run at once. */
+  ask(asked: Asked, after: OrderPosition): readonly Uint8Array[] | undefined {
+    const all = this.#open[asked.collector];
+    if (all === undefined) return undefined;
+    const displaced = all.size < VOUCH_LIMITS.bundles ? undefined : all.values().next().value;
+    for (const each of [all.get(asked.subject), displaced]) if (each !== undefined) this.#close(each);
+    const { collector, subject, caller, bundle } = asked;
+    const endTick = this.#ticks + VOUCH_LIMITS.lifeTicks;
+    const open = { collector, subject, caller, bundle, endTick, target: after, findings: null, vouches: 0 };
+    all.set(subject, open);
+    return this.#continue(open);
+  }
+
+  /** Vouches again at a later position. Each member can have named one. */
+  again({ collector, subject, seq, entry }: VouchAgain): void {
+    const open = this.#open[collector]?.get(subject);
+    if (open === undefined || open.vouches > this.#options.faults.n) return;
+    if (!isBefore(open.target, { seq, entry })) return;
+
+    open.target = { seq, entry };
+    this.#continue(open);
+  }
+
+  onExecuted(delivery: Delivery): void {
+    const { runner, runId, hash } = this.#options;
+    runner.onExecuted(delivery, this.#hasOpen);
+    this.#hasExecuted = true;
+    this.#isPastBarrier ||= requestsOf(delivery.value, hash).some((request) => namesRun(request, runId));
+  }
+
+  /** A fetched state does not say which entry was its last, so the member waits for another barrier. */
+  onInstalled(): void {
+    this.#isPastBarrier = false;
+    for (const all of this.#open) for (const open of all.values()) this.#refuse(open);
+  }
+
+  /** Must be called between entries. */
+  proceed(): void {
+    if (!this.#hasExecuted || this.#waiting.size === 0) return;
+    this.#hasExecuted = false;
+    const { position } = this.#options.runner;
+    for (const open of this.#waiting) if (!isBefore(position, open.target)) this.#continue(open);
+  }
+
+  tick(): void {
+    this.#ticks += 1;
+    for (const budget of [this.#clients, this.#collectors, this.#total]) budget.tick();
+    for (const all of this.#open)
+      for (const open of all.values()) if (open.endTick <= this.#ticks) this.#close(open);
+  }
+
+  get #hasOpen(): boolean {
+    return this.#open.some(({ size }) => size > 0);
+  }
+
+  #continue(open: OpenBundle): readonly Uint8Array[] | undefined {
+    const { runner, serves, runId } = this.#options;
+    if (!serves(open.caller, open.bundle.epoch) || !this.#hasBudget(open)) return this.#refuse(open);
+    if (!this.#isPastBarrier) return this.#refuse(open, runId);
+    if (isBefore(runner.position, open.target)) return void this.#waiting.add(open);
+
+    this.#waiting.delete(open);
+    if (open.findings === null) return this.#runFirst(open);
+    const findings = runner.advance(open.findings, open.target);
+    return findings === null ? this.#refuse(open) : this.#sign(open, findings);
+  }
+
+  #runFirst(open: OpenBundle): readonly Uint8Array[] {
+    const { runner, port, faults } = this.#options;
+    const { findings, results } = runner.run(open.caller, open.bundle.queries);
+    const { state } = findings;
+    if (!needsConfirmation(open.bundle, state.revisions)) this.#close(open);
+    // With f = 1, the collector's second vouch confirms this state. More members must hear of it directly.
+    else if (faults.f > 1 && isBefore(open.target, state))
+      port.broadcast(new VouchAgain({ ...open, ...state }));
+    this.#sign(open, findings);
+    return results;
+  }
+
+  #sign(open: OpenBundle, findings: Findings): undefined {
+    const { jobs, hash, runner } = this.#options;
+    const { collector, subject } = open;
+    const { digests } = findings;
+    const { seq, entry, revisions } = findings.state;
+    const state = { seq, entry, revisions };
+    open.findings = findings;
+    open.target = state;
+    open.vouches += 1;
+    const units = runner.units + VOUCH_LIMITS.signatureUnits;
+    this.#clients.spend(clientOf(open), units);
+    this.#collectors.spend(collector, units);
+    this.#total.spend(null, units);
+    const digest = vouchDigest(subject, state, resultsDigest(digests, hash), hash);
+    jobs.certify({ type: "vouch", digest }, (result) => {
+      const vouch = result.type === "certified" ? { state, digests, signature: result.certificate } : null;
+      this.#send(collector, new VouchAnswer({ subject, vouch, newRun: null }));
+    });
+  }
+
+  #hasBudget(open: OpenBundle): boolean {
+    const isAllowed = this.#clients.allows(clientOf(open)) && this.#collectors.allows(open.collector);
+    return isAllowed && this.#total.allows(null);
+  }
+
+  #refuse(open: OpenBundle, newRun: number | null = null): undefined {
+    this.#close(open);
+    this.#send(open.collector, new VouchAnswer({ subject: open.subject, vouch: null, newRun }));
+  }
+
+  #close(open: OpenBundle): void {
+    this.#open[open.collector]?.delete(open.subject);
+    this.#waiting.delete(open);
+  }
+}
+
+/** A collector may name any caller, and must not use up that caller's budget at other collectors. */
+function clientOf({ caller, collector }: Asked): string {
+  return `${caller}${collector}`;
+}
