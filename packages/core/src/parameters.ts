@@ -27,8 +27,8 @@ export interface Parameters {
   readonly checkpointPeriod: number;
   /**
    * A checkpoint comes before the end of the period once batches of this total size have executed since the
-   * last checkpoint. A command counts as at least 512 bytes, and a background step as 4 MiB. If absent, only
-   * slots count.
+   * last checkpoint. A command counts as at least 512 bytes, and a background step as 4 MiB. From level 6, a
+   * checkpoint also comes after an eighth as many [units of work](limits.md#work). If absent, only slots count.
    */
   readonly checkpointBytes?: number | undefined;
   /** The maximum number of entries in one value of the O-instance (`B_O` of dqbft.md). */
