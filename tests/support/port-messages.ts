@@ -66,7 +66,7 @@ export const HTTP_PATHS: Table = {
   pattern: PATH,
   rows: [
     [
-      "/kv /kv/ /txn /watch /leases /leases/ /locks/ /call/ /events /receipts /proof/ /epochs",
+      "/kv /kv/ /txn /watch /leases /leases/ /locks/ /call/ /subscribe/ /events /receipts /proof/ /epochs",
       TOKEN_HOLDER,
       SAME,
     ],

@@ -121,6 +121,11 @@ export class CursorTooOldError extends Error {
   }
 }
 
+/** A live query is too long, or its connection has too many. */
+export class SubscriptionLimitError extends Error {
+  override readonly name = "SubscriptionLimitError";
+}
+
 /** A value is not a cursor, or is the cursor of another cluster. */
 export class BadCursorError extends Error {
   override readonly name = "BadCursorError";

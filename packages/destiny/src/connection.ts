@@ -2,6 +2,7 @@
 
 import { bytesOf } from "@destiny/client/store/parse-transaction";
 import { checkOptionNames } from "@destiny/core/kernel/options";
+import type { DefinedService } from "@destiny/core/service/define-service";
 import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/service/key-value";
 import { encodePutCommand } from "@destiny/core/service/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -11,6 +12,9 @@ import type { Call } from "./call.ts";
 import type { EmittedEvent } from "./emitted-event.ts";
 import { DestinyError } from "./errors.ts";
 import { type EventOptions, eventStream, serviceEvents } from "./events.ts";
+import { cursorHandle } from "./live/cursor-handle.ts";
+import { liveHandles } from "./live/live-handles.ts";
+import type { CursorQueries, LiveQueries } from "./live/types.ts";
 import { CALL_NAMES } from "./store/option-names.ts";
 import { Store } from "./store/store.ts";
 import type { PutOptions } from "./store/types.ts";
@@ -32,6 +36,7 @@ const text: Reading<string | undefined> = { encoding: "text", decode: decodeText
  */
 export class Connection extends Store {
   readonly #transport: Transport;
+  #liveHandleOf: ((service: unknown) => unknown) | undefined;
   protected readonly openEvents: OpenEvents = (options) => eventStream(this.#transport, options);
 
   /** For `connect`. */
@@ -80,6 +85,29 @@ export class Connection extends Store {
     options?: EventOptions,
   ): AsyncIterableIterator<EmittedEvent<Events>> {
     return serviceEvents(this.#transport, service, options) as AsyncIterableIterator<EmittedEvent<Events>>;
+  }
+
+  /**
+   * The service's queries as live queries: `db.live(ledger).balance()` gives the verified result, and a new one
+   * whenever it changes. Equal calls give the same object.
+   */
+  live<Commands, Queries, Events, State>(
+    service: DefinedService<Commands, Queries, Events, State>,
+  ): LiveQueries<Queries> {
+    this.#liveHandleOf ??= liveHandles(this.#transport);
+    return this.#liveHandleOf(service) as LiveQueries<Queries>;
+  }
+
+  /**
+   * The service's queries, each giving `{ value, cursor }`. The events after the cursor are exactly those of the
+   * commands that the query has not seen. Needs feature level 6.
+   */
+  withCursor<Commands, Queries, Events, State>(
+    service: DefinedService<Commands, Queries, Events, State>,
+    options?: CallOptions,
+  ): CursorQueries<Queries> {
+    const handle = cursorHandle(this.#transport, service, (...call) => this.execute(...call, options));
+    return handle as CursorQueries<Queries>;
   }
 
   /** Has an operation executed that is neither of the store nor of a defined service. */

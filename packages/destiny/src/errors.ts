@@ -10,6 +10,7 @@ import {
   ReadRefusedError,
   RefusedError,
   RemovedError,
+  SubscriptionLimitError,
   SupersededError,
   UnlistedError,
 } from "@destiny/client/client-errors";
@@ -80,8 +81,8 @@ export type ErrorCode =
   /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
   | "LEASE_NOT_FOUND"
   /**
-   * A range, a transaction or a lease would exceed a limit, which the message names, or an import is
-   * unfinished. Nothing has changed.
+   * A range, a transaction, a lease or a live query would exceed a limit, which the message names, or an
+   * import is unfinished. Nothing has changed.
    */
   | "LIMIT_EXCEEDED"
   /**
@@ -244,6 +245,7 @@ const OTHERS: readonly (readonly [new (...args: never) => Error, Described])[] =
     CursorTooOldError,
     ["CURSOR_TOO_OLD", ". Read the present state, and continue from there or from the oldest event"],
   ],
+  [SubscriptionLimitError, ["LIMIT_EXCEEDED", ""]],
   [BadCursorError, ["BAD_CURSOR", ""]],
   [OtherServiceError, ["UNKNOWN_OPERATION", ""]],
   [ConfigurationError, ["BAD_CONFIGURATION", ""]],

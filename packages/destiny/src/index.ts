@@ -35,6 +35,7 @@ export { type Calls, defineService, revertTo, type Service } from "./define-serv
 export type { EmittedEvent } from "./emitted-event.ts";
 export { DestinyError, type ErrorCode } from "./errors.ts";
 export type { EventOptions } from "./events.ts";
+export type { CursorQueries, LiveQueries, LiveQuery, LiveSnapshot } from "./live/types.ts";
 export type { AnyProof, Proof } from "./proof.ts";
 export { type Servable, serve } from "./serve.ts";
 export type * from "./store/index.ts";

@@ -6,7 +6,9 @@ import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { HeldCalls } from "@destiny/client/events/held-calls";
 import { readNewestEvent } from "@destiny/client/events/read-log";
+import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
 import { Connection } from "./connection.ts";
@@ -55,9 +57,11 @@ export async function openConnection(
       id: toHex(client.id),
       events: {
         cluster: surroundings.cluster.cluster,
+        hasQueryCursors: () => rulesOf(client.cluster).queryCursors,
         stream: (asked) => new EventStream(client.reader, asked),
         newest: (signal) => held.behind(readNewestEvent(client.reader, { signal })),
       },
+      subscriptions: subscriptionsOf(client),
       issuer: {
         id: toHex(surroundings.cluster.cluster),
         withLineage: (reply) => client.withLineage(reply),

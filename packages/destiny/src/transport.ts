@@ -1,5 +1,6 @@
 import { resultOf } from "@destiny/client/calls/operation-result";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import type { Subscriptions } from "@destiny/client/live/subscriptions";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { ReceiptOption } from "@destiny/client/session/queue/receipt-option";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
@@ -36,6 +37,8 @@ export interface EventAccess {
   readonly cluster: string;
   /** Finds the number of the newest event, before any later call of the connection executes. */
   readonly newest?: (signal: AbortSignal) => Promise<number>;
+  /** Whether the feature level lets a query give a cursor. */
+  hasQueryCursors?(): boolean;
   /** Opens an `EventStream`. */
   stream<T>(options: EventStreamOptions<T>): AsyncIterableIterator<T> & { readonly position?: number };
 }
@@ -45,6 +48,7 @@ export interface Transport {
   /** The client's public key in hexadecimal. */
   readonly id: string;
   readonly events?: EventAccess;
+  readonly subscriptions?: Pick<Subscriptions, "subscribe">;
   readonly issuer?: ReceiptIssuer;
   execute(operation: Operation, options: CallOptions, receipt?: ReceiptOption): Promise<Executed>;
   close(): Promise<void>;
@@ -121,7 +125,7 @@ function withoutSignal({ signal: _signal, ...rest }: CallOptions): CallOptions {
 }
 
 /** What a caller passed may be no key, no value or no plain data. */
-function checked(prepare: () => Operation): Operation {
+export function checked(prepare: () => Operation): Operation {
   try {
     return prepare();
   } catch (error) {

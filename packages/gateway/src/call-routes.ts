@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { cursorOf } from "@destiny/client/events/cursor";
 import { PlainDataError } from "@destiny/core/service/canonical-json";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import { withReadersAdvice } from "@destiny/core/service/event-readers";
@@ -6,7 +7,8 @@ import { readFailure } from "@destiny/core/service/failure-details";
 import { OperationKind } from "@destiny/core/service/operation";
 import { encodeWrapped } from "@destiny/core/service/plain-data";
 import { UNSTATED, versionOf, withoutVersion, withVersion } from "@destiny/core/service/versions/version-tag";
-import { OutcomeCode } from "@destiny/core/wire/reply";
+import { decodeCursorResult } from "@destiny/core/wire/cursor-result";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { RouteContext } from "./backend/backend.ts";
 import { READ_PARAMETERS, refuseConsistency, withConsistency } from "./backend/consistency.ts";
 import { executeOutcome } from "./backend/execute.ts";
@@ -14,7 +16,7 @@ import type { ServiceFacts } from "./backend/service-facts.ts";
 import { type Answer, JSON_TYPE, methodNotAllowedError } from "./http/answer.ts";
 import { HttpError, httpErrorOfOutcome } from "./http/http-error.ts";
 import { readJsonBody } from "./http/read-json.ts";
-import { queryOf } from "./http/target.ts";
+import { badQuery, flagOf, queryOf } from "./http/target.ts";
 import { statedVersionOf, VERSION_HEADER } from "./http/version-header.ts";
 
 const NEWLINE = Uint8Array.of(0x0a);
@@ -29,16 +31,18 @@ export async function callRoute(
   const service = await factsFor(name, context);
   const stated = statedVersionOf(request);
   const called = functionOf(service, name, stated);
-  const query = queryOf(request, READ_PARAMETERS);
+  const query = queryOf(request, [...READ_PARAMETERS, "cursor"]);
+  const wantsCursor = flagOf("cursor", query.cursor);
+  if (called.kind === "command" && wantsCursor)
+    throw badQuery(`${name} is a command, and only a query gives a cursor.`);
   if (called.kind === "command") refuseConsistency(query, `The command ${name}`);
   const call = withVersion(encodeCall(name, await readJsonBody(request)), stated ?? UNSTATED);
 
   const kind = called.kind === "command" ? OperationKind.Command : OperationKind.Query;
-  const { outcome, headers: place } = await executeOutcome(
-    kind,
-    call,
-    withConsistency(request, context, query),
-  );
+  const chosen = withConsistency(request, context, query);
+  const { outcome, headers: place } = await (wantsCursor
+    ? queryWithCursor(call, chosen)
+    : executeOutcome(kind, call, chosen));
   const version = (outcome.ok ? versionOf(outcome.result) : undefined) ?? service.version;
   const headers = {
     ...place,
@@ -54,27 +58,48 @@ export async function callRoute(
   }
   // An edit may have removed the function, or changed its kind.
   if (outcome.code === OutcomeCode.Malformed) await context.backend.refreshService?.();
+  throw callError(outcome, headers);
+}
+
+/** Orders a query, and adds the header with the cursor after which the events continue. */
+async function queryWithCursor(call: Uint8Array, context: RouteContext): ReturnType<typeof executeOutcome> {
+  if (context.onReceipt !== undefined) throw badQuery("A receipt has no cursor.");
+  const { outcome, headers } = await executeOutcome(OperationKind.Cursor, call, context);
+  if (!outcome.ok && outcome.code === OutcomeCode.Malformed)
+    throw new HttpError(
+      501,
+      "unsupported",
+      "A cursor needs a cluster of feature level 6 that has this query.",
+    );
+  if (!outcome.ok) return { outcome, headers };
+  const { newestEvent, result } = decodeCursorResult(outcome.result);
+  const cursor = cursorOf(context.backend.events, newestEvent);
+  return { outcome: { ok: true, result }, headers: { ...headers, "Destiny-Cursor": cursor } };
+}
+
+/** The error for a call of a service that has failed. */
+export function callError(outcome: Outcome & { readonly ok: false }, headers: Answer["headers"]): HttpError {
   switch (outcome.code) {
     case OutcomeCode.ServiceFailed:
-      throw failureError(
+      return failureError(
         withReadersAdvice(outcome.text ?? ""),
         withRetryAfter(headers, retryMillisOf(outcome)),
       );
     case OutcomeCode.InvalidArguments:
     case OutcomeCode.Malformed:
-      throw new HttpError(
+      return new HttpError(
         400,
         "bad-argument",
         outcome.text || "The service does not take this argument.",
         headers,
       );
     default:
-      throw httpErrorOfOutcome(outcome);
+      return httpErrorOfOutcome(outcome);
   }
 }
 
 /** An edit may have added a function that the known facts lack. */
-async function factsFor(name: string, { backend }: RouteContext): Promise<ServiceFacts> {
+export async function factsFor(name: string, { backend }: RouteContext): Promise<ServiceFacts> {
   if (!backend.service().functions.some((each) => each.name === name)) await backend.refreshService?.();
   return backend.service();
 }
@@ -83,7 +108,7 @@ async function factsFor(name: string, { backend }: RouteContext): Promise<Servic
  * The function that a call names. A call of another version goes to the service in any case, which takes it
  * or names both versions.
  */
-function functionOf(
+export function functionOf(
   service: ServiceFacts,
   name: string,
   stated: string | undefined,
@@ -118,7 +143,8 @@ function failureError(text: string, headers: Answer["headers"]): HttpError {
   return new HttpError(409, "other-version", `${message}${advice}`, headers).withDetails(details);
 }
 
-function encodeCall(name: string, argument: unknown): Uint8Array {
+/** Encodes a call without its version. Throws an {@link HttpError}. */
+export function encodeCall(name: string, argument: unknown): Uint8Array {
   try {
     return encodeWrapped(argument === undefined ? [name] : [name, argument], ["argument"]);
   } catch (error) {

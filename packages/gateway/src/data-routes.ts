@@ -13,14 +13,21 @@ import { toOlderDocument } from "./openapi/older-document.ts";
 import { hasReceipts, RECEIPTS_PATH } from "./openapi/receipt-paths.ts";
 import { STATUS_HANDLERS } from "./status-routes.ts";
 import { isStorePath, storeRoute } from "./store/store-routes.ts";
+import { subscribeRoute } from "./subscribe-route.ts";
 
 export const CALL_PREFIX = "/call/";
 export const OPENAPI_PATH = "/openapi.json";
+const SUBSCRIBE_PREFIX = "/subscribe/";
 const EVENTS_PATH = "/events";
 
 /** Whether the path is one at which every gateway reads or writes the service's data. */
 export function isDataPath(path: string): boolean {
-  return isStorePath(path) || path === EVENTS_PATH || path.startsWith(`${RECEIPTS_PATH}/`);
+  return (
+    isStorePath(path) ||
+    path === EVENTS_PATH ||
+    path.startsWith(SUBSCRIBE_PREFIX) ||
+    path.startsWith(`${RECEIPTS_PATH}/`)
+  );
 }
 
 /**
@@ -48,6 +55,8 @@ function routePath(request: IncomingMessage, path: string, context: RouteContext
 async function otherRoute(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
   const { backend } = context;
   if (path === EVENTS_PATH && backend.service().kind !== "store") return eventsRoute(request, context);
+  if (path.startsWith(SUBSCRIBE_PREFIX))
+    return subscribeRoute(request, keyOf(path, SUBSCRIBE_PREFIX), context);
   if (path.startsWith(CALL_PREFIX)) return callRoute(request, keyOf(path, CALL_PREFIX), context);
   if (path.startsWith(`${RECEIPTS_PATH}/`))
     return receiptRoute(request, path.slice(RECEIPTS_PATH.length), context);
@@ -98,7 +107,9 @@ function descriptionRoute(path: string, backend: GatewayBackend): Answer {
     return { status: 200, headers: { ...TEXT_TYPE, Vary: "Accept" }, body: helpText(service, backend) };
   if (path === "/call") return json(service);
   const own =
-    service.kind === "store" ? "/kv/KEY, /kv, /txn, /watch, /leases, /locks/NAME" : "/call/NAME, /events";
+    service.kind === "store"
+      ? "/kv/KEY, /kv, /txn, /watch, /leases, /locks/NAME"
+      : "/call/NAME, /subscribe/NAME, /events";
   throw new HttpError(
     404,
     "no-such-path",

@@ -84,6 +84,7 @@ function serviceRoutesHelp({ functions, hasApplications }: ServiceFacts, otherRo
 service's own error. State the version of the service that you expect in the header Destiny-Version.
 ${hasApplications ? receiptsHelp("/call/NAME") : ""}`;
   return `${calls.join("")}  GET    /call      the name, the version and the calls, with their schemas
+  GET    /subscribe/NAME?argument=JSON  a query's result and each new one, as server-sent events
 ${hasApplications ? events : ""}${otherRoutes}
 ${calls.length > 0 ? usage : ""}${ERRORS_HELP}${calls.length > 0 ? `\n  curl -d 'JSON' http://ADDRESS${paths[0]}\n` : ""}`;
 }

@@ -148,7 +148,12 @@ test("the OpenAPI document has the schemas of the calls, and its references lead
   const { info, paths, components } = Object((await bed.ask("GET /openapi.json")).body);
   expect(info).toMatchObject({ title: "counter", version: "7" });
   const calls = ["/call/add", "/call/plant%2Ftree", "/call/sum"];
-  expect(Object.keys(paths)).toEqual([...calls, "/events", ...calls.map((path) => `/receipts${path}`)]);
+  expect(Object.keys(paths)).toEqual([
+    ...calls,
+    "/subscribe/sum",
+    "/events",
+    ...calls.map((path) => `/receipts${path}`),
+  ]);
   expect(components.schemas["add.argument"]).toMatchObject({ properties: { amount: { type: "integer" } } });
   const tree = paths["/call/plant%2Ftree"].post.requestBody.content["application/json"].schema;
   expect(components.schemas[tree.$ref.split("/").at(-1)].properties.children.items).toEqual(tree);

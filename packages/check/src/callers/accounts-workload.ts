@@ -5,6 +5,7 @@ import { OperationKind } from "@destiny/core/service/operation";
 import { demand } from "../oracles/violation.ts";
 import { oneOf } from "../plan/plan.ts";
 import { Connection } from "./connection.ts";
+import { connectSubscriber, type ModelledQuery } from "./live/subscriber.ts";
 import type { Stage } from "./stage.ts";
 import type { Workload } from "./workload.ts";
 
@@ -15,18 +16,23 @@ type Deposit = { readonly account: string; readonly amount: number };
 
 const SERVICE = defineService({
   name: "accounts",
-  collections: { balances: collection<number>() },
+  collections: { balances: collection<number>(), deposits: collection<number>() },
   commands: {
-    deposit({ balances }, { account, amount }: Deposit) {
+    deposit({ balances, deposits }, { account, amount }: Deposit) {
       const balance = (balances.get(account) ?? 0) + amount;
       balances.set(account, balance);
+      deposits.set(`${account}/${amount}`, amount);
       return balance;
     },
   },
-  queries: { balance: ({ balances }, account: string) => balances.get(account) ?? 0 },
+  queries: {
+    balance: ({ balances }, account: string) => balances.get(account) ?? 0,
+    count: ({ deposits }, prefix: string) => [...deposits.keys({ prefix })].length,
+    isOdd: ({ balances }, account: string) => (balances.get(account) ?? 0) % 2,
+  },
 });
 
-/** A service with a collection, and programs that deposit amounts and read balances. All amounts differ. */
+/** A service with a collection, and programs that deposit, read and subscribe. All amounts differ. */
 export class AccountsWorkload implements Workload {
   /** The model. Version v is the state after the first v deposits. */
   readonly #deposits: Deposit[] = [];
@@ -56,7 +62,28 @@ export class AccountsWorkload implements Workload {
         connection.burst(() => oneOf([read, write], random)(oneOf(ACCOUNTS, random))),
       );
     });
+    for (const account of ACCOUNTS) connectSubscriber(stage, this.#liveQueriesOf(account));
     await Promise.all(runs);
+  }
+
+  /** The queries read an entry and a range, and the third often changes back. */
+  #liveQueriesOf(account: string): ModelledQuery[] {
+    const model = (name: string, next: (result: number, amount: number) => number): ModelledQuery => ({
+      call: [name, account],
+      results: () => {
+        let result = 0;
+        const later = this.#deposits.map((each) => {
+          if (each.account === account) result = next(result, each.amount);
+          return `${result}`;
+        });
+        return ["0", ...later];
+      },
+    });
+    return [
+      model("balance", (sum, amount) => sum + amount),
+      model("count", (count) => count + 1),
+      model("isOdd", (odd, amount) => (odd + amount) % 2),
+    ];
   }
 
   async #deposit({ told }: Stage, connection: Connection, account: string): Promise<void> {

@@ -14,6 +14,7 @@ import { lieInReads } from "../applications/lying-read-signer.ts";
 import type { Harness } from "../harness/harness.ts";
 import { oneOf } from "../plan/plan.ts";
 import type { Tally } from "../run/tally.ts";
+import { HINT_LIES, withFalseHints } from "./live/hint-lies.ts";
 
 const LATE_MICROS_MAX = 2_000_000;
 
@@ -89,7 +90,15 @@ export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: 
     const liar = { harness, self, earlier, events, random: new Random(seed).fork(2) };
     lieInReads(harness, self, seed, tally);
     lieInPolls(harness, self, seed, tally);
+    const hintLie = oneOf(
+      [false as const, HINT_LIES.withheld, ...Object.values(HINT_LIES)],
+      new Random(seed).fork(3),
+    );
     harness.falseReads.set(self, (read) => {
+      if (read.topic === ReadTopic.Live && hintLie) {
+        tally.fault("read: false hints");
+        return harness.read(self, withFalseHints(read, hintLie, liar.random));
+      }
       // A client goes on asking a replica only while that replica answers.
       if (liar.random.chance(0.5)) return withTrueAnswer(read, liar, read.reply);
       const fitting = READ_LIES.filter(({ topic = read.topic }) => topic === read.topic);

@@ -17,7 +17,7 @@ export class Sites {
   /** By network address. */
   readonly #sites: ReplicaId[];
 
-  constructor(protocol: Protocol, n: number) {
+  constructor(protocol: Protocol, n: number, createService?: LinkedCluster["createService"]) {
     const sites = Array.from({ length: n }, (_, self) => self);
     this.#sites = sites;
     this.cluster = new LinkedCluster({
@@ -25,6 +25,7 @@ export class Sites {
       parameters: newClusterParameters(n, { replies: "proven" }),
       latency: () => ({ micros: (from, to) => roundTripOf(sites[from], sites[to]) / 2 }),
     });
+    if (createService !== undefined) this.cluster.createService = createService;
     this.cluster.world.start();
   }
 

@@ -4,8 +4,10 @@ import type { FullOptions } from "@destiny/client/calls/connect-options";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/machine/driven";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { Replica } from "@destiny/core/replica/replica";
 import { KeyValue } from "@destiny/core/service/key-value";
+import type { Service } from "@destiny/core/service/service";
 import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
 import { startClient, verifierOf } from "./simulated-client.ts";
 import { SimulatedLinks } from "./simulated-links.ts";
@@ -15,9 +17,13 @@ import { VirtualTiming } from "./virtual-timing.ts";
 const FIRST_STREAM = 1_000;
 
 /** Correct replicas of the built-in store, whose clients are the library's {@link Client} with its defaults. */
-export class LinkedCluster extends ReplicaCluster<KeyValue> {
+export class LinkedCluster extends ReplicaCluster<Service> {
   readonly timing: VirtualTiming = new VirtualTiming(this.world.engine);
   readonly clients: Client[] = [];
+  /** By replica: takes each read in the place of the replica's code. */
+  readonly falseReads: Map<ReplicaId, (read: ClientRead) => void> = new Map();
+  /** May be replaced before the world starts. */
+  createService: () => Service = () => new KeyValue();
   readonly #pools: SimulatedLinks[] = [];
 
   override crash(self: ReplicaId): void {
@@ -82,6 +88,6 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> {
   }
 
   protected create(self: ReplicaId, outbox: Outbox): Driven {
-    return this.createMember({ self, outbox, service: new KeyValue() });
+    return this.createMember({ self, outbox, service: this.createService() });
   }
 }

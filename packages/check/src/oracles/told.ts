@@ -40,6 +40,7 @@ export class Told {
   /** Each call is here at its beginning, and again at its answer. */
   readonly #moments: { readonly call: Call; readonly isAnswer: boolean }[] = [];
   readonly #streams: ToldStream[] = [];
+  readonly #liveQueries: { readonly name: string; isCurrent(): boolean }[] = [];
   readonly #trace: Trace;
   readonly #tally: Tally;
 
@@ -85,8 +86,15 @@ export class Told {
     };
   }
 
-  /** The name of a stream that lacks items. */
+  /** Notes a live query, which must show the final state in the end. */
+  mustBecomeCurrent(name: string, isCurrent: () => boolean): void {
+    this.#liveQueries.push({ name, isCurrent });
+  }
+
+  /** The name of a live query that is not current, or of a stream that lacks items. */
   get behind(): string | undefined {
+    const outdated = this.#liveQueries.find(({ isCurrent }) => !isCurrent());
+    if (outdated !== undefined) return outdated.name;
     return this.#streams.find(
       ({ hasEnded, entries, expected }) =>
         !hasEnded && entries.filter((entry) => typeof entry === "string").length < expected().length,

@@ -99,6 +99,7 @@ export class Calls {
         isSettled: false,
       };
       this.#admit(call, signal);
+      if (lane === "live" && this.unanimous) return this.unanimous.live.add(call, lane);
       if (options.mayBeUnanimous === true && operation[0] === OperationKind.Query && this.unanimous)
         return this.unanimous.add(call, lane);
       this.unanimous?.beforeOrdered(call);

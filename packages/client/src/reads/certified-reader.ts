@@ -176,6 +176,21 @@ export class CertifiedReader {
     return this.#home() % this.#cluster.faults.n;
   }
 
+  /** For requests to single replicas, whose answers this reader does not verify. */
+  get links(): Pick<ReadLinks, "start" | "client"> {
+    return this.#links;
+  }
+
+  /**
+   * Stops and starts a user of {@link links} whenever the links are replaced, until the returned function is
+   * called. Throws `ClosedError`.
+   */
+  attach(user: PendingRead): () => void {
+    if (this.#isClosed) throw new ClosedError("the connection was closed");
+    this.#pendingReads.add(user);
+    return () => void this.#pendingReads.delete(user);
+  }
+
   /** The replicas that cannot be reached at present, each with the reason. */
   get troubles(): ReadonlyMap<ReplicaId, string> {
     return this.#links.troubles;

@@ -61,6 +61,11 @@ export class ReadLinks {
     this.#pool = pool;
   }
 
+  /** The id under which the links say hello. */
+  get client(): ClientId {
+    return this.#client;
+  }
+
   get troubles(): ReadonlyMap<ReplicaId, string> {
     return this.#linkErrors;
   }

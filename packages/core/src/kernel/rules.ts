@@ -246,6 +246,8 @@ const FIRST_LEVEL = {
   searchedNodes: 6,
   /** The work of commands makes a checkpoint due, as their size does. */
   checkpointsByUnits: 6,
+  /** A query can give the cursor of the newest event with its result. */
+  queryCursors: 6,
   /** A version of a service has rules of its own, which a higher level leaves as they are (`service-rules.ts`). */
   versionRules: 6,
   /** Replicas certify pages of the store's history, and sign a waiting reader's next pages unasked. */

@@ -151,8 +151,8 @@ export class Replica {
       tell: (news) => outbox.push({ type: "epoch", news }),
     });
     this.queries = new StateQueries({ ...options, ...common, state, orderer, checkpointer });
-    this.reads = new CertifiedReads({ ...options, ...common }, state.sources, this.queries.unanimous);
-    const { polls } = this.queries;
+    const { polls, live, unanimous } = this.queries;
+    this.reads = new CertifiedReads({ ...options, ...common, live }, state.sources, unanimous);
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls, witness, timed };
     this.#balancer = this.#createBalancer(silence);
     this.#pump = this.#createPump();
@@ -171,9 +171,8 @@ export class Replica {
    * dropped.
    */
   checks(instance: InstanceId, message: Message): readonly Check[] | null {
-    return instance === ROOT
-      ? rootChecks(this.#options.faults, message)
-      : this.#orderer.checks(instance, message);
+    if (instance === ROOT) return rootChecks(this.#options.faults, message);
+    return this.#orderer.checks(instance, message);
   }
 
   /** Handles an authenticated message. Invalid client signatures in it are marked on the requests. */
@@ -335,12 +334,11 @@ export class Replica {
   }
 
   #createBalancer({ unheard }: Silence): ClientBalancer | undefined {
-    const { self, faults, links } = this.#options;
+    const { self, faults, links, transit } = this.#options;
     if (links === undefined || !this.assigns) return undefined;
     return new ClientBalancer({
-      ...{ self, faults, links, unheard, orderer: this.#orderer, status: this.#status },
+      ...{ self, faults, links, transit, unheard, orderer: this.#orderer, status: this.#status },
       ...{ notices: this.notices, handler: this.#handler, queue: this.#handler.queue },
-      transit: this.#options.transit,
     });
   }
 
@@ -380,6 +378,7 @@ export class Replica {
     this.#proofs.startFrom(seq);
     this.#handler.onInstalled();
     this.reads.unanimous?.voucher.onInstalled();
+    this.queries.live.onInstalled();
   }
 
   #onTimer(timer: TimerId): void {
@@ -398,6 +397,7 @@ export class Replica {
     else if (timer === timers.TAKING_TIMER) this.#checkpointer.proceed();
     else if (timer === timers.READ_TIMER) this.reads.tick();
     else if (timer === timers.VOUCH_TIMER) this.reads.unanimous?.tick();
+    else if (timer === timers.LIVE_TIMER) this.queries.live.tick();
     else if (timer === timers.TIME_TIMER) this.#clock.tick();
     else if (timer === timers.COMPARISON_TIMER) this.#proofs.comparison?.tick();
     else this.#batches.onTimer(timer);

@@ -2,6 +2,7 @@ import { Scratch } from "../wire/scratch.ts";
 import { pooledUtf8, utf8Length } from "../wire/utf8.ts";
 import { PlainDataError, StateOutsideCommandError } from "./data-errors.ts";
 import type { OpenValues } from "./open-values.ts";
+import type { StateObserver } from "./state-observer.ts";
 import { WORK, type WorkMeter } from "./work.ts";
 
 /** The map that stores the encoded entries of all collections, by entry name. */
@@ -44,6 +45,7 @@ export class CollectionChanges {
   work: WorkMeter = { units: 0 };
   /** The rule `searchedNodes`. */
   searchesNodes = false;
+  observer: StateObserver | undefined = undefined;
   readonly #saved: EntryMap;
   /** The buffered writes of the running command, null outside a command. Null marks a deletion. */
   #changes: Map<string, string | null> | null = null;
@@ -93,11 +95,13 @@ export class CollectionChanges {
   }
 
   readonly #apply = (value: string | null, name: string): void => {
+    this.observer?.wrote(name);
     if (value === null) this.#saved.delete(name);
     else this.#saved.put(name, VALUE.encode(value));
   };
 
   has(name: string): boolean {
+    this.observer?.read(name);
     this.work.units += WORK.read;
     const changed = this.#changes?.get(name);
     return changed === undefined ? this.#saved.get(name, true) !== undefined : changed !== null;
@@ -105,6 +109,7 @@ export class CollectionChanges {
 
   /** The encoded value, as a view that must not be changed, written or kept beyond the call. */
   bytes(name: string): Uint8Array | undefined {
+    this.observer?.read(name);
     const bytes = this.#find(name);
     this.work.units += WORK.read + (bytes?.length ?? 0) / WORK.decodedBytesPerUnit;
     return bytes;
@@ -137,6 +142,7 @@ export class CollectionChanges {
   saveRecord(name: string, json: string | Uint8Array): number {
     const bytes = typeof json === "string" ? VALUE.encode(json) : json;
     this.#saved.put(name, bytes);
+    this.observer?.wrote(name);
     this.work.units += WORK.write + bytes.length / this.#recordBytesPerUnit;
     return bytes.length;
   }

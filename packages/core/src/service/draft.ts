@@ -2,6 +2,10 @@ import { PlainDataError } from "./canonical-json.ts";
 import type { Growth } from "./growth.ts";
 import type { InheritedMembers } from "./inherited-members.ts";
 import type { Path } from "./plain-data.ts";
+import type { StateObserver } from "./state-observer.ts";
+
+/** The name of the whole state for an observer. */
+export const ROOT_NAME = "";
 
 /** The methods that a draft needs from the transaction to which it belongs. */
 export interface DraftOwner {
@@ -9,6 +13,7 @@ export interface DraftOwner {
   readonly growth: Growth | undefined;
   /** Present with the rule `ordinaryObjects`. */
   readonly inherited: InheritedMembers | undefined;
+  readonly observer: StateObserver | undefined;
   /** Throws if the transaction has ended. */
   checkReadable(): void;
   /** Throws unless a command is running. */
@@ -83,6 +88,18 @@ export abstract class Draft<Target extends object = object> {
     return [...parent.path, index === -1 ? Number(key) : index];
   }
 
+  /**
+   * The object's name for an observer, which is that of its parent's member. A reader has read all names on
+   * its way, so it also notices that an ancestor is replaced.
+   */
+  get name(): string {
+    return this.#location === null ? ROOT_NAME : this.#location.parent.nameOf(this.#location.key);
+  }
+
+  nameOf(key: string | symbol): string {
+    return `${this.name}.${String(key)}`;
+  }
+
   /** The existing keys that may hold a value that the command assigned. */
   abstract changedKeys(): Iterable<string | number>;
 
@@ -92,6 +109,7 @@ export abstract class Draft<Target extends object = object> {
   has(target: Target, key: string | symbol): boolean {
     this.owner.checkReadable();
     if (Array.isArray(target)) return key in target;
+    this.owner.observer?.read(this.nameOf(key));
     return (
       Object.hasOwn(target, key) ||
       (typeof key === "string" && this.owner.inherited?.has(key, this.has) === true)

@@ -2,6 +2,7 @@ import { NEWEST_FEATURE_LEVEL } from "../kernel/rules.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
 import type { LayoutRules } from "./collections/layout-rules.ts";
+import { ROOT_NAME } from "./draft.ts";
 import type { InheritedMembers } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { copyData } from "./plain-data.ts";
@@ -9,6 +10,7 @@ import { CopyingTree } from "./released/copying-tree.ts";
 import type { PagedState } from "./service.ts";
 import { type RuleSet, type ServiceRules, serviceRulesOf } from "./service-rules.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
+import type { StateObserver } from "./state-observer.ts";
 import type { StateView } from "./state-view.ts";
 import { Transaction } from "./transaction.ts";
 
@@ -62,9 +64,13 @@ export interface Snapshots<State> {
 export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
     view: (): StateView => ({ form: "plain", value: this.#tree.root }),
+    observe: (observer: StateObserver | undefined): void => {
+      this.#observer = observer;
+    },
   });
   rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
   #tree: CopyingTree;
+  #observer: StateObserver | undefined;
 
   constructor(initial: State) {
     this.#tree = new CopyingTree(copyData(initial, ["state"]));
@@ -77,12 +83,13 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
   ): Result {
     const tree = this.#tree;
     const result = this.rules.plainReferences
-      ? new Transaction(this.rules.undefinedMembers, invocation?.reserve, inherited).change(
+      ? new Transaction(this.rules.undefinedMembers, invocation?.reserve, inherited, this.#observer).change(
           tree.root,
           (state) => run(state as State),
           this.rules.frozenValues,
         )
       : tree.change(() => run(tree.draft as State));
+    if (!this.rules.plainReferences) this.#observer?.wrote(ROOT_NAME);
     this.pages.invalidate();
     return result;
   }
@@ -90,9 +97,11 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
   read<Result>(run: (state: State) => Result, _?: Invocation, inherited?: InheritedMembers): Result {
     const tree = this.#tree;
     if (this.rules.plainReferences)
-      return new Transaction(this.rules.undefinedMembers, undefined, inherited).read(tree.root, (state) =>
-        run(state as State),
+      return new Transaction(this.rules.undefinedMembers, undefined, inherited, this.#observer).read(
+        tree.root,
+        (state) => run(state as State),
       );
+    this.#observer?.read(ROOT_NAME);
     return tree.read(() => run(tree.draft as State));
   }
 

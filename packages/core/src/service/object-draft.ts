@@ -3,6 +3,9 @@ import { Draft, isIndex } from "./draft.ts";
 
 type Members = Record<string, unknown>;
 
+/** For an observer, the member that stands for the list of an object's keys. */
+const KEYS = "*";
+
 /** The proxy handler for a stored object during one transaction. */
 export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members> {
   /**
@@ -22,6 +25,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
   get(target: Members, key: string | symbol): unknown {
     this.owner.checkReadable();
     if (typeof key !== "string") return key === Symbol.toPrimitive ? toPrimitive : undefined;
+    this.owner.observer?.read(this.nameOf(key));
     if (Object.hasOwn(target, key)) return this.owner.expose(target[key], this, key);
     return this.owner.inherited?.has(key, this.get) === true ? target[key] : undefined;
   }
@@ -33,6 +37,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
    */
   ownKeys(target: Members): string[] {
     this.owner.checkReadable();
+    this.owner.observer?.read(this.nameOf(KEYS));
     const keys = Object.keys(target);
     const firstName = keys.findIndex((key) => !isIndex(key));
     if (firstName === -1) return keys;
@@ -44,6 +49,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
 
   getOwnPropertyDescriptor(target: Members, key: string | symbol): PropertyDescriptor | undefined {
     this.owner.checkReadable();
+    this.owner.observer?.read(this.nameOf(key));
     if (!Object.hasOwn(target, key)) return undefined;
     return { value: this.get(target, key), writable: true, enumerable: true, configurable: true };
   }
@@ -67,6 +73,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const old = target[key];
     const next = this.owner.unwrap(value);
     if (existed && Object.is(old, next)) return true;
+    this.#reportWrite(key, !existed || next === undefined);
     target[key] = next;
     this.owner.growth?.note(target, existed ? [old] : [], [next], key);
     this.#written ??= new Map();
@@ -82,6 +89,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     this.owner.checkWritable();
     if (typeof key !== "string" || !Object.hasOwn(target, key)) return true;
     const old = target[key];
+    this.#reportWrite(key, true);
     delete target[key];
     this.#written?.delete(key);
     this.owner.growth?.note(target, [old], [], key);
@@ -89,6 +97,12 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
       target[key] = old;
     });
     return true;
+  }
+
+  #reportWrite(key: string, changesKeys: boolean): void {
+    const { observer } = this.owner;
+    observer?.wrote(this.nameOf(key));
+    if (changesKeys) observer?.wrote(this.nameOf(KEYS));
   }
 }
 

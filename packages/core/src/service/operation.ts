@@ -19,6 +19,8 @@ export const OperationKind = {
    * on.
    */
   Read: 8,
+  /** A query whose result also names the newest event (`wire/cursor-result.ts`). From feature level 6 on. */
+  Cursor: 12,
   /**
    * Takes a position in the order for reads. Every version answers it as malformed, without calling the
    * service.

@@ -6,6 +6,7 @@ import type { EventFilter, Invocation } from "./invocation.ts";
 import type { Resource } from "./resources.ts";
 import type { ServiceDescription } from "./service-description.ts";
 import type { RulesName } from "./service-rules.ts";
+import type { StateObserver } from "./state-observer.ts";
 import type { StateView } from "./state-view.ts";
 
 /** Identifies a service. The same commands lead to the same state only under the same version. */
@@ -87,6 +88,8 @@ export interface PagedState {
   readonly background?: BackgroundWork | undefined;
   /** Present if `defineService` made the state. To be called between commands. Counts as no call's work. */
   readonly view?: (() => StateView) | undefined;
+  /** Sets or removes the observer of all reads and writes. Without it, live queries run after every batch. */
+  readonly observe?: ((observer: StateObserver | undefined) => void) | undefined;
 }
 
 /** The service cannot parse the operation or query. The client is at fault, and the state is unchanged. */

@@ -1,12 +1,13 @@
 import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 import { StateOutsideCommandError } from "./data-errors.ts";
-import type { Draft, DraftOwner, Location } from "./draft.ts";
+import { type Draft, type DraftOwner, type Location, ROOT_NAME } from "./draft.ts";
 import { freezeData } from "./freeze-data.ts";
 import { Growth } from "./growth.ts";
 import type { InheritedMembers } from "./inherited-members.ts";
 import { ListDraft } from "./list-draft.ts";
 import { ObjectDraft } from "./object-draft.ts";
 import { withPath } from "./plain-data.ts";
+import type { StateObserver } from "./state-observer.ts";
 
 /**
  * One command or query on a tree of plain data. The function sees the stored objects through proxies that
@@ -18,6 +19,7 @@ import { withPath } from "./plain-data.ts";
 export class Transaction implements DraftOwner {
   readonly growth: Growth | undefined;
   readonly inherited: InheritedMembers | undefined;
+  readonly observer: StateObserver | undefined;
   readonly #reserve: ((bytes: number) => void) | undefined;
   /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
   readonly #drafts = new Map<object, Draft>();
@@ -35,7 +37,13 @@ export class Transaction implements DraftOwner {
    * `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. `reserve` is that of the
    * invocation. Without `inherited`, objects inherit nothing.
    */
-  constructor(dropsUndefined = true, reserve?: (bytes: number) => void, inherited?: InheritedMembers) {
+  constructor(
+    dropsUndefined = true,
+    reserve?: (bytes: number) => void,
+    inherited?: InheritedMembers,
+    observer?: StateObserver,
+  ) {
+    this.observer = observer;
     this.inherited = inherited;
     this.#reserve = reserve;
     this.growth = reserve && new Growth((value) => this.unwrap(value));
@@ -64,6 +72,7 @@ export class Transaction implements DraftOwner {
 
   /** Runs a query. A change throws a {@link PlainDataError}. */
   read<Result>(root: object, run: (state: object) => Result): Result {
+    this.observer?.read(ROOT_NAME);
     try {
       return run(this.#createDraft(root, null));
     } finally {
@@ -97,6 +106,8 @@ export class Transaction implements DraftOwner {
       if (typeof value === "object" && value !== null) this.#assignedObjects.add(value);
     this.#changed.add(draft);
     this.#undoSteps.push(undo);
+    // Items move, so a change of a list concerns all its readers.
+    if (this.observer !== undefined && Array.isArray(draft.target)) this.observer.wrote(draft.name);
   }
 
   located(error: unknown, draft: Draft): unknown {

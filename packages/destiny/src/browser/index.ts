@@ -33,6 +33,7 @@ export { type Calls, defineService, type Service } from "../define-service.ts";
 export type { EmittedEvent } from "../emitted-event.ts";
 export { DestinyError, type ErrorCode } from "../errors.ts";
 export type { EventOptions } from "../events.ts";
+export type { CursorQueries, LiveQueries, LiveQuery, LiveSnapshot } from "../live/types.ts";
 export type { AnyProof, Proof } from "../proof.ts";
 export type * from "../store/index.ts";
 export type { CallOptions } from "../transport.ts";

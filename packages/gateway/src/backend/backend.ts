@@ -1,4 +1,5 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
+import type { Subscriptions } from "@destiny/client/live/subscriptions";
 import type { Receipt } from "@destiny/client/proofs/receipt";
 import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
@@ -86,6 +87,8 @@ export interface GatewayBackend extends StatusBackend {
   /** Present if the result of `service` may be out of date. Never rejects. */
   refreshService?(): Promise<void>;
   readonly events: GatewayEvents;
+  /** Live queries, whose results come from `reads`. */
+  readonly subscriptions: Pick<Subscriptions, "subscribe">;
   /** The responses that stream events. */
   readonly streams: EventStreams;
   readonly idempotency: IdempotencyKeys;

@@ -27,7 +27,7 @@ const STREAM_HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering
 
 /** An event of a stream. The whole object is sent as JSON, and its cursor is also sent as the event's id. */
 export interface StreamedEvent {
-  readonly cursor: string | number;
+  readonly cursor?: string | number;
 }
 
 /** The source of a stream's events, and the cursor at which they begin. */
@@ -178,7 +178,8 @@ export class EventStreams {
   /** Sends an event. Returns a promise if the stream must wait for room or for its client. */
   #offer(event: StreamedEvent, response: ServerResponse, signal: AbortSignal): Promise<void> | undefined {
     if (signal.aborted || response.writableEnded) return undefined;
-    const bytes = Buffer.from(`id: ${event.cursor}\ndata: ${JSON.stringify(event)}\n\n`);
+    const id = event.cursor === undefined ? "" : `id: ${event.cursor}\n`;
+    const bytes = Buffer.from(`${id}data: ${JSON.stringify(event)}\n\n`);
     const address = response.socket?.remoteAddress ?? "";
     if (bytes.length > UNCOUNTED_BYTES && !this.#memory.hasRoom(address, bytes.length))
       return this.#offerWithRoom(event, bytes.length, response, signal);

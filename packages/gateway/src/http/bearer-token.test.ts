@@ -132,7 +132,17 @@ test.each([
 test("every route for data needs the token, and the description says so without it", async () => {
   const bed = await GatewayBed.open(new StoreInMemory(), { token: new BearerToken(TOKEN) });
   onTestFinished(() => bed.close());
-  const reads = ["/kv/a", "/kv", "/watch", "/events", "/leases/1", "/proof/a", "/epochs", "/receipts/kv/a"];
+  const reads = [
+    "/kv/a",
+    "/kv",
+    "/watch",
+    "/events",
+    "/subscribe/a",
+    "/leases/1",
+    "/proof/a",
+    "/epochs",
+    "/receipts/kv/a",
+  ];
   const writes = ["/txn", "/call/a", "/leases", "/locks/a", "/relay", "/relay/1", "/receipts/txn"];
   for (const line of [...reads.map((path) => `GET ${path}`), ...writes.map((path) => `POST ${path}`)])
     expect(await bed.ask(line), line).toMatchObject({ status: 401, code: "unauthorized" });

@@ -6,6 +6,7 @@ import {
   OverloadedError,
   ReadRefusedError,
   RefusedError,
+  SubscriptionLimitError,
   SupersededError,
 } from "@destiny/client/client-errors";
 import { RestrictedProofError } from "@destiny/core/replica/state/events/restricted-reads";
@@ -83,6 +84,8 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
 
 function httpErrorOfRead(error: unknown): HttpError | undefined {
   if (error instanceof BadCursorError) return new HttpError(400, "bad-cursor", toSentence(error.message));
+  if (error instanceof SubscriptionLimitError)
+    return new HttpError(422, "limit-exceeded", toSentence(error.message));
   if (error instanceof CursorTooOldError)
     return new HttpError(410, "cursor-too-old", toSentence(error.message));
   if (error instanceof RestrictedProofError) {

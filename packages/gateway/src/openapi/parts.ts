@@ -70,7 +70,7 @@ export function dataOperation(operationId: string, summary: string, responses: P
 }
 
 /** An operation, with the response for all errors that `responses` does not name. */
-function operation(operationId: string, summary: string, responses: Part, more: Part = {}): Part {
+export function operation(operationId: string, summary: string, responses: Part, more: Part = {}): Part {
   const others = errorResponse(
     "An error. After 504 with the code unknown-outcome, a command may have executed.",
   );

@@ -15,7 +15,7 @@ import {
 export const RECEIPTS_PATH = "/receipts";
 
 /** The parameters that a call for a receipt refuses, or that have no effect on it. */
-const UNUSED_PARAMETERS: readonly unknown[] = ["If-Match", "If-None-Match", "consistency", "token"];
+const UNUSED_PARAMETERS: readonly unknown[] = ["If-Match", "If-None-Match", "consistency", "token", "cursor"];
 const RECEIPT_SCHEMA = objectOf({
   receipt: COUNT_SCHEMA,
   cluster: STRING_SCHEMA,

@@ -2,10 +2,12 @@ import type { FunctionDescription, JsonSchema } from "@destiny/core/service/serv
 import type { ServiceFacts } from "../backend/service-facts.ts";
 import { VERSION_HEADER } from "../http/version-header.ts";
 import {
+  BOOLEAN_SCHEMA,
   dataOperation,
   errorResponse,
   jsonBody,
   objectOf,
+  operation,
   type Part,
   type PathsAndSchemas,
   parameter,
@@ -22,6 +24,12 @@ const ANSWER_VERSION: Part = {
     schema: STRING_SCHEMA,
   },
 };
+const CURSOR_PARAMETER = parameter(
+  "query",
+  "cursor",
+  BOOLEAN_SCHEMA,
+  "Adds the header Destiny-Cursor: the events after it are those that the result does not include.",
+);
 
 /** The OpenAPI paths and schemas for the calls and events of a user's service. */
 export function servicePaths(service: ServiceFacts): PathsAndSchemas {
@@ -40,17 +48,16 @@ export function servicePaths(service: ServiceFacts): PathsAndSchemas {
     objectOf({ code: { const: code }, data: add(`${code}.data`, data) }),
   );
   Object.assign(schemas, errorSchemas(declared));
-  const calls = functions.map((each) => [
-    `/call/${encodeURIComponent(each.name)}`,
-    {
-      post: callOperation(
-        each,
-        add(`${each.name}.argument`, each.arguments),
-        add(`${each.name}.result`, each.result),
-        stated,
-      ),
-    },
-  ]);
+  const taken = new Set(functions.map(({ name }) => name));
+  const calls = functions.flatMap((each) => {
+    const name = encodeURIComponent(each.name);
+    const argument = add(`${each.name}.argument`, each.arguments);
+    const result = add(`${each.name}.result`, each.result);
+    const call = [`/call/${name}`, { post: callOperation(each, argument, result, stated) }];
+    if (each.kind !== "query") return [call];
+    const get = subscribeOperation(freeId(`subscribe_${each.name}`, taken), each, stated);
+    return [call, [`/subscribe/${name}`, { get }]];
+  });
   if (!hasApplications) return { paths: Object.fromEntries(calls), schemas };
 
   const kinds = events.map(({ type, data }) =>
@@ -69,18 +76,33 @@ export function servicePaths(service: ServiceFacts): PathsAndSchemas {
     STRING_SCHEMA,
     "A cursor, or now. Without it, from the oldest event that is kept.",
   );
-  const taken = new Set(functions.map(({ name }) => name));
-  let id = "events";
-  while (taken.has(id)) id += "_";
   const stream = {
     get: streamOperation(
-      id,
+      freeId("events", taken),
       "The service's events, in order",
       "Event",
       service.kind === "functions" ? [after, stated] : [after],
     ),
   };
   return { paths: { ...Object.fromEntries(calls), "/events": stream }, schemas };
+}
+
+/** Takes an operation's id that no other operation has. */
+function freeId(wanted: string, taken: Set<string>): string {
+  if (taken.has(wanted)) return freeId(`${wanted}_`, taken);
+  taken.add(wanted);
+  return wanted;
+}
+
+function subscribeOperation(id: string, { name, needsArgument }: FunctionDescription, stated: Part): Part {
+  const description =
+    "Server-sent events: one at once, and one for each change. The data of each is JSON with the query's " +
+    "result in the member value, or of the schema CallFailed while the query fails.";
+  const responses = { 200: { description, content: { "text/event-stream": { schema: STRING_SCHEMA } } } };
+  const argument = parameter("query", "argument", STRING_SCHEMA, "The query's argument as JSON.");
+  const version = parameter("query", "version", STRING_SCHEMA, `Replaces the header ${VERSION_HEADER}.`);
+  const parameters = [stated, { ...argument, required: needsArgument === true }, version];
+  return operation(id, `The query ${name}, kept current`, responses, { parameters });
 }
 
 /**
@@ -131,7 +153,7 @@ function callOperation(
   const requestBody = { ...jsonBody("The argument.", schema), required: needsArgument === true };
   return dataOperation(name, `The ${kind} ${name}`, responses, {
     requestBody,
-    parameters: kind === "query" ? [stated, ...READ_PARAMETERS] : [stated],
+    parameters: kind === "query" ? [stated, ...READ_PARAMETERS, CURSOR_PARAMETER] : [stated],
   });
 }
 

@@ -7,6 +7,7 @@ import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import type { OpenLocalLink } from "@destiny/client/links/local-links";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
+import { Subscriptions } from "@destiny/client/live/subscriptions";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
@@ -189,6 +190,7 @@ function createBackend(
   const backend: ReplicaBackend = {
     ...given,
     reads,
+    subscriptions: new Subscriptions(client, (query, millis) => reads.read(query, millis, null)),
     execute: async (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) => {
       const received = wallClock();
       const executed = await calls.execute(operation, {

@@ -2,6 +2,7 @@ import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import { spreadWhenAdvised } from "@destiny/client/calls/session-group";
+import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { GatewayBackend, RouteContext } from "@destiny/gateway/backend/backend";
@@ -215,6 +216,7 @@ export class StandaloneGateway {
       isStandalone: true,
       token,
       tls,
+      subscriptions: subscriptionsOf(client),
       ...verifiedBackend(client, () => this.#watch.facts?.kind === "store"),
       executeForReceipt: receiptIssuer(client),
       service: this.#watch.service,

@@ -12,6 +12,7 @@ import { EMBEDDED_SIGNER_BUGS } from "./bugs/embedded-signer.ts";
 import { EPOCH_BUGS } from "./bugs/epochs.ts";
 import { HOTSTUFF_BUGS } from "./bugs/hotstuff.ts";
 import { HYBSTER_BUGS } from "./bugs/hybster.ts";
+import { LIVE_QUERY_BUGS } from "./bugs/live-queries.ts";
 import { LOG_BUGS } from "./bugs/log.ts";
 import { MIRBFT_BUGS } from "./bugs/mirbft.ts";
 import { ONCE_FOUND_BUGS } from "./bugs/once-found.ts";
@@ -54,6 +55,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...REPLICA_BUGS,
   ...CLIENT_BUGS,
   ...CALLER_BUGS,
+  ...LIVE_QUERY_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
   ...COLLECTION_BUGS,

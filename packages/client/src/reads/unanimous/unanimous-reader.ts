@@ -51,8 +51,11 @@ export class UnanimousReader {
   #passedFailures = 0;
   #timer: Pick<Countdown, "stop"> | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
+  readonly #isLive: boolean;
+  #live: UnanimousReader | undefined;
 
-  constructor(queue: CallQueue, sender: BundleSender) {
+  constructor(queue: CallQueue, sender: BundleSender, isLive = false) {
+    this.#isLive = isLive;
     this.#queue = queue;
     this.#sender = sender;
     this.#timing = sender.client.timing;
@@ -61,6 +64,12 @@ export class UnanimousReader {
       () => this.#send(),
       () => HOLD_MILLIS,
     );
+  }
+
+  /** The reader for the lane `live`, whose reads keep no order with any call. */
+  get live(): UnanimousReader {
+    this.#live ??= new UnanimousReader(this.#queue, this.#sender, true);
+    return this.#live;
   }
 
   /** Called before a call that needs a slot is queued. */
@@ -83,7 +92,7 @@ export class UnanimousReader {
     this.#reads.add(read);
     if ((this.#contendedUntil.get(name) ?? 0) > now) return this.#giveUp(read);
     if (!account.isOpen && account.takeProbe(now))
-      this.#sender.send([call.operation], lane !== "commands", () => undefined);
+      this.#sender.send([call.operation], isOfGateway(read), () => undefined);
     if (!account.isOpen || this.#queue.failures > this.#passedFailures) return this.#giveUp(read);
     if (this.#lastOrdered?.isSettled === false) return this.#orderAll();
 
@@ -95,6 +104,7 @@ export class UnanimousReader {
   /** Orders all reads, and closes the links. Called at the end of an epoch and of the client. */
   reset(): void {
     this.#orderAll();
+    this.#live?.reset();
     this.#sender.reset();
     this.#sent.clear();
     this.#accepted = undefined;
@@ -103,7 +113,7 @@ export class UnanimousReader {
   }
 
   get #isOrdered(): boolean {
-    return this.#queue.policy.isOrdered;
+    return !this.#isLive && this.#queue.policy.isOrdered;
   }
 
   #send(): void {
@@ -111,7 +121,7 @@ export class UnanimousReader {
     const isPossible = this.#sender.canSend && this.#queue.failures === this.#passedFailures;
     for (const read of [...small, ...large]) if (!isPossible || needsSlot(read)) this.#giveUp(read);
     // Reads that joined the earlier reads in the queue would keep it from ever becoming empty.
-    if (this.#isOrdered && small.size + large.size > 0 && !this.#queue.isEmpty)
+    if (this.#isOrdered && small.size + large.size > 0 && this.#queue.hasCallsBesideLive)
       return this.#queue.afterNextRequest(() => this.#pacer.onQueued(false));
     while (small.size > 0 && this.#hasRoom(this.#resultBytes)) this.#sendBundle(small, this.#resultBytes);
     while (large.size > 0 && this.#hasRoom(LIMITS.largeBytesMax)) this.#sendBundle(large, PAGE_BYTES);
@@ -130,7 +140,7 @@ export class UnanimousReader {
     const now = this.#timing.runningMillis();
     for (const read of reads) this.#setDue(read, now);
     this.#sent.add(sent);
-    const needsPosition = reads.some(({ lane }) => lane !== "commands");
+    const needsPosition = reads.some(isOfGateway);
     this.#sender.send(queries, needsPosition, (answer) => {
       sent.answer = answer;
       this.#onAnswer(sent);
@@ -168,16 +178,22 @@ export class UnanimousReader {
   }
 
   #learnFrom(reads: readonly Read[], outcomes: Vouched["outcomes"]): void {
-    const until = this.#timing.runningMillis() + CONTENDED.millis;
     let [count, bytes] = [0, 0];
     for (const { name, index, lane } of reads) {
       const outcome = outcomes[index];
-      if (outcome === undefined) this.#contendedUntil.set(name, until);
+      if (outcome === undefined) this.#onContended(name);
       if (outcome?.ok !== true || lane === "largeReads") continue;
       count += 1;
       bytes += outcome.result.length;
     }
     if (count > 0) this.#resultBytes = bytes / count;
+  }
+
+  /** A live query is read after each write, so one disagreement says little about its next read. */
+  #onContended(name: string): void {
+    const now = this.#timing.runningMillis();
+    const isRepeated = (this.#contendedUntil.get(name) ?? Number.NEGATIVE_INFINITY) + CONTENDED.millis > now;
+    this.#contendedUntil.set(name, this.#isLive && !isRepeated ? now : now + CONTENDED.millis);
   }
 
   #resolve({ call, lane }: Read, shared: Outcome, states: VouchedStates): void {
@@ -238,6 +254,10 @@ export class UnanimousReader {
       else this.#giveUp(read);
     }
   }
+}
+
+function isOfGateway({ lane }: Read): boolean {
+  return lane === "reads" || lane === "largeReads";
 }
 
 function needsSlot({ call: { receipt } }: Read): boolean {

@@ -36,7 +36,10 @@ export class CallQueue {
   readonly #bundling: { [Name in LaneName]?: BundlingLane } = {};
   /** All lanes. The one that was served last is at the end. */
   readonly #lanes: Lane[] = [this.#requests];
-  readonly #taken = new Map<Submission, { readonly bundle: Bundle; readonly taker: Taker }>();
+  readonly #taken = new Map<
+    Submission,
+    { readonly bundle: Bundle; readonly taker: Taker; readonly lane: Lane }
+  >();
   #isClosed = false;
 
   /** `queueMax` limits the whole requests that wait. Only single operations use `timing`. */
@@ -52,6 +55,14 @@ export class CallQueue {
 
   get isEmpty(): boolean {
     return this.#taken.size + this.waiting === 0;
+  }
+
+  /** Whether a call is unsettled that is not the read of a live query. */
+  get hasCallsBesideLive(): boolean {
+    const { live } = this.#bundling;
+    return (
+      this.waiting > (live?.waiting.size ?? 0) || [...this.#taken.values()].some(({ lane }) => lane !== live)
+    );
   }
 
   /** Whether a request of the waiting calls would fit in one packet. */
@@ -173,7 +184,7 @@ export class CallQueue {
     const { submission, calls } = bundle;
     if (isCommands) this.takers.onCommandsTaken(submission.bytes);
     for (const call of calls) call.submission = submission;
-    this.#taken.set(submission, { bundle, taker });
+    this.#taken.set(submission, { bundle, taker, lane });
     return submission;
   }
 

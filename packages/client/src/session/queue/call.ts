@@ -6,9 +6,9 @@ import type { Sequencing } from "./sequencing.ts";
 
 /**
  * The lanes in which operations share requests. `commands` also has the queries that must keep their place
- * among the commands. The order between two lanes is not defined.
+ * among the commands, and `live` has those of live queries. The order between two lanes is not defined.
  */
-export type LaneName = "commands" | "reads" | "largeReads";
+export type LaneName = "commands" | "reads" | "largeReads" | "live";
 
 /** Turns a bundle's queries into a request's operations, and gives each query the position of its result. */
 export type Pack = (queries: readonly Uint8Array[]) => {

@@ -1,7 +1,14 @@
 import type { Digest } from "../../kernel/ids.ts";
 
 /** What a certified read is about. The topic is part of the signed statement. */
-export const ReadTopic = { Events: 1, History: 2, Description: 3, Changes: 8, Unanimous: 9 } as const;
+export const ReadTopic = {
+  Events: 1,
+  History: 2,
+  Description: 3,
+  Changes: 8,
+  Unanimous: 9,
+  Live: 12,
+} as const;
 export type ReadTopic = (typeof ReadTopic)[keyof typeof ReadTopic];
 
 /**

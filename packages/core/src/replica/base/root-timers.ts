@@ -20,6 +20,8 @@ export const COMPARISON_TIMER: TimerId = 8;
 export const READINGS_TIMER: TimerId = 9;
 /** Expires when the replica should check the reads that wait for vouches. */
 export const VOUCH_TIMER: TimerId = 11;
+/** Expires when the budgets of live queries should be renewed. */
+export const LIVE_TIMER: TimerId = 12;
 
 /** The names under which recordings of simulations show these timers, by timer id. */
 export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
@@ -33,4 +35,5 @@ export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
   [VOUCH_TIMER]: "vouches",
   [COMPARISON_TIMER]: "comparison of results",
   [READINGS_TIMER]: "readings for a batch",
+  [LIVE_TIMER]: "live queries",
 };

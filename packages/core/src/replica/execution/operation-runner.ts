@@ -8,6 +8,7 @@ import { type ServiceTraits, StepsPending } from "../../service/traits/service-t
 import { traitsOf } from "../../service/traits/traits-of.ts";
 import { WORK, type WorkMeter } from "../../service/work.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
+import { encodeCursorResult } from "../../wire/cursor-result.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import type { ResultBudget } from "../../wire/result-budget.ts";
@@ -147,6 +148,7 @@ export class OperationRunner {
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
       return this.#runKeyed(operation, occasion, index, isBundled);
     this.#invocation?.begin(occasion, index, isBundled);
+    if (operation[0] === OperationKind.Cursor) return this.#callForCursor(operation.subarray(1), occasion);
     const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
     return isForReceipt
       ? this.#callForReceipt(operation.subarray(1), occasion)
@@ -192,6 +194,15 @@ export class OperationRunner {
     if (typeof time === "string") return { ok: false, code: OutcomeCode.ServiceFailed, text: time };
     const outcome = this.#call(operation, occasion);
     return outcome && { ...outcome, stamp: { operation: this.#options.hash(operation), time } };
+  }
+
+  #callForCursor(query: Uint8Array, occasion: Occasion): Outcome | null {
+    const { parameters, events } = this.#options;
+    if (!rulesOf(parameters).queryCursors) return MALFORMED;
+    const outcome = this.#call(encodeOperation(OperationKind.Query, query), occasion);
+    if (outcome?.ok !== true) return outcome;
+    const result = encodeCursorResult({ newestEvent: events?.count ?? 0, result: outcome.result });
+    return result.length >= LIMITS.resultBytesMax ? TOO_LARGE : { ok: true, result };
   }
 
   /** Passes a command or a query to the service. */

@@ -7,6 +7,7 @@ import { unlessMalformed } from "../../wire/reader.ts";
 import { type ReadSource, ReadTopic } from "../base/read-source.ts";
 import { READ_TIMER } from "../base/root-timers.ts";
 import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
+import type { LiveFeeds } from "./live/live-feeds.ts";
 import { OwnShares } from "./own-shares.ts";
 import { PagesAhead, type PagesAheadOptions } from "./pages-ahead.ts";
 import { TICK_MICROS } from "./read-budget.ts";
@@ -19,6 +20,8 @@ import { type ClientRead, WaitingReads } from "./waiting-reads.ts";
 export interface CertifiedReadsOptions extends PagesAheadOptions {
   readonly parameters: Pick<Parameters, "featureLevel">;
   readonly clientPolicy: ClientPolicy;
+  /** Takes the reads with the topic `Live`, whose answers need no certificate. */
+  readonly live?: Pick<LiveFeeds, "open" | "cancel">;
 }
 
 /**
@@ -57,7 +60,8 @@ export class CertifiedReads {
   /** Begins a client's read. Drivers must treat this call as an event. */
   open(read: ClientRead): void {
     if (read.topic === ReadTopic.Unanimous && this.unanimous) return this.unanimous.open(read);
-    const { clientPolicy } = this.#options;
+    const { clientPolicy, live } = this.#options;
+    if (read.topic === ReadTopic.Live && live !== undefined) return live.open(read);
     const source = this.#sources.get(read.topic);
     if (source === undefined) return read.reply(ReadRefusal.Unsupported);
     const isAllowed =
@@ -73,6 +77,7 @@ export class CertifiedReads {
   /** Forgets a read without a reply. Drivers must treat this call as an event. */
   cancel(read: ClientRead): void {
     this.#waiting.remove(read);
+    this.#options.live?.cancel(read);
   }
 
   receive(from: ReplicaId, message: ReadAsk | ReadFollow | ReadShare): void {

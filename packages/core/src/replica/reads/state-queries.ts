@@ -10,6 +10,7 @@ import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../execution/operation-runner.ts";
 import type { Schedule } from "../execution/time/schedule.ts";
+import { LiveFeeds } from "./live/live-feeds.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "./order-position.ts";
 import { type PollSource, Polls } from "./polls.ts";
 import { BundleRunner } from "./unanimous/bundle-runner.ts";
@@ -65,6 +66,7 @@ export class StateQueries {
   readonly polls: Polls | undefined;
   /** Answers clients from this state; undefined if their reads must be ordered. */
   readonly unanimous: UnanimousReads | undefined;
+  readonly live: LiveFeeds;
   readonly #options: StateQueriesOptions;
   readonly #runner: OperationRunner;
   /** Without `plainReferences`, a user's query can change the state, so every replica must run the query. */
@@ -80,6 +82,12 @@ export class StateQueries {
     this.#runner = new OperationRunner({ ...options, events: state.events });
     this.#keepsState = this.#runner.traits.hasPureQueries;
     this.unanimous = this.#createUnanimous();
+    this.live = new LiveFeeds({
+      ...options,
+      runner: this.#runner,
+      admits: (caller) => this.admits(caller),
+      isServing: () => this.hasReached(START),
+    });
     if (runId === undefined || !rulesOf(parameters).polls) return;
     this.polls = new Polls({
       ...{ faults, outbox, port, runId },
@@ -136,11 +144,13 @@ export class StateQueries {
   /** Called after each executed entry. */
   onExecuted({ seq, entry }: OrderPosition): void {
     this.#lastEntry = { seq, entry };
+    this.live.onExecuted();
   }
 
   /** Answers the queries whose positions are reached. Must be called between entries. */
   proceed(): void {
     this.polls?.proceed();
+    this.live.proceed();
     if (this.#earliest === null || !this.hasReached(this.#earliest)) return;
     const queries = [...this.#waiting];
     this.#waiting.clear();

@@ -12,7 +12,7 @@ import type { CollectionRules, LayoutRules } from "./layout-rules.ts";
 //   NAME#!…    the sorted keys of its failed entries
 //   ##         the catalog
 //   ##ID#…     the rows of an index
-const CATALOG_NAME = "##";
+export const CATALOG_NAME = "##";
 
 /** An index as the catalog lists it. An index that is built anew gets a new id. */
 export interface IndexRecord {

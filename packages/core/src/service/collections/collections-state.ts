@@ -8,6 +8,7 @@ import { OpenValues } from "../open-values.ts";
 import { PagedMap } from "../paged-map.ts";
 import type { PagedState } from "../service.ts";
 import { type ServiceRules, serviceRulesOf } from "../service-rules.ts";
+import type { StateObserver } from "../state-observer.ts";
 import type { StateView } from "../state-view.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
@@ -53,7 +54,13 @@ export class CollectionsState<State> implements HeldState<State> {
     { initial, entries, upgrade }: CollectionsOptions<State> = {},
   ) {
     this.rules = rules;
-    this.pages = Object.assign(this.#map, { background: this.#backgroundWork(), view: () => this.#view() });
+    this.pages = Object.assign(this.#map, {
+      background: this.#backgroundWork(),
+      view: () => this.#view(),
+      observe: (observer: StateObserver | undefined) => {
+        changes.observer = observer;
+      },
+    });
     const changes = new CollectionChanges(entries ?? this.#map);
     this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
     this.#tables = new Map([...layouts].map(([name, each]) => [name, new Table(name, each, this.#storage)]));

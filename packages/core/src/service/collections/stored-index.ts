@@ -4,6 +4,7 @@ import type { CollectionIndex, CollectionPage, IndexRange, Range } from "../coll
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
 import type { ServiceRules } from "../service-rules.ts";
+import { CATALOG_NAME } from "./catalog.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
 import { checkIndexCursor, checkWithin, cursorOf } from "./page-cursor.ts";
@@ -58,6 +59,8 @@ export class StoredIndex implements CollectionIndex<Json> {
   }
 
   #rangeOfRows(range: IndexRange): Range {
+    // The catalog says which rows belong to the index, and whether they are complete.
+    this.#values.observer?.read(CATALOG_NAME);
     const errorOf = (message: string): Error => this.#rangeError(message);
     const rows = rangeOfRows(range, this.#rules, errorOf);
     if (this.#rules.boundCursors && typeof range.after === "string")

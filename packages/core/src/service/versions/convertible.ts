@@ -133,6 +133,7 @@ export class Convertible {
       get pageCount() {
         return current().pageCount;
       },
+      observe: this.#runningState.observe,
       onCheckpoint: this.#runningState.onCheckpoint,
       takeDirty: () => current().takeDirty(),
       page: (index) => current().page(index),

@@ -69,6 +69,7 @@ export class StateChecksums {
       background: state.background,
       view: state.view,
       onCheckpoint: state.onCheckpoint,
+      observe: state.observe,
       takeDirty: () => state.takeDirty(),
       page: (index) => state.page(index),
       load: (pages) => {

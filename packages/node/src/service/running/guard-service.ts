@@ -136,6 +136,7 @@ function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void)
       },
     },
     onCheckpoint: state.onCheckpoint,
+    observe: state.observe,
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),

@@ -17,6 +17,7 @@ export function lastingState(state: PagedState): PagedState {
       return state.pageCount;
     },
     background: state.background,
+    observe: state.observe,
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),

@@ -22,6 +22,8 @@ import { ScheduleChanges, type ScheduleSink } from "./schedule-changes.ts";
 export interface EventSink {
   /** The value of `Invocation.restoreMark`. */
   readonly restoreMark?: number;
+  /** The number of the newest event. */
+  readonly count?: number;
   /** The event is within {@link INVOCATION_LIMITS}, and its arrays belong to the sink. Must not throw. */
   append(event: ServiceEvent, writer: Digest): void;
 }

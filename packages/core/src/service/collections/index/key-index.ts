@@ -1,4 +1,5 @@
 import type { CollectionChanges } from "../../collection-changes.ts";
+import type { KeyRange } from "../../state-observer.ts";
 import { Branch } from "./branch.ts";
 import { HEAD, type Head, IndexNodes } from "./index-nodes.ts";
 import type { Leaf } from "./leaf.ts";
@@ -31,21 +32,26 @@ interface LeafPath {
 export class KeyIndex {
   readonly #changes: CollectionChanges;
   readonly #nodes: IndexNodes;
+  /** The name of the index, and of the record with its size. */
+  readonly #name: string;
   /** Counts changes, so that an iterator can detect a change during the iteration. */
   #version = 0;
 
   constructor(changes: CollectionChanges, prefix: string) {
     this.#changes = changes;
+    this.#name = prefix;
     this.#nodes = (changes.indexes.get(prefix) as IndexNodes | undefined) ?? new IndexNodes(changes, prefix);
     changes.indexes.set(prefix, this.#nodes);
   }
 
   get size(): number {
+    this.#changes.observer?.read(this.#name);
     return this.#nodes.head().size;
   }
 
   /** Adds a key, which must not be in the index yet. */
   add(key: string): void {
+    this.#changes.observer?.wroteKey(this.#name, key);
     const nodes = this.#nodes;
     const { id, leaf, parent } = this.#find(key, "change");
     let { size, root, height, next } = nodes.head();
@@ -69,6 +75,7 @@ export class KeyIndex {
 
   /** Removes a key, which must be in the index. */
   remove(key: string): void {
+    this.#changes.observer?.wroteKey(this.#name, key);
     const nodes = this.#nodes;
     let { id, leaf, parent } = this.#find(key, "change");
     let { size, root, height, next } = nodes.head();
@@ -108,34 +115,38 @@ export class KeyIndex {
    * visible for keys that the iteration has not reached yet.
    */
   *ascending(from: string, to?: string): Generator<string> {
+    const seen = this.#changes.observer?.readRange(this.#name, from, to);
     for (let start: string | undefined = from; start !== undefined; ) {
       const path = this.#find(start, "at");
       const version = this.#version;
       const { keys, hasHigher } = path.leaf.between(start, to);
       start = hasHigher ? undefined : upperBoundOf(path);
       for (const key of keys) {
-        yield key;
+        yield seenUpTo(seen, key);
         if (version === this.#version) continue;
         start = `${key}\0`; // The smallest string after `key`.
         break;
       }
     }
+    if (seen !== undefined) seen.to = to;
   }
 
   /** Like {@link ascending}, in descending order. */
   *descending(from: string, to?: string): Generator<string> {
+    const seen = this.#changes.observer?.readRange(this.#name, from, to);
     for (let end = to; end !== ""; ) {
       const path = this.#find(end, "before");
       const version = this.#version;
       const { keys, hasLower } = path.leaf.between(from, end);
       end = hasLower ? "" : lowerBoundOf(path);
       for (const key of keys.reverse()) {
-        yield key;
+        yield seenDownTo(seen, key);
         if (version === this.#version) continue;
         end = key;
         break;
       }
     }
+    if (seen !== undefined) seen.from = from;
   }
 
   #splitIfLarge(node: Leaf | Branch): { first: string; half: Leaf | Branch } | null {
@@ -160,6 +171,17 @@ export class KeyIndex {
     }
     return { id, leaf: this.#nodes.leaf(id), parent };
   }
+}
+
+/** Returns the key. A reader that stops at it does not depend on higher keys. */
+function seenUpTo(seen: KeyRange | undefined, key: string): string {
+  if (seen !== undefined) seen.to = `${key}\0`;
+  return key;
+}
+
+function seenDownTo(seen: KeyRange | undefined, key: string): string {
+  if (seen !== undefined) seen.from = key;
+  return key;
 }
 
 /** Inclusive; empty for the first leaf. */

@@ -1,0 +1,101 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { writeClient } from "@destiny/core/wire/client-id";
+import type { FeedChange, Hint } from "@destiny/core/wire/live-messages";
+import { Writer } from "@destiny/core/wire/writer";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Client } from "../calls/client.ts";
+import { HintFeed } from "./hint-feed.ts";
+
+/** How long a replica is left out after its feed has failed or misled. The time doubles with each case. */
+const PAUSE_MILLIS = { failed: { min: 1_000, max: 8_000 }, misled: { min: 30_000, max: 3_600_000 } } as const;
+
+type Fault = keyof typeof PAUSE_MILLIS;
+
+/** What live queries need of a client. */
+export type LiveClient = Pick<Client, "reader" | "coordinator" | "timing">;
+
+interface HintListener {
+  queries(): Iterable<FeedChange>;
+  onHint(replica: ReplicaId, hint: Hint): void;
+  /** The replica's hints no longer count. */
+  onLeft(replica: ReplicaId): void;
+}
+
+/**
+ * Keeps feeds at f + 1 replicas, from the coordinator on. Any f + 1 include a correct one, so a replica can be
+ * replaced on suspicion.
+ */
+export class HintSources {
+  readonly #client: LiveClient;
+  readonly #listener: HintListener;
+  readonly #feeds = new Map<ReplicaId, HintFeed>();
+  readonly #faults = new Map<ReplicaId, Record<Fault | "pausedUntil", number>>();
+  #feedCount = 0;
+
+  constructor(client: LiveClient, listener: HintListener) {
+    this.#client = client;
+    this.#listener = listener;
+  }
+
+  /** Whether a correct replica has an open feed. */
+  get areEnough(): boolean {
+    return [...this.#feeds.values()].filter(({ isOpen }) => isOpen).length >= this.#needed;
+  }
+
+  change(change: FeedChange): void {
+    for (const feed of this.#feeds.values()) feed.change(change);
+  }
+
+  /** Opens the missing feeds. A substitute stays until the feeds before it are open. */
+  choose(): void {
+    const { reader, coordinator, timing } = this.#client;
+    const { n } = reader.cluster.faults;
+    let [chosen, open] = [0, 0];
+    for (let step = 0; step < n; step += 1) {
+      const replica = ((coordinator ?? 0) + step) % n;
+      if (timing.runningMillis() < (this.#faults.get(replica)?.pausedUntil ?? 0)) continue;
+      if (open >= this.#needed) this.#leave(replica);
+      else if (chosen < this.#needed && !this.#feeds.has(replica)) this.#open(replica);
+      chosen += 1;
+      if (this.#feeds.get(replica)?.isOpen === true) open += 1;
+    }
+  }
+
+  replace(replica: ReplicaId, fault: Fault): void {
+    const faults = this.#faults.get(replica) ?? { failed: 0, misled: 0, pausedUntil: 0 };
+    const { min, max } = PAUSE_MILLIS[fault];
+    faults.pausedUntil = this.#client.timing.runningMillis() + Math.min(min * 2 ** faults[fault], max);
+    faults[fault] += 1;
+    this.#faults.set(replica, faults);
+    this.#leave(replica);
+    this.choose();
+  }
+
+  /** Closes all feeds, and forgets the faults, because the replicas of the next epoch have other ids. */
+  close(): void {
+    for (const replica of this.#feeds.keys()) this.#leave(replica);
+    this.#faults.clear();
+  }
+
+  get #needed(): number {
+    return this.#client.reader.cluster.faults.oneCorrect;
+  }
+
+  #open(replica: ReplicaId): void {
+    const { links, timing } = this.#client.reader;
+    this.#feedCount += 1;
+    const name = digestOf(writeClient(new Writer(), links.client).u48(this.#feedCount).finish());
+    const feed = new HintFeed({
+      ...{ replica, name, links, timing },
+      queries: () => this.#listener.queries(),
+      onHint: (hint) => this.#listener.onHint(replica, hint),
+      onFailure: () => this.replace(replica, "failed"),
+    });
+    this.#feeds.set(replica, feed);
+  }
+
+  #leave(replica: ReplicaId): void {
+    this.#feeds.get(replica)?.close();
+    if (this.#feeds.delete(replica)) this.#listener.onLeft(replica);
+  }
+}

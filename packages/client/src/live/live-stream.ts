@@ -1,0 +1,77 @@
+import type { Outcome } from "@destiny/core/wire/reply";
+import { ClosedError } from "../client-errors.ts";
+import type { Subscriber } from "./subscription.ts";
+
+const DONE = { done: true, value: undefined } as const;
+
+interface LiveStreamOptions<T> {
+  subscribe(subscriber: Subscriber): () => void;
+  /** Makes an item of an outcome. If it throws, the stream ends with that error. */
+  present(outcome: Outcome): T;
+  /** Converts the error with which the stream ends. */
+  readonly explain?: (error: unknown) => unknown;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * A live query as an iterator, which subscribes at its first `next`. A slow consumer gets only the newest
+ * outcome. The stream ends without an error by `return`, by the signal, and when the client closes.
+ */
+export class LiveStream<T> implements AsyncIterableIterator<T> {
+  readonly #options: LiveStreamOptions<T>;
+  readonly #waiting: (() => void)[] = [];
+  #unsubscribe: (() => void) | undefined;
+  #newest: { readonly outcome: Outcome } | { readonly error: unknown } | undefined;
+  #hasEnded = false;
+
+  constructor(options: LiveStreamOptions<T>) {
+    this.#options = options;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<IteratorResult<T, undefined>> {
+    if (this.#hasEnded || this.#options.signal?.aborted === true) return DONE;
+    try {
+      this.#unsubscribe ??= this.#subscribe();
+      while (this.#newest === undefined && !this.#hasEnded)
+        await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      const newest = this.#newest;
+      this.#newest = undefined;
+      if (newest === undefined) return DONE;
+      if ("error" in newest) throw newest.error;
+      return { done: false, value: this.#options.present(newest.outcome) };
+    } catch (error) {
+      this.#end();
+      if (error instanceof ClosedError) return DONE;
+      throw this.#options.explain?.(error) ?? error;
+    }
+  }
+
+  async return(): Promise<IteratorResult<T, undefined>> {
+    this.#end();
+    return DONE;
+  }
+
+  #subscribe(): () => void {
+    this.#options.signal?.addEventListener("abort", this.#end);
+    return this.#options.subscribe({
+      next: (outcome) => this.#offer({ outcome }),
+      end: (error) => this.#offer({ error }),
+    });
+  }
+
+  #offer(newest?: { readonly outcome: Outcome } | { readonly error: unknown }): void {
+    this.#newest = newest;
+    for (const wake of this.#waiting.splice(0)) wake();
+  }
+
+  readonly #end = (): void => {
+    this.#hasEnded = true;
+    this.#options.signal?.removeEventListener("abort", this.#end);
+    this.#unsubscribe?.();
+    this.#offer();
+  };
+}

@@ -1,0 +1,16 @@
+/** What live queries may cost one replica. A tick has 50 ms, and a unit of work is about a microsecond. */
+export const LIVE_LIMITS = {
+  /** The memory for feeds and queries. The records of what queries have read get as much again. */
+  bytesMax: 67_108_864,
+  keyBytesMax: 16_777_216,
+  /** What a feed or a query counts beside its operation. */
+  overheadBytes: 512,
+  /** A query that reads more entries, members and ranges runs again after every batch. */
+  readsMax: 4_096,
+  unitsPerTick: 12_500,
+  keyUnitsPerTick: 8_000,
+  /** A wait without hints is answered after this many ticks, which shows the client that its feed works. */
+  waitTicks: 80,
+  /** A feed ends if its client has not waited for this many ticks. */
+  abandonedTicks: 200,
+} as const;

@@ -1,0 +1,167 @@
+import { digestOf as hash } from "@destiny/crypto/hash/sha256";
+import { expect, test } from "vitest";
+import { Random } from "../../../kernel/random.ts";
+import { encodeJson, type Json } from "../../../service/canonical-json.ts";
+import { collection } from "../../../service/collection.ts";
+import { defineService } from "../../../service/define-service.ts";
+import { encodeOperation, OperationKind } from "../../../service/operation.ts";
+import type { Service } from "../../../service/service.ts";
+import { ReadRefusal } from "../../../wire/client-reads.ts";
+import { decodeHints, encodeFeedRequest, type FeedChange } from "../../../wire/live-messages.ts";
+import { encodeOutcome } from "../../../wire/reply.ts";
+import { OperationRunner } from "../../execution/operation-runner.ts";
+import type { ClientRead } from "../waiting-reads.ts";
+import { LIVE_LIMITS } from "./limits.ts";
+import { LiveFeeds } from "./live-feeds.ts";
+
+type Item = { n: number; secret?: number };
+type Write = { key: string; n: number };
+
+const KEYS = ["a", "a1", "a2", "b", "b1", "c"];
+const stored = defineService({
+  name: "stored",
+  collections: { items: collection<Item>().withIndexes({ n: ({ n }) => n }) },
+  commands: {
+    set: ({ items }, { key, n }: Write) => items.set(key, { n }),
+    edit: ({ items }, { key, n }: Write) => Object.assign(items.get(key) ?? {}, { secret: n }),
+    remove: ({ items }, { key }: Write) => items.delete(key),
+  },
+  queries: {
+    get: ({ items }, key: string) => items.get(key)?.n,
+    has: ({ items }, key: string) => items.has(key),
+    size: ({ items }) => items.size,
+    prefix: ({ items }, prefix: string) => [...items.entries({ prefix })],
+    next: ({ items }, from: string) => [...items.keys({ from, limit: 1 })],
+    before: ({ items }, to: string) => items.page({ to, limit: 1, reverse: true }),
+    equal: ({ items }, key: string) => [...items.index("n").keys({ equals: KEYS.indexOf(key) })],
+  },
+});
+const plain = defineService({
+  name: "plain",
+  initial: () => ({ items: {} as Record<string, Item | undefined>, list: [] as Item[] }),
+  commands: {
+    set: ({ items }, { key, n }: Write) => void Object.assign(items, { [key]: { n } }),
+    edit: ({ items }, { key, n }: Write) => Object.assign(items[key] ?? {}, { secret: n }),
+    remove: ({ items }, { key }: Write) => delete items[key],
+    unset: ({ items }, { key }: Write) => void Object.assign(items, { [key]: undefined }),
+    replace: (state, { key, n }: Write) => void Object.assign(state, { items: { [key]: { n } } }),
+    push: ({ items, list }, { key, n }: Write) => list.push(items[key] ?? { n }),
+    shift: ({ list }) => list.shift(),
+    editFirst: ({ list }, { n }: Write) => Object.assign(list[0] ?? {}, { n }),
+  },
+  queries: {
+    get: ({ items }, key: string) => items[key]?.n,
+    has: ({ items }, key: string) => key in items,
+    own: ({ items }, key: string) => Object.hasOwn(items, key),
+    names: ({ items }) => Reflect.ownKeys(items).length,
+    item: ({ list }, key: string) => list[KEYS.indexOf(key)],
+    length: ({ list }) => list.length,
+    all: (state) => state,
+  },
+});
+const queryOf = (call: Json): Uint8Array => encodeOperation(OperationKind.Query, encodeJson(call));
+
+/** The feeds of a replica that has one client. */
+function bed(service: Service) {
+  service.state.setFeatureLevel?.(6);
+  const seen = { runs: 0, hints: 0, digests: new Map<number, string>(), refusal: 0 };
+  const onCall = (): void => {
+    seen.runs += 1;
+  };
+  const feeds = new LiveFeeds({
+    ...{ service, hash, admits: () => true, isServing: () => true, port: { setTimer() {} } },
+    runner: new OperationRunner({ service, hash, onCall, parameters: { featureLevel: 6 } }),
+    outbox: { push: (effect) => void (effect.type === "answer" && effect.deliver()) },
+  });
+  let [answered, waited] = [0, -1];
+  const request = (changes: FeedChange[], client = "alice"): void => {
+    const reply: ClientRead["reply"] = (outcome) => {
+      seen.refusal = typeof outcome === "number" ? outcome : 0;
+      if (typeof outcome === "number" || changes.length > 0) return;
+      answered += 1;
+      seen.hints += 1;
+      for (const { id, digest } of decodeHints(outcome.answer)) seen.digests.set(id, digest);
+    };
+    feeds.open({
+      client,
+      topic: 0,
+      request: encodeFeedRequest({ feed: "f".repeat(32), answered, changes }),
+      reply,
+    });
+  };
+  const wait = (): void => {
+    while (waited < answered) {
+      waited = answered;
+      request([]);
+    }
+  };
+  const execute = (name: string, write: Write): void => {
+    service.apply(encodeJson([name, write]));
+    feeds.onExecuted();
+    feeds.tick();
+    feeds.proceed();
+    wait();
+  };
+  wait();
+  return { feeds, seen, request, execute };
+}
+
+const withoutObserver = (service: Service): Service =>
+  Object.assign(service, { state: { observe: undefined } });
+
+test.each([
+  { kind: "collections", service: stored.create() },
+  { kind: "a plain state", service: plain.create() },
+  { kind: "a state without an observer", service: withoutObserver(plain.create()) },
+])("$kind: after each random command, the hints name the present results", ({ service }) => {
+  const { seen, request, execute } = bed(service);
+  const namesOf = (wanted: string) =>
+    service.describe?.().functions.flatMap(({ name, kind }) => (kind === wanted ? name : [])) ?? [];
+  const [commands, random] = [namesOf("command"), new Random(1)];
+  const calls = namesOf("query").flatMap((name) => KEYS.map((key) => [name, key]));
+  request(calls.map((call, id) => ({ id, operation: queryOf(call) })));
+  for (let step = 0; step < 150; step += 1) {
+    execute(commands[random.below(commands.length)] ?? "", {
+      key: KEYS[random.below(6)] ?? "",
+      n: random.below(6),
+    });
+    const digestOf = (call: Json) =>
+      hash(encodeOutcome({ ok: true, result: service.query(encodeJson(call)) }));
+    expect(calls.filter((call, id) => seen.digests.get(id) !== digestOf(call))).toEqual([]);
+  }
+});
+
+test.each([stored, plain])(
+  "$name: another entry causes no run, and a hidden member no hint",
+  ({ create }) => {
+    const { feeds, seen, request, execute } = bed(create());
+    request([{ id: 0, operation: queryOf(["get", "a"]) }]);
+    execute("set", { key: "a", n: 1 });
+    const { runs, hints } = seen;
+    execute("set", { key: "b", n: 1 });
+    expect(seen.runs).toBe(runs);
+    feeds.onInstalled();
+    feeds.proceed();
+    expect(seen.runs).toBe(runs + 1);
+    execute("edit", { key: "a", n: 2 });
+    expect(seen.hints).toBe(hints);
+  },
+);
+
+test("a key's queries have limits of work and memory, no other key changes them, and they expire", () => {
+  const { feeds, seen, request } = bed(stored.create());
+  const operation = queryOf(["get", "a".repeat(3_900)]);
+  request([{ id: 0, operation }], "bob");
+  expect(seen.refusal).toBe(ReadRefusal.Unavailable);
+  const room = Math.floor(
+    (LIVE_LIMITS.keyBytesMax - LIVE_LIMITS.overheadBytes) / (LIVE_LIMITS.overheadBytes + operation.length),
+  );
+  for (let id = 0; id < room; id += 1) request([{ id, operation }]);
+  expect(seen.refusal).toBe(0);
+  expect(seen.runs).toBeLessThan(40);
+  request([{ id: room, operation }]);
+  expect(seen.refusal).toBe(ReadRefusal.Busy);
+  for (let tick = 0; tick < LIVE_LIMITS.abandonedTicks; tick += 1) feeds.tick();
+  request([{ id: 0, operation }]);
+  expect(seen.refusal).toBe(ReadRefusal.Unavailable);
+});

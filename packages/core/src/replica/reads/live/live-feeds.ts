@@ -1,0 +1,181 @@
+import type { Outbox, Port } from "../../../effects/port.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import { ReadRefusal } from "../../../wire/client-reads.ts";
+import { decodeFeedRequest, encodeHints, type FeedChange } from "../../../wire/live-messages.ts";
+import { unlessMalformed } from "../../../wire/reader.ts";
+import { LIVE_TIMER } from "../../base/root-timers.ts";
+import { TICK_MICROS } from "../read-budget.ts";
+import type { ClientRead } from "../waiting-reads.ts";
+import { LIVE_LIMITS } from "./limits.ts";
+import { LiveMemory } from "./live-memory.ts";
+import { LiveRuns, type LiveRunsOptions, type WatchedQuery } from "./live-runs.ts";
+
+const NONE = new Uint8Array(0);
+const EMPTY_ANSWER = { question: NONE, answer: NONE, certificate: NONE };
+/** The interval at which all feeds are checked for their time limits. */
+const SWEEP_TICKS = 20;
+
+/** The live queries of one connection. */
+interface Feed {
+  readonly name: string;
+  readonly client: Digest;
+  readonly queries: Map<number, FeedQuery>;
+  /** The queries with a hint for the next answer. */
+  readonly changed: Set<FeedQuery>;
+  answered: number;
+  wait: ClientRead | undefined;
+  /** The tick at which the last wait began or ended. */
+  since: number;
+}
+
+interface FeedQuery extends WatchedQuery {
+  readonly id: number;
+  readonly feed: Feed;
+}
+
+interface LiveFeedsOptions extends LiveRunsOptions {
+  readonly outbox: Outbox;
+  readonly port: Pick<Port, "setTimer">;
+  /** Whether this key's queries may run outside the order. */
+  admits(client: Digest): boolean;
+  /** False while the state is known to be out of date. */
+  isServing(): boolean;
+}
+
+/**
+ * Tells clients when the outcomes of their live queries change (docs/adr/live-queries.md). A hint proves
+ * nothing, and only makes the client read. Without feeds there is no timer, and the state has no observer.
+ */
+export class LiveFeeds {
+  readonly #options: LiveFeedsOptions;
+  readonly #runs: LiveRuns<FeedQuery>;
+  readonly #feeds = new Map<string, Feed>();
+  readonly #waits = new Map<ClientRead, Feed>();
+  readonly #memory = new LiveMemory();
+  #ticks = 0;
+  #isTicking = false;
+
+  constructor(options: LiveFeedsOptions) {
+    this.#options = options;
+    this.#runs = new LiveRuns(options);
+    // A service may outlast the replica of an epoch.
+    options.service.state.observe?.(undefined);
+  }
+
+  open(read: ClientRead): void {
+    if (!this.#options.admits(read.client)) return read.reply(ReadRefusal.Forbidden);
+    const request = unlessMalformed(() => decodeFeedRequest(read.request));
+    if (request === null) return read.reply(ReadRefusal.Malformed);
+    if (!this.#options.isServing()) return read.reply(ReadRefusal.Unavailable);
+
+    const name = read.client + request.feed;
+    const feed = this.#feeds.get(name);
+    if (feed === undefined && request.answered === 0) this.#begin(name, read);
+    else if (feed !== undefined && request.changes.length > 0) this.#change(feed, request.changes, read);
+    else if (feed?.answered === request.answered && feed.wait === undefined) this.#wait(feed, read);
+    else read.reply(ReadRefusal.Unavailable);
+  }
+
+  /** Ends the feed for which this read waits, if there is one. */
+  cancel(read: ClientRead): void {
+    const feed = this.#waits.get(read);
+    if (feed === undefined) return;
+    this.#waits.delete(read);
+    this.#end(feed);
+  }
+
+  /** Called after each executed entry. */
+  onExecuted(): void {
+    if (this.#feeds.size > 0) this.#runs.dependencies.onExecuted();
+  }
+
+  /** Called after a state transfer. */
+  onInstalled(): void {
+    this.#runs.dependencies.onReplaced();
+  }
+
+  /** Runs the outdated queries and sends their hints. Must be called between entries. */
+  proceed(): void {
+    if (this.#feeds.size === 0 || !this.#options.isServing()) return;
+    const changed = this.#runs.runDue();
+    for (const query of changed) query.feed.changed.add(query);
+    for (const { feed } of changed) this.#answer(feed);
+  }
+
+  tick(): void {
+    this.#isTicking = false;
+    this.#ticks += 1;
+    this.#runs.tick();
+    for (const feed of this.#ticks % SWEEP_TICKS === 0 ? this.#feeds.values() : []) {
+      const age = this.#ticks - feed.since;
+      if (age >= LIVE_LIMITS.abandonedTicks) this.#end(feed);
+      else if (age >= LIVE_LIMITS.waitTicks) this.#answer(feed);
+    }
+    if (this.#feeds.size > 0 || !this.#runs.isIdle) this.#setTimer();
+  }
+
+  #begin(name: string, read: ClientRead): void {
+    const { client } = read;
+    if (!this.#memory.take(client, LIVE_LIMITS.overheadBytes)) return read.reply(ReadRefusal.Busy);
+    const progress = { answered: 1, wait: undefined, since: this.#ticks };
+    this.#feeds.set(name, { name, client, queries: new Map(), changed: new Set(), ...progress });
+    this.#options.service.state.observe?.(this.#runs.dependencies);
+    this.#setTimer();
+    read.reply(EMPTY_ANSWER);
+  }
+
+  #change(feed: Feed, changes: readonly FeedChange[], read: ClientRead): void {
+    const { client, queries } = feed;
+    for (const { id, operation } of changes) {
+      const earlier = queries.get(id);
+      if (earlier !== undefined) this.#remove(earlier);
+      if (operation.length === 0) continue;
+      if (!this.#memory.take(client, LIVE_LIMITS.overheadBytes + operation.length))
+        return read.reply(ReadRefusal.Busy);
+      const query = { id, feed, client, operation, digest: "" };
+      queries.set(id, query);
+      this.#runs.add(query);
+    }
+    read.reply(EMPTY_ANSWER);
+    this.proceed();
+  }
+
+  #wait(feed: Feed, read: ClientRead): void {
+    feed.wait = read;
+    feed.since = this.#ticks;
+    this.#waits.set(read, feed);
+    if (feed.changed.size > 0) this.#answer(feed);
+  }
+
+  #answer(feed: Feed): void {
+    const { wait, changed } = feed;
+    if (wait === undefined) return;
+    const answer = encodeHints(changed);
+    changed.clear();
+    this.#waits.delete(wait);
+    feed.wait = undefined;
+    feed.answered += 1;
+    feed.since = this.#ticks;
+    // The state may rest on an own vote that is not durable yet, so hints wait like a reply.
+    this.#options.outbox.push({ type: "answer", deliver: () => wait.reply({ ...EMPTY_ANSWER, answer }) });
+  }
+
+  #remove(query: FeedQuery): void {
+    query.feed.queries.delete(query.id);
+    query.feed.changed.delete(query);
+    this.#runs.remove(query);
+    this.#memory.free(query.client, LIVE_LIMITS.overheadBytes + query.operation.length);
+  }
+
+  #end(feed: Feed): void {
+    for (const query of feed.queries.values()) this.#remove(query);
+    this.#feeds.delete(feed.name);
+    this.#memory.free(feed.client, LIVE_LIMITS.overheadBytes);
+    if (this.#feeds.size === 0) this.#options.service.state.observe?.(undefined);
+  }
+
+  #setTimer(): void {
+    if (!this.#isTicking) this.#options.port.setTimer(LIVE_TIMER, TICK_MICROS);
+    this.#isTicking = true;
+  }
+}

@@ -1,0 +1,19 @@
+/** The keys of an index from `from` up to, but not including, `to`. Without `to` the range has no end. */
+export interface KeyRange {
+  from: string;
+  to: string | undefined;
+}
+
+/**
+ * Is told which parts of a state are read and written, for live queries. A query's result can change only
+ * after a write of a name that it has read, or of a key in a range that it has read. A write may be reported
+ * although it is undone. Only some replicas have an observer, so it must not affect the service.
+ */
+export interface StateObserver {
+  read(name: string): void;
+  wrote(name: string): void;
+  /** The reader adjusts the returned range while it iterates. Undefined if no query is being recorded. */
+  readRange(index: string, from: string, to: string | undefined): KeyRange | undefined;
+  /** A key was added to an index, or removed from it. */
+  wroteKey(index: string, key: string): void;
+}

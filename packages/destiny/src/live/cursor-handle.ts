@@ -1,0 +1,28 @@
+import { cursorOf } from "@destiny/client/events/cursor";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { decodeCursorResult } from "@destiny/core/wire/cursor-result";
+import { DestinyError, hasCode } from "../errors.ts";
+import type { Operation, Reading, Transport } from "../transport.ts";
+import { bindQueries } from "./bind-queries.ts";
+
+/** The handle behind `db.withCursor`. */
+export function cursorHandle(
+  { events }: Transport,
+  service: unknown,
+  execute: (prepare: () => Operation, reading: Reading<unknown>) => Promise<unknown>,
+): unknown {
+  if (events === undefined) throw new DestinyError("UNSUPPORTED", "this connection has no access to events");
+  return bindQueries("withCursor", service, (encode, reading) => {
+    const prepare = (): Operation => ({ bytes: encodeOperation(OperationKind.Cursor, encode().subarray(1)) });
+    const decode = (bytes: Uint8Array): unknown => {
+      const { newestEvent, result } = decodeCursorResult(bytes);
+      return { value: reading.decode(result), cursor: cursorOf(events, newestEvent) };
+    };
+    // The level is checked after the answer, because the client may only then have learned the newest epoch.
+    return execute(prepare, { encoding: "bytes", decode }).catch((cause) => {
+      if (!hasCode(cause, "UNKNOWN_OPERATION") || events.hasQueryCursors?.() !== false) throw cause;
+      const message = "withCursor needs a cluster of feature level 6: run destiny upgrade";
+      throw new DestinyError("UNSUPPORTED", message, { cause });
+    });
+  });
+}

@@ -1,0 +1,95 @@
+import { resultOf } from "@destiny/client/calls/operation-result";
+import { LiveStream } from "@destiny/client/live/live-stream";
+import type { Subscriber } from "@destiny/client/live/subscription";
+import { checkOptionNames } from "@destiny/core/kernel/options";
+import { errorText } from "@destiny/core/kernel/thrown";
+import type { Outcome } from "@destiny/core/wire/reply";
+import { DestinyError, toErrorAfterReply } from "../errors.ts";
+import type { LiveQuery, LiveSnapshot } from "./types.ts";
+
+const LOADING = Object.freeze({ status: "loading" } as const);
+
+/** A {@link LiveQuery}. Making one has no effect, so a component may do that while it renders. */
+export class SubscribedQuery<T> implements LiveQuery<T> {
+  readonly #open: (subscriber: Subscriber) => () => void;
+  readonly #present: (outcome: Outcome) => T;
+  readonly #listeners = new Set<() => void>();
+  #snapshot: LiveSnapshot<T> = LOADING;
+  #close: (() => void) | undefined;
+
+  constructor(open: (subscriber: Subscriber) => () => void, decode: (result: Uint8Array) => T) {
+    this.#open = open;
+    this.#present = (outcome) => decode(resultOf(outcome));
+  }
+
+  readonly getSnapshot: LiveQuery<T>["getSnapshot"] = () => this.#snapshot;
+
+  readonly subscribe: LiveQuery<T>["subscribe"] = (listener) => {
+    if (typeof listener !== "function") throw badArgument("subscribe takes a function");
+    let told: LiveSnapshot<T> = LOADING;
+    const notify = (): void => {
+      if (!this.#listeners.has(notify) || told === this.#snapshot) return;
+      told = this.#snapshot;
+      listener(told);
+    };
+    this.#listeners.add(notify);
+    if (this.#close === undefined) this.#start();
+    else queueMicrotask(notify);
+    return () => {
+      if (!this.#listeners.delete(notify) || this.#listeners.size > 0) return;
+      this.#close?.();
+      this.#close = undefined;
+      this.#snapshot = LOADING;
+    };
+  };
+
+  readonly values: LiveQuery<T>["values"] = (options) => {
+    checkOptionNames(options, { signal: true }, badArgument);
+    const signal = options?.signal;
+    if (signal !== undefined && typeof signal?.addEventListener !== "function")
+      throw badArgument("signal must be an AbortSignal, such as controller.signal");
+    return new LiveStream({ subscribe: this.#open, present: this.#present, explain, signal });
+  };
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<T> {
+    return this.values();
+  }
+
+  #start(): void {
+    const end = (error: unknown): void => {
+      this.#close = undefined;
+      if (this.#listeners.size > 0) this.#show({ status: "failed", error: explain(error) });
+    };
+    try {
+      this.#close = this.#open({ next: (outcome) => this.#show(this.#snapshotOf(outcome)), end });
+    } catch (error) {
+      end(error);
+    }
+  }
+
+  #snapshotOf(outcome: Outcome): LiveSnapshot<T> {
+    try {
+      return { status: "ready", value: this.#present(outcome) };
+    } catch (error) {
+      return { status: "failed", error: explain(error) };
+    }
+  }
+
+  /** Each listener has a task of its own, so one that throws keeps no other from its call. */
+  #show(snapshot: LiveSnapshot<T>): void {
+    this.#snapshot = snapshot;
+    for (const notify of this.#listeners) queueMicrotask(notify);
+  }
+}
+
+function badArgument(message: string): DestinyError {
+  return new DestinyError("BAD_ARGUMENT", message);
+}
+
+/** A query changes nothing, so no error has `mayHaveExecuted`. */
+function explain(cause: unknown): DestinyError {
+  const told = toErrorAfterReply(cause);
+  if (!(told instanceof DestinyError))
+    return new DestinyError("UNKNOWN_OPERATION", errorText(cause), { cause });
+  return told.mayHaveExecuted ? new DestinyError(told.code, told.message, { cause }) : told;
+}

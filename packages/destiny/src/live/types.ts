@@ -1,0 +1,38 @@
+import type { Answer, Arguments } from "@destiny/core/service/call-types";
+import type { DestinyError } from "../errors.ts";
+
+/** What a live query shows at one moment. If the service has refused the query, a result may follow. */
+export type LiveSnapshot<T> =
+  | { readonly status: "loading"; readonly value?: undefined; readonly error?: undefined }
+  | { readonly status: "ready"; readonly value: T; readonly error?: undefined }
+  | { readonly status: "failed"; readonly value?: undefined; readonly error: DestinyError };
+
+/**
+ * A query that stays current while it has a listener or a loop. Every result is verified, and is of a later
+ * state than the one before. Results in between may be left out. The functions need no `this`.
+ */
+export interface LiveQuery<T> extends AsyncIterable<T> {
+  /** Calls the listener with each new snapshot. Returns the function that removes the listener. */
+  readonly subscribe: (listener: (snapshot: LiveSnapshot<T>) => void) => () => void;
+  /** The same object until the listeners are called again. Without listeners its status is `loading`. */
+  readonly getSnapshot: () => LiveSnapshot<T>;
+  /**
+   * The present result and then each new one, as `for await` on the query gives them. Throws if the query
+   * fails. Ends on `break`, by its signal, and when the connection closes.
+   */
+  readonly values: (options?: { readonly signal?: AbortSignal | undefined }) => AsyncIterableIterator<T>;
+}
+
+/** The queries of a service, as `db.live` gives them. */
+export type LiveQueries<Queries> = {
+  readonly [Name in keyof Queries & string]: (
+    ...args: Arguments<Queries[Name]>
+  ) => LiveQuery<Answer<Queries[Name]>>;
+};
+
+/** The queries of a service, as `db.withCursor` gives them. */
+export type CursorQueries<Queries> = {
+  readonly [Name in keyof Queries & string]: (
+    ...args: Arguments<Queries[Name]>
+  ) => Promise<{ readonly value: Answer<Queries[Name]>; readonly cursor: string }>;
+};

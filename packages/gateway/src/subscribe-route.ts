@@ -1,0 +1,62 @@
+import type { IncomingMessage } from "node:http";
+import { LiveStream } from "@destiny/client/live/live-stream";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { UNSTATED, versionOf, withVersion } from "@destiny/core/service/versions/version-tag";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
+import { parseJson } from "@destiny/system/files/read-json";
+import type { RouteContext } from "./backend/backend.ts";
+import { resumeLater, type StreamedEvent } from "./backend/event-streams.ts";
+import { callError, encodeCall, factsFor, functionOf } from "./call-routes.ts";
+import { type Answer, methodNotAllowedError } from "./http/answer.ts";
+import { HttpError } from "./http/http-error.ts";
+import { queryOf } from "./http/target.ts";
+import { statedVersionOf } from "./http/version-header.ts";
+
+/** The id of every stream. It names no position, and only shows that a request is a reconnection. */
+const STREAM_ID = "live";
+
+/** `GET /subscribe/NAME?argument=JSON`: a query's result and then each new one, as server-sent events. */
+export function subscribeRoute(
+  request: IncomingMessage,
+  name: string,
+  context: RouteContext,
+): Promise<Answer> {
+  return subscribe(request, name, context).catch((error: unknown) => resumeLater(request, error));
+}
+
+async function subscribe(request: IncomingMessage, name: string, context: RouteContext): Promise<Answer> {
+  if (request.method !== "GET") throw methodNotAllowedError("GET");
+  // An `EventSource` cannot send the header of the version.
+  const { argument, version } = queryOf(request, ["argument", "version"]);
+  const stated = version || statedVersionOf(request);
+  if (functionOf(await factsFor(name, context), name, stated).kind === "command")
+    throw new HttpError(404, "no-such-call", `${name} is a command, and only a query can be subscribed to.`);
+  const call = withVersion(encodeCall(name, parseArgument(argument)), stated ?? UNSTATED);
+
+  const operation = encodeOperation(OperationKind.Query, call);
+  const { streams, subscriptions } = context.backend;
+  return streams.answer(request, {
+    after: STREAM_ID,
+    read: (signal) =>
+      new LiveStream({ signal, present, subscribe: (each) => subscriptions.subscribe(operation, each) }),
+  });
+}
+
+function parseArgument(text = ""): unknown {
+  try {
+    return text.trim() === "" ? undefined : parseJson(text, "The parameter argument");
+  } catch (error) {
+    if (error instanceof ConfigurationError) throw new HttpError(400, "bad-json", `${error.message}.`);
+    throw error;
+  }
+}
+
+/** A failure that a change of the state can end is an event. Any other failure ends the stream. */
+function present(outcome: Outcome): StreamedEvent & Record<string, unknown> {
+  if (outcome.ok) return { value: decodeJson(outcome.result), version: versionOf(outcome.result) };
+  const error = callError(outcome, {});
+  if (error.code === "call-failed" || outcome.code === OutcomeCode.ResultTooLarge) return { ...error.body };
+  throw error;
+}

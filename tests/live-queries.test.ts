@@ -1,0 +1,96 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { readClientKey } from "@destiny/node/configuration/key-files";
+import { type Connection, connect, type LiveQuery } from "destiny";
+import { startCluster, type TestCluster } from "destiny/testing";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { startGateway, untilReady } from "./support/gateway-process.ts";
+import scores from "./support/scores-service.ts";
+
+const BROWSER = new URL("../packages/destiny/dist/browser.js", import.meta.url).href;
+const PATIENCE = { timeout: 20_000 };
+
+let cluster: TestCluster;
+
+beforeAll(async () => {
+  cluster = await startCluster({ program: new URL("./support/scores-service.ts", import.meta.url) });
+});
+afterAll(() => cluster?.stop());
+
+const score = (team: string) => scores(cluster.db).score(team);
+
+async function inBrowser(): Promise<Connection> {
+  const description = JSON.parse(readFileSync(join(cluster.directory, "client.json"), "utf8"));
+  const options = { gateways: cluster.gateways, key: readClientKey(cluster.keyFile("page")) };
+  return (await import(BROWSER)).connect(description, options);
+}
+
+test.each([
+  { team: "node", open: () => connect(cluster.directory) },
+  { team: "browser", open: inBrowser },
+])(
+  "$team: a store and a loop follow a query through a failure, until the connection closes",
+  async ({ team, open }) => {
+    const db = await open();
+    onTestFinished(() => db.close());
+    const query: LiveQuery<{ points: number }> = db.live(scores).live(team);
+    expect(db.live(scores).live(team)).toBe(query);
+    const { subscribe, getSnapshot } = query;
+    expect(getSnapshot()).toEqual({ status: "loading" });
+    const seen: unknown[] = [];
+    subscribe(({ value, error }) => seen.push(value?.points ?? error?.code));
+    await expect(query.values().next()).rejects.toThrow("no such team");
+    await score(team);
+    // Polling would need five seconds for each result.
+    for await (const { points } of query.values({ signal: AbortSignal.timeout(15_000) }))
+      await (points < 6 ? score(team) : db.close());
+    expect(seen).toEqual(["SERVICE_FAILED", 1, 2, 3, 4, 5, 6, "CLOSED"]);
+    expect(getSnapshot()).toBe(getSnapshot());
+  },
+);
+
+test("a command and a long argument are refused", async () => {
+  const live = cluster.db.live(scores);
+  // @ts-expect-error: a command cannot be live.
+  expect(() => live.score("a")).toThrow("live is for queries");
+  await expect(live.live("a".repeat(4_000)).values().next()).rejects.toMatchObject({
+    code: "LIMIT_EXCEEDED",
+  });
+  const paths = ["score", "other", "live?argument=a", "live?arg=1", `live?argument="${"a".repeat(4_000)}"`];
+  const answers = await Promise.all(paths.map((path) => fetch(`${cluster.gateways[0]}/subscribe/${path}`)));
+  expect(answers.map(({ status }) => status)).toEqual([404, 404, 400, 400, 422]);
+});
+
+test("events continue from a query's cursor without a gap", async () => {
+  const { db } = cluster;
+  const [, { value, cursor }] = await Promise.all([score("c"), db.withCursor(scores).live("c"), score("c")]);
+  const answer = await fetch(`${cluster.gateways[0]}/call/live?cursor`, { method: "POST", body: '"c"' });
+  expect([value.points, await answer.json()]).toEqual([1, { points: 2 }]);
+  for await (const event of db.events(scores, { after: cursor })) {
+    expect(event).toMatchObject({ data: 2, cursor: answer.headers.get("Destiny-Cursor") });
+    break;
+  }
+});
+
+test("both kinds of gateway stream results, also after a replica has stopped", async () => {
+  const gateway = await startGateway("--dir", cluster.directory, "--key", cluster.keyFile("gateway"));
+  onTestFinished(() => void gateway.command.child.kill("SIGKILL"));
+  await untilReady(gateway);
+  const texts = ["", ""];
+  const read = async (url: string | undefined, index: number): Promise<void> => {
+    for await (const chunk of (await fetch(`${url}/subscribe/live?argument="http"`)).body ?? []) {
+      texts[index] += Buffer.from(chunk).toString();
+      if (texts[index]?.includes('"points":2')) break;
+    }
+  };
+  const ended = Promise.all([cluster.gateways[0], gateway.url].map(read));
+  const bothGet = (data: string) =>
+    expect.poll(() => texts, PATIENCE).toEqual(texts.map(() => expect.stringContaining(`data: ${data}\n\n`)));
+  await bothGet('{"error":{"code":"call-failed","message":"no such team"}}');
+  await score("http");
+  await bothGet('{"value":{"points":1},"version":"1"}');
+  await cluster.kill(1);
+  await score("http");
+  await bothGet('{"value":{"points":2},"version":"1"}');
+  await ended;
+});
