@@ -58,7 +58,7 @@ export function changed(page: Uint8Array, found: number, entry: Entry | null, pl
   const at = found < 0 ? ~found : found;
   const rest = found < 0 ? at : endOf(page, at);
   const end = entry === null ? at : at + HEAD_BYTES + entry.key.length + entry.value.length;
-  const next = withRestAt(page, rest, end, placing);
+  const next = withRestAt(page, { at, rest, end }, placing);
   if (entry === null) return next;
   writeLittleEndian(next, at, entry.key.length, 2);
   writeLittleEndian(next, at + 2, entry.value.length, 4);
@@ -67,8 +67,12 @@ export function changed(page: Uint8Array, found: number, entry: Entry | null, pl
   return next;
 }
 
-/** The page with its bytes from `rest` on moved to `end`. */
-function withRestAt(page: Uint8Array, rest: number, end: number, placing: Placing): Uint8Array {
+/** The page with its bytes from `rest` on moved to `end`. The caller fills it from `at` to `end`. */
+function withRestAt(
+  page: Uint8Array,
+  { at, rest, end }: Record<"at" | "rest" | "end", number>,
+  placing: Placing,
+): Uint8Array {
   const length = page.length - rest + end;
   const unused = placing === "in place" ? page.buffer.byteLength - length : -1;
   if (unused >= 0 && unused < BUFFER_BYTES) {
@@ -78,7 +82,7 @@ function withRestAt(page: Uint8Array, rest: number, end: number, placing: Placin
   }
   if (end === rest && placing === "exact") return new Uint8Array(page);
   const copy = placing === "exact" ? new Uint8Array(length) : takeBuffer(length, !isIndivisible(page));
-  copy.set(page.subarray(0, Math.min(rest, end)));
+  copy.set(page.subarray(0, at));
   copy.set(page.subarray(rest), end);
   if (placing === "in place") giveBuffer(page);
   return copy;
@@ -89,17 +93,24 @@ export function withEntry(page: Uint8Array, found: number, entry: Entry): Uint8A
   return changed(page, found, entry, "exact");
 }
 
+/** Whether a new entry and a page are kept apart until they are divided, because one of them is long. */
+export function staysApart(page: Uint8Array, value: Uint8Array): boolean {
+  return page.length > FIRST && Math.max(page.length, value.length) > BUFFER_BYTES;
+}
+
 /** Whether there is at most one entry: such a page cannot be divided. */
 export function isIndivisible(page: Uint8Array): boolean {
   return page.length === FIRST || endOf(page, FIRST) === page.length;
 }
 
-/** Splits a page in two, and frees its buffer. Entries whose key satisfies `second` go to the second page. */
+/** Splits a page in two, and reuses or frees its buffer. Entries whose key satisfies `second` go to the second page. */
 export function divide(
   page: Uint8Array,
   second: (key: Uint8Array) => boolean,
 ): readonly [Uint8Array, Uint8Array] {
   const { length } = page;
+  if (length === FIRST) return [EMPTY_PAGE, EMPTY_PAGE];
+  if (isIndivisible(page)) return second(keyAt(page, FIRST)) ? [EMPTY_PAGE, page] : [page, EMPTY_PAGE];
   if (2 * length > WORKSPACE.length) return divideLarge(page, second);
   WORKSPACE.set(page);
   const ends: [number, number] = [FIRST, length + FIRST];
@@ -120,6 +131,7 @@ function divideLarge(page: Uint8Array, second: (key: Uint8Array) => boolean): [U
   for (let at = FIRST; at < page.length; at = endOf(page, at))
     runs[second(keyAt(page, at)) ? 1 : 0].push(page.subarray(at, endOf(page, at)));
   const join = (parts: Uint8Array[]): Uint8Array => {
+    if (parts.length === runs[0].length + runs[1].length - 1) return page;
     const out = new Writer(parts.reduce((sum, { length }) => sum + length, 0));
     for (const part of parts) out.raw(part);
     return out.finish();

@@ -1,14 +1,15 @@
 import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { DecodeError } from "../wire/reader.ts";
 import { DamagedStateError, HotNodes } from "./hot-nodes.ts";
 import type { Branch } from "./node.ts";
 import { MemoryNodes } from "./node-store.ts";
 import { checkPage, entriesOf } from "./page-bytes.ts";
+import { PAGE_BYTES_MAX } from "./page-fit.ts";
 import { Sealing } from "./sealing.ts";
-import { PAGE_BYTES_MAX, pagesOf, StateTree } from "./state-tree.ts";
+import { pagesOf, StateTree } from "./state-tree.ts";
 
 fc.configureGlobal({ seed: 1, numRuns: 50 });
 
@@ -257,4 +258,14 @@ test("a checkpoint stays readable while later pages take the buffers of its page
       expect([contentOf(older), contentOf(tree)]).toEqual([saved, listOf(twin)]);
     }),
   );
+});
+
+test("a long value is copied once, however often its page is divided", () => {
+  const tree = new StateTree(cold(crowded));
+  const copies = vi.spyOn(Uint8Array.prototype, "set");
+  for (let i = 0; i < 100; i += 1) tree.put(Uint8Array.of(2, i % 50), new Uint8Array(10_000 * (1 + i)));
+  const long = copies.mock.calls.filter(([source]) => source.length >= 10_000).length;
+  copies.mockRestore();
+  expect(long).toBe(100);
+  expect(tree.bytesOf(2)).toBe([...tree.entries()].reduce((sum, each) => sum + 8 + each.value.length, 0));
 });

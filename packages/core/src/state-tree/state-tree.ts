@@ -17,14 +17,9 @@ import {
   spanOf,
 } from "./node.ts";
 import * as pageBytes from "./page-bytes.ts";
+import { fits, fitTogether, mayFitTogether, mayMerge } from "./page-fit.ts";
 import { partOf, pathOf } from "./path.ts";
 import { type ScannedPage, scanPage } from "./scan.ts";
-
-/**
- * Maximum size of a page with more than one entry. Together with the store's overhead, such a page fits into
- * one disk page, which is the unit of writing.
- */
-export const PAGE_BYTES_MAX = 4_032;
 
 /** A map from bytes to bytes. */
 export interface Entries {
@@ -142,15 +137,28 @@ export class StateTree implements Entries {
   /** Sets or, for null, removes an entry. Returns whether the key had one. */
   #write(key: Uint8Array, value: Uint8Array | null): boolean {
     const digest = this.#nodes.hash(key);
-    const { branch, cell, page } = this.#find(key, digest);
+    const spot = this.#find(key, digest);
+    const { page } = spot;
     const bytes = this.#nodes.bytesOf(page);
     const found = pageBytes.findEntry(bytes, key);
     if (this.#overwrite(page, bytes, found, value)) return found >= 0;
     // A saved page passes its buffer on to the page that replaces it.
     const mayMove = page.owner === this.#owner ? !page.hasViews : this.#nodes.hasOwnBuffer(page);
     this.#nodes.drop(page);
+    if (found < 0 && value !== null && pageBytes.staysApart(bytes, value)) {
+      const added = pageBytes.withEntry(pageBytes.EMPTY_PAGE, ~pageBytes.FIRST, { key, value });
+      (this.#partBytes[partOf(key)] as number) += added.length - pageBytes.FIRST;
+      this.#replace(pathOf(key, digest), page, mayMove ? bytes : new Uint8Array(bytes), added);
+      return false;
+    }
     const next = pageBytes.changed(bytes, found, value && { key, value }, mayMove ? "in place" : "roomy");
-    const growth = next.length - bytes.length;
+    this.#store(key, digest, spot, next);
+    return found >= 0;
+  }
+
+  /** Gives the page of a key its changed bytes. */
+  #store(key: Uint8Array, digest: Digest, { branch, cell, page }: Spot, next: Uint8Array): void {
+    const growth = next.length - page.length;
     (this.#partBytes[partOf(key)] as number) += growth;
     const first = cell & ~(spanOf(branch.depth, page.depth) - 1);
     // The path to a writable branch is writable.
@@ -165,7 +173,6 @@ export class StateTree implements Entries {
       page.former = 0;
       page.hasViews = false;
     }
-    return found >= 0;
   }
 
   entries(): Generator<pageBytes.Entry> {
@@ -238,7 +245,7 @@ export class StateTree implements Entries {
    * Finds the page for a key, and the key's cell in the page's parent. Below the root a key's path equals its
    * digest, so the path need not be built.
    */
-  #find(key: Uint8Array, digest: Digest): { branch: Branch; cell: number; page: Page } {
+  #find(key: Uint8Array, digest: Digest): Spot {
     let branch = this.#root;
     let cell = partOf(key);
     for (;;) {
@@ -252,13 +259,13 @@ export class StateTree implements Entries {
   /**
    * Replaces a page's content. Splits the page if it is too large, or merges it with siblings if they fit.
    */
-  #replace(path: Digest, page: Page, bytes: Uint8Array): void {
+  #replace(path: Digest, page: Page, bytes: Uint8Array, added?: Uint8Array): void {
     const trail = this.#writablePath(path);
     const branch = trail.at(-1) as Branch;
     const cell = cellOf(path, branch.depth) & ~(spanOf(branch.depth, page.depth) - 1);
     const part = this.#supersede(page, bytes);
-    if (fits(bytes)) this.#storeMerging(trail, path, part);
-    else this.#storeSplitting(branch, cell, part);
+    if (added === undefined && fits(bytes)) this.#storeMerging(trail, path, part);
+    else this.#storeSplitting(branch, cell, part, added);
   }
 
   /** Releases a page, and returns the content that takes its place. */
@@ -299,21 +306,26 @@ export class StateTree implements Entries {
     return new Branch(branch.depth, cells, this.#owner);
   }
 
-  /** Stores entries as one page, or splits them recursively by the next bit of their paths until they fit. */
-  #storeSplitting(branch: Branch, cell: number, part: PageContent): void {
+  /**
+   * Stores entries as one page, or splits them recursively by the next bit of their paths until they fit.
+   * `added` is a page with one more entry, which fits together with none of the others.
+   */
+  #storeSplitting(branch: Branch, cell: number, part: PageContent, added?: Uint8Array): void {
     const { depth, bytes, former } = part;
-    if (fits(bytes)) return place(branch.cells as Node[], branch.depth, cell, this.#page(part));
+    if (added === undefined || added.length === pageBytes.FIRST) {
+      if (fits(bytes)) return place(branch.cells as Node[], branch.depth, cell, this.#page(part));
+    } else if (bytes.length === pageBytes.FIRST)
+      return this.#storeSplitting(branch, cell, { depth, bytes: added, former });
     const isFull = depth === branch.depth + BRANCH_BITS;
     const parent = isFull ? this.#branch(depth) : branch;
     if (isFull) (branch.cells as Node[])[cell] = parent;
     const first = isFull ? 0 : cell;
-    const [zeros, ones] = pageBytes.divide(bytes, (key) => this.#bitOf(key, depth) === 1);
-    this.#storeSplitting(parent, first, { depth: depth + 1, bytes: zeros, former });
-    this.#storeSplitting(parent, first + spanOf(parent.depth, depth + 1), {
-      depth: depth + 1,
-      bytes: ones,
-      former,
-    });
+    const isSecond = (key: Uint8Array): boolean => this.#bitOf(key, depth) === 1;
+    const [zeros, ones] = pageBytes.divide(bytes, isSecond);
+    const halves = added && pageBytes.divide(added, isSecond);
+    const second = first + spanOf(parent.depth, depth + 1);
+    this.#storeSplitting(parent, first, { depth: depth + 1, bytes: zeros, former }, halves?.[0]);
+    this.#storeSplitting(parent, second, { depth: depth + 1, bytes: ones, former }, halves?.[1]);
   }
 
   /** Stores a page, after merging it with its sibling repeatedly while the result fits into one page. */
@@ -350,6 +362,9 @@ export class StateTree implements Entries {
   }
 }
 
+/** A key's page, and the key's cell in that page's parent. */
+type Spot = { readonly branch: Branch; readonly cell: number; readonly page: Page };
+
 /** The content of a page that is about to be inserted into the tree. */
 interface PageContent {
   readonly depth: number;
@@ -367,26 +382,4 @@ export function* pagesOf(nodes: HotNodes, node: Node): Generator<Page> {
 /** Every entry below a node. */
 function* entriesBelow(nodes: HotNodes, node: Node): Generator<pageBytes.Entry> {
   for (const page of pagesOf(nodes, node)) yield* pageBytes.entriesOf(nodes.peek(page));
-}
-
-/** Whether the bytes may be stored as one page. A single entry always may, whatever its size. */
-function fits(bytes: Uint8Array): boolean {
-  return bytes.length <= PAGE_BYTES_MAX || pageBytes.isIndivisible(bytes);
-}
-
-/** Whether a page of this length, at this first cell of a writable branch, may fit together with its sibling. */
-function mayMerge(branch: Branch, cell: number, depth: number, length: number): boolean {
-  const sibling = (branch.cells as Node[])[cell ^ spanOf(branch.depth, depth)];
-  return sibling instanceof Page && sibling.depth === depth && mayFitTogether(length, sibling.length);
-}
-
-/** A test by length alone that avoids loading a sibling that cannot be merged. An empty page has length 1. */
-function mayFitTogether(a: number, b: number): boolean {
-  return a + b - 1 <= PAGE_BYTES_MAX || a === 1 || b === 1;
-}
-
-function fitTogether(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length + b.length - 1 <= PAGE_BYTES_MAX) return true;
-  const [empty, other] = a.length < b.length ? [a, b] : [b, a];
-  return empty.length === 1 && pageBytes.isIndivisible(other);
 }

@@ -1,6 +1,7 @@
 import { present } from "../../kernel/invariant.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { Entries, TreeView } from "../../state-tree/state-tree.ts";
+import { FinalEvent } from "../final-event.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
 import type { Retention } from "../traits/service-traits.ts";
 import { WORK } from "../work.ts";
@@ -380,6 +381,6 @@ export class StoreDraft {
       this.#index.set(key, encodeIndexEntry(this.rules, stored.value, stored.revisions, etcdRevisions));
     }
     const type = stored === null ? EventType.Delete : EventType.Put;
-    this.#events.push({ type, key, data: encodeChange({ revision: this.revision, stored }) });
+    this.#events.push(new FinalEvent(type, key, encodeChange({ revision: this.revision, stored })));
   }
 }

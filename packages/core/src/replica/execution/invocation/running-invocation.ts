@@ -2,6 +2,7 @@ import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../../kernel/i
 import { rulesOf } from "../../../kernel/rules.ts";
 import type { Parameters } from "../../../parameters.ts";
 import { checkReaders, NO_READERS } from "../../../service/event-readers.ts";
+import { lastingDataOf } from "../../../service/final-event.ts";
 import {
   type Invocation,
   type ServiceEvent,
@@ -9,7 +10,6 @@ import {
   TimeNeeded,
 } from "../../../service/invocation.ts";
 import { WORK, type WorkMeter } from "../../../service/work.ts";
-import { pooledBytes } from "../../../wire/pooled-bytes.ts";
 import type { Outcome } from "../../../wire/reply.ts";
 import { encodeUtf8 } from "../../../wire/utf8.ts";
 import type { Hash } from "../../../wire/value.ts";
@@ -242,7 +242,8 @@ export class RunningInvocation implements Invocation {
     if (this.#needsTime) throw TIME_NEEDED;
   }
 
-  emit({ type, key, data, readers: named }: ServiceEvent): void {
+  emit(event: ServiceEvent): void {
+    const { type, key, data, readers: named } = event;
     const { eventsMax, eventTypeLengthMax } = INVOCATION_LIMITS;
     if (!this.#isInCommand) throw new Error("only a command can emit events, and a query cannot");
     if (typeof type !== "string" || type.length > eventTypeLengthMax || /\p{Surrogate}/u.test(type))
@@ -263,9 +264,7 @@ export class RunningInvocation implements Invocation {
 
     this.work.units += WORK.event + (bytes - this.#eventBytes) / WORK.storedBytesPerUnit;
     this.#eventBytes = bytes;
-    const copy = pooledBytes(data.length);
-    copy.set(data);
-    this.#events.push({ type, key: new Uint8Array(key), data: copy, readers });
+    this.#events.push({ type, key: new Uint8Array(key), data: lastingDataOf(event), readers });
   }
 
   schedule(at: number, command: Uint8Array): number | undefined {

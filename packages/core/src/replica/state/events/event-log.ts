@@ -16,6 +16,7 @@ import { EVENT_SHARES, EventShares } from "./event-shares.ts";
 export const RECENT_KEYS = 1_024;
 /** An event's record begins with the log's size before and after the event. */
 const HEADER_BYTES = 12;
+const BLANK_HEADER = new Uint8Array(HEADER_BYTES);
 /** The second size also holds the tag of the event's writer, times this number. No event is this large. */
 const TAG_FACTOR = 16_777_216;
 /**
@@ -223,15 +224,13 @@ export class EventLog implements DirectPart {
   append(event: ServiceEvent, writer?: Digest): void {
     const entries = this.#entries;
     if (entries === null) return;
-    const encoded = encodeEvent(event);
+    const record = encodeEvent(event, BLANK_HEADER);
+    const bytes = record.length - HEADER_BYTES;
     const before = this.#end;
-    this.#end = { count: before.count + 1, bytes: before.bytes + encoded.length };
-    const tag =
-      writer !== undefined && event.key.length > 0 ? this.#shares?.count(writer, encoded.length) : 0;
-    const out = Writer.pooled(HEADER_BYTES + encoded.length)
-      .u48(before.bytes)
-      .u48(this.#end.bytes + (tag ?? 0) * TAG_FACTOR);
-    this.#stored.add(this.count - this.#shift, out.raw(encoded).finish());
+    this.#end = { count: before.count + 1, bytes: before.bytes + bytes };
+    const tag = writer !== undefined && event.key.length > 0 ? this.#shares?.count(writer, bytes) : 0;
+    new Writer(record).u48(before.bytes).u48(this.#end.bytes + (tag ?? 0) * TAG_FACTOR);
+    this.#stored.add(this.count - this.#shift, record);
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
     this.#recentReaders[this.#end.count % RECENT_KEYS] = event.readers && new Set(event.readers);
     this.#hasRestricted ||= event.readers !== undefined;

@@ -114,13 +114,12 @@ export function decodeLogFacts(bytes: Uint8Array): LogFacts {
   return decodeAll(bytes, (input) => ({ service: decodeUtf8(readBytes(input)), isPublic: input.flag() }));
 }
 
-/** Encodes an event as the log stores it. The readers come last, and are no part of a page. */
-export function encodeEvent({ type, key, data, readers }: ServiceEvent): Uint8Array {
+/** Encodes an event as the log stores it, after `head`. The readers come last, and are no part of a page. */
+export function encodeEvent({ type, key, data, readers }: ServiceEvent, head?: Uint8Array): Uint8Array {
   const name = encodeUtf8(type);
-  const out = Writer.pooled(12 + name.length + key.length + data.length)
-    .bytes(key)
-    .bytes(name)
-    .bytes(data);
+  const out = Writer.pooled((head?.length ?? 0) + 12 + name.length + key.length + data.length);
+  if (head !== undefined) out.raw(head);
+  out.bytes(key).bytes(name).bytes(data);
   if (readers !== undefined) for (const reader of readers) out.bytes(encodeUtf8(reader));
   return out.finish();
 }
