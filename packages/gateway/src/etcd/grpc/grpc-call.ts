@@ -253,6 +253,7 @@ export class GrpcCall {
         bytes: Buffer.alloc(length),
         filled: 0,
       };
+    if (messages.length === 0) this.#stream.allow(length);
     return copied;
   }
 }

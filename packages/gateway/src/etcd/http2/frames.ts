@@ -81,6 +81,11 @@ export function frameAt(bytes: Buffer, at: number): Frame | null {
   };
 }
 
+/** How many bytes the frame at the start lacks; 0 or less if it is complete, or if its head is not. */
+export function missingBytesOf(bytes: Buffer): number {
+  return bytes.length < HEAD_BYTES ? 0 : HEAD_BYTES + bytes.readUIntBE(0, 3) - bytes.length;
+}
+
 /** The payload of DATA or HEADERS without padding and priority. Throws an {@link Http2Error}. */
 export function contentOf({ type, flags, id, payload }: Frame): Buffer {
   const isPadded = (flags & Flag.Padded) !== 0;

@@ -7,6 +7,9 @@ import { buffer } from "node:stream/consumers";
 import { setImmediate as turn } from "node:timers/promises";
 import { Random } from "@destiny/core/kernel/random";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { AddressShares } from "../../http/address-shares.ts";
+import { GrpcCall } from "../grpc/grpc-call.ts";
+import { messageType } from "../schema.ts";
 import {
   ErrorCode,
   encodeFrames,
@@ -293,4 +296,15 @@ test("damaged frames never cause an internal error, and all streams close with t
     await once(peer.socket.destroy(), "close");
     expect(peer.streams.every(({ isOver }) => isOver)).toBe(true);
   }
+});
+
+test("a call of gRPC gets the window for its whole request, if its address has room for that request", async () => {
+  const peer = await new Peer().send(open(1), open(3));
+  const held = new AddressShares(1_500_000);
+  for (const stream of peer.streams)
+    new GrpcCall(stream, "client", held).receiveOne(messageType("PutRequest")).catch(() => undefined);
+  await peer.send(...[1, 3].map((id) => frame(FrameType.Data, 0, id, [0, ...uint32(1_000_000)])));
+  await peer.send(...Array(61).fill(data(16_384)));
+  expect(peer.codes(FrameType.WindowUpdate).slice(1)).toEqual([1_000_000]);
+  expect(peer.codes(FrameType.Reset)).toEqual([]);
 });

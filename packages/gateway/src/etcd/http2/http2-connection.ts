@@ -13,6 +13,7 @@ import {
   HEAD_BYTES,
   Http2Error,
   INITIAL_WINDOW_BYTES,
+  missingBytesOf,
   Setting,
   settingsOf,
   UINT31_MAX,
@@ -25,7 +26,8 @@ import { Http2Stream, type StreamHost } from "./http2-stream.ts";
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const NO_BYTES: Buffer = Buffer.alloc(0);
 const HEADERS_TOO_LARGE = encodeHeaders({ ":status": "431" });
-const WINDOW_BYTES = 4_194_304;
+/** The window of a connection, 16 MiB, fills 1 Gbit/s at a round trip of 100 ms. */
+const WINDOW_BYTES = 16_777_216;
 /** A connection is not read while its client leaves this much unread, because even a ping has an answer. */
 const UNSENT_BYTES_MAX = 1_048_576;
 /** After this many frames, a connection lets the others have a turn of the event loop. */
@@ -100,9 +102,10 @@ export class Http2Connection {
     this.#writer.frame(FrameType.Settings, 0, 0, settings);
     this.#writer.frame(FrameType.WindowUpdate, 0, 0, uint32(WINDOW_BYTES - INITIAL_WINDOW_BYTES));
     socket.on("data", (chunk: Buffer) => {
-      if (this.#state === "ended") return;
-      this.#input = this.#input.length === 0 ? chunk : Buffer.concat([this.#input, chunk]);
-      this.#read();
+      // Only the frame that spans two chunks is copied.
+      const missing = this.#input.length === 0 ? 0 : missingBytesOf(this.#input);
+      if (missing > 0) this.#append(chunk.subarray(0, missing));
+      if (missing < chunk.length) this.#append(missing > 0 ? chunk.subarray(missing) : chunk);
     });
     socket.on("close", () => this.#end()).resume();
   }
@@ -142,6 +145,12 @@ export class Http2Connection {
   #onClosed(id: number): void {
     this.#streams.delete(id);
     if (this.#state === "closing" && this.#streams.size === 0) this.#end();
+  }
+
+  #append(bytes: Buffer): void {
+    if (this.#state === "ended") return;
+    this.#input = this.#input.length === 0 ? bytes : Buffer.concat([this.#input, bytes]);
+    this.#read();
   }
 
   #read(): void {

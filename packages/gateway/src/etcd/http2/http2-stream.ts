@@ -41,7 +41,7 @@ export class Http2Stream {
   #hasRequestEnded = false;
   /** The rest of the request's `content-length`; NaN without that header. */
   #expectedBytes: number;
-  /** The part of the stream's window that the client has used. */
+  /** The part of the stream's window that the client has used; negative after {@link allow}. */
   #receivedBytes = 0;
   #unread: Writer | undefined;
   #wakeReader: (() => void) | undefined;
@@ -94,6 +94,13 @@ export class Http2Stream {
         });
     }
     throw new Error("the stream has closed");
+  }
+
+  /** Lets the client send this many further bytes without a wait. The {@link receiver} must have room for them. */
+  allow(bytes: number): void {
+    if (this.receiver === undefined || this.isOver || 2 * bytes < INITIAL_WINDOW_BYTES) return;
+    this.#host.writer.frame(FrameType.WindowUpdate, 0, this.#id, uint32(bytes));
+    this.#receivedBytes -= bytes;
   }
 
   /** Sends the response's headers, from `encodeHeaders`. */
