@@ -81,6 +81,8 @@ export interface Agreement {
   readonly known: SequenceNumber;
   /** Whether this slot is decided here and its value known. */
   hasDecided(seq: SequenceNumber): boolean;
+  /** Whether the votes show that every correct replica has the value proposed in this slot. */
+  isHeldByAll?(seq: SequenceNumber): boolean;
   /** Proposes a value in the next slot and returns that slot. Call only while {@link mayPropose} is true. */
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber;
   /**

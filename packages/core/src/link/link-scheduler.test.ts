@@ -204,3 +204,26 @@ test("for a peer that acknowledges nothing, bulk is dropped above the limit and 
   link.onAck({ chunks, arrivedAt: 0, heldMicros: 0, isBusy: false });
   expect(link.next()?.item, "the message that is sent in part").toBe("0");
 });
+
+test("on a distant link in TCP's slow start, the second message of 1 MB leaves at once", () => {
+  const uplink = new Uplink(1_000, 100);
+  const link = uplink.addPeer();
+  const acknowledge = (): boolean =>
+    link.onAck({ chunks: 1, arrivedAt: uplink.now, heldMicros: 0, isBusy: false });
+  link.probe();
+  uplink.now = 100_000;
+  acknowledge();
+  link.push("first", 1e6, BULK);
+  // TCP sends ten packets in its first round trip, and one more for each acknowledged packet.
+  const inKernel = released(link);
+  for (let [tcpWindow, credit] = [14_480, 0]; inKernel.length > 0; ) {
+    uplink.now += 100_000;
+    const sent = Math.min(tcpWindow, link.inFlightBytes - credit);
+    [credit, tcpWindow] = [credit + sent, tcpWindow + sent];
+    for (; (inKernel[0]?.bytes ?? MIB) <= credit; acknowledge()) credit -= inKernel.shift()?.bytes ?? 0;
+    inKernel.push(...released(link));
+  }
+  link.push("second", 1e6, BULK);
+  released(link);
+  expect(link.waitingBytes).toBe(0);
+});

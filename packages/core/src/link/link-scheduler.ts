@@ -204,7 +204,8 @@ export class LinkScheduler<Item> {
     this.#window.onSample({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }, now);
     this.#load.onAcknowledged(ackedBytes, now);
     const age = now - bulkQueuedAt - ack.heldMicros;
-    if (!isBusy && age > this.#window.base + LATE_MICROS) this.#load.onLate(age, now);
+    const isExcused = isBusy || this.#window.isStartingUp;
+    if (!isExcused && age > this.#window.base + LATE_MICROS) this.#load.onLate(age, now);
     return true;
   }
 

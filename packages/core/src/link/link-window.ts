@@ -1,4 +1,5 @@
 import type { Micros } from "../kernel/ids.ts";
+import { StartUp } from "./start-up.ts";
 
 /**
  * The time for which sent bytes may wait in the kernel and the network, beyond {@link ROUND_TRIP_SHARE} of
@@ -69,6 +70,12 @@ export class LinkWindow {
   #measuresUntil: Micros | null = null;
   /** When a chunk last waited longer than it may. */
   #exceededAt: Micros = Number.NEGATIVE_INFINITY;
+  readonly #startUp = new StartUp();
+
+  /** Whether a delay may still be due to TCP's slow start. */
+  get isStartingUp(): boolean {
+    return this.leastRoundTrip >= DISTANT_MICROS && this.#startUp.windowBytes > 0;
+  }
 
   get chunkBytes(): number {
     // The time that a chunk takes to send counts as waiting, so it must not exceed the time that is allowed.
@@ -123,5 +130,8 @@ export class LinkWindow {
     if (fitting > this.bytes) this.bytes = Math.min(fitting, this.bytes + step, WINDOW_BYTES_MAX);
     // One late acknowledgement may be due to a pause or a lost packet, so a round trip at most halves the window.
     else if (factor < 1) this.bytes = Math.max(fitting, this.bytes - ackedBytes / 2, WINDOW_BYTES_MIN);
+    if (this.leastRoundTrip < DISTANT_MICROS) return;
+    this.#startUp.onSample((inFlightBytes * this.leastRoundTrip) / roundTrip, factor < 1 ? ackedBytes : 0);
+    this.bytes = Math.max(this.bytes, Math.min(this.#startUp.windowBytes, WINDOW_BYTES_MAX));
   }
 }

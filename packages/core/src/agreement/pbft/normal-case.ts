@@ -74,6 +74,13 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     return this.#statements.evidence(seq);
   }
 
+  hasAllVotes({ proposal, prepares }: Slot): boolean {
+    const { faults, leadership } = this.#instance.context;
+    // With several leaders, the count includes the slot's leader.
+    const voters = leadership === undefined ? faults.n - 1 : faults.n;
+    return proposal !== null && prepares.count(proposal.view, proposal.digest) >= voters;
+  }
+
   receive(from: ReplicaId, message: Message): boolean {
     switch (message.kind) {
       case MessageKind.PbftPrepare:

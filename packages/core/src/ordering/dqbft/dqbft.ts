@@ -178,7 +178,8 @@ class Dqbft implements Orderer {
       this.#delays?.pulls.onAnswer(from, instance, message.seq);
     agreement.receive(from, message);
     // An instance gives notice of decisions and views. Otherwise a vote can only show that a further slot exists.
-    if (message instanceof Vote && !instances.hasNotices && agreement.known === known) return false;
+    const isPlainVote = message instanceof Vote && !instances.hasNotices && agreement.known === known;
+    if (isPlainVote && this.#delays?.awaitingVotes.has(instance) !== true) return false;
     this.#router.settle(instance);
     return true;
   }

@@ -33,6 +33,8 @@ export interface Phase<Slot extends UntrustedSlot, C extends Change> extends Cat
   receive(from: ReplicaId, message: Message): boolean;
   /** A proof that a slot is decided, verifiable by any replica; null if this replica has no such proof. */
   certificate(seq: SequenceNumber): Evidence | null;
+  /** Whether all backups have voted for the slot's proposal. */
+  hasAllVotes?(slot: Slot): boolean;
   /** Restores the state reported in this replica's last view change. Called before {@link restore}. */
   restoreViews(change: C): void;
   /** Restores a logged proposal, which this replica may have accepted. */

@@ -81,6 +81,11 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
     return seq <= this.decided || this.#instance.slots.find(seq)?.delivered === true;
   }
 
+  isHeldByAll(seq: SequenceNumber): boolean {
+    const slot = this.#instance.slots.find(seq);
+    return slot?.proposal?.view === this.view && this.#hub.phase.hasAllVotes?.(slot) === true;
+  }
+
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
     invariant(this.mayPropose, "only a slot's leader proposes, inside its window");
     return this.#hub.proposals.propose(value, evidence);

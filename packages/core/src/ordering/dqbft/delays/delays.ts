@@ -32,6 +32,8 @@ export class Delays {
   readonly order: OrderDelays;
   readonly execution: BlockedExecution;
   readonly pulls: EarlyPulls;
+  /** The D-instances with a long batch that a further vote may allow the O-primary to order. */
+  readonly awaitingVotes: Set<ReplicaId> = new Set();
   readonly #parts: DelaysParts;
 
   constructor(parts: DelaysParts) {
@@ -67,12 +69,16 @@ export class Delays {
       return true;
     let bytes = 0;
     for (let each = agreement.decided + 1; each <= seq; each += 1)
-      bytes += isOwn ? state.submissions.bytesOf(each) : state.headers.bytesOf(instance, each);
-    return transit.timeFor(bytes) > UNDECIDED_MICROS + 2 * transit.roundTrip;
+      if (agreement.isHeldByAll?.(each) !== true)
+        bytes += isOwn ? state.submissions.bytesOf(each) : state.headers.bytesOf(instance, each);
+    const isLong = transit.timeFor(bytes) > UNDECIDED_MICROS + 2 * transit.roundTrip;
+    if (isLong) this.awaitingVotes.add(instance);
+    return isLong;
   }
 
   onDisseminated(instance: ReplicaId, seq: SequenceNumber, bytes: number): void {
     const { log, headers } = this.#parts.state;
+    this.awaitingVotes.delete(instance);
     this.execution.onDecided(instance, seq);
     if (seq < log.next(instance)) return;
     const header = headers.get(instance, seq);
