@@ -29,7 +29,10 @@ const ATTEMPTS_MAX = 4;
 export class KvService {
   readonly #store: EtcdStore;
   readonly #puts: PutBatcher;
-  readonly #keptBytes = new AddressShares(GRPC_LIMITS.keptBytesMax);
+  readonly #memory = {
+    keptBytes: new AddressShares(GRPC_LIMITS.keptBytesMax),
+    pagesAhead: new AddressShares(GRPC_LIMITS.pagesAheadMax),
+  };
 
   constructor(store: EtcdStore) {
     this.#store = store;
@@ -59,7 +62,7 @@ export class KvService {
 
   async deleteRange(request: DeleteRequest, call: Call): Promise<object> {
     const result = await this.#store.runAlone(stepOf({ delete: request }));
-    const responses = new RangeResponses(this.#store, call, this.#keptBytes);
+    const responses = new RangeResponses(this.#store, call, this.#memory);
     const response = await deleteResponseOf(request, result, responses);
     return responses.finish({ ...response, header: this.#store.header(result.revision) });
   }
@@ -86,7 +89,7 @@ export class KvService {
   /** Only a call that cannot write can be overtaken, so no write is repeated. */
   async #withRanges(call: Call, run: (responses: RangeResponses) => Promise<object>): Promise<object> {
     for (let attempt = 1; ; attempt += 1) {
-      const responses = new RangeResponses(this.#store, call, this.#keptBytes);
+      const responses = new RangeResponses(this.#store, call, this.#memory);
       try {
         return responses.finish(await run(responses));
       } catch (error) {

@@ -1,5 +1,6 @@
 import { compareBytes, joinBytes } from "@destiny/core/kernel/bytes";
 import { NO_BYTES } from "@destiny/core/service/key-value/bytes";
+import type { EtcdRange } from "@destiny/core/service/key-value/etcd/requests";
 import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import type { Listed } from "@destiny/core/service/key-value/results";
 import type { AddressShares } from "../http/address-shares.ts";
@@ -18,6 +19,7 @@ import {
   type RangeRequest,
 } from "./messages.ts";
 import { RangePages } from "./range-pages.ts";
+import { ReadAhead } from "./read-ahead.ts";
 import { rangeOf, SORT_ORDERS, SORT_TARGETS } from "./store-steps.ts";
 
 /** The memory that a listed key takes in the gateway, apart from the bytes of the key and the value. */
@@ -53,14 +55,16 @@ export class RangeResponses {
   readonly #store: EtcdStore;
   readonly #call: Call;
   readonly #keptBytes: AddressShares;
+  readonly #ahead: ReadAhead;
   #sortedBytes = 0;
   #encodedBytes = 0;
   #isLong = false;
 
-  constructor(store: EtcdStore, call: Call, keptBytes: AddressShares) {
+  constructor(store: EtcdStore, call: Call, memory: Record<"keptBytes" | "pagesAhead", AddressShares>) {
     this.#store = store;
     this.#call = call;
-    this.#keptBytes = keptBytes;
+    this.#keptBytes = memory.keptBytes;
+    this.#ahead = new ReadAhead(store.timing, memory.pagesAhead, call.address);
   }
 
   /** Reads the rest of a range, and filters, sorts and limits the keys. */
@@ -68,7 +72,7 @@ export class RangeResponses {
     const header = { revision: first.revision };
     if (first.next === null)
       return { header, ...sorted(request, first.entries.filter(filterOf(request))), count: first.count };
-    const pages = new RangePages(this.#store, this.#call, rangeOf(request), first);
+    const pages = this.#pagesOf(rangeOf(request), first);
     const followsPages =
       SORT_TARGETS[request.sortTarget] === "key" && !(isDescending(request) && numberOf(request.limit) > 0);
     const selected = await (followsPages ? this.#measure(request, pages) : this.#sort(request, pages));
@@ -88,7 +92,7 @@ export class RangeResponses {
         { type: "locate", keys: step.keys, revision: 0 },
         this.#store.timing.runningMillis() + REMOVAL_MILLIS,
       );
-      const pages = new RangePages(this.#store, this.#call, step, await this.#store.runAlone(step));
+      const pages = this.#pagesOf(step, await this.#store.runAlone(step));
       return (await this.#measure(request, pages)).kvs;
     } catch (error) {
       const cause = grpcErrorOf(error)?.message;
@@ -105,6 +109,10 @@ export class RangeResponses {
     if (!this.#isLong) return message;
     this.#call.hold((1 + this.#partsAhead) * PART_BYTES);
     return new LongResponse(message);
+  }
+
+  #pagesOf(step: EtcdRange, first: KeysResult): RangePages {
+    return new RangePages({ store: this.#store, call: this.#call, ahead: this.#ahead }, step, first);
   }
 
   get #partsAhead(): number {
@@ -134,7 +142,11 @@ export class RangeResponses {
     }, sizesSuffice);
     if (isDescending(request)) parts.reverse();
     this.#isLong = true;
-    const kvs = new LongList(this.#encodedBytes - before, () => pagesOf(request, parts, this.#partsAhead));
+    const reads = parts.map((part) => () => readPart(request, part));
+    const isKept = parts.every((part) => typeof part !== "function");
+    const kvs = new LongList(this.#encodedBytes - before, () =>
+      isKept ? oneByOne(reads) : this.#ahead.inOrder(reads, 1 + this.#partsAhead),
+    );
     return { kvs, more: left < 0 };
   }
 
@@ -196,23 +208,13 @@ function* partsOf(entries: readonly Listed[]): Generator<Listed[]> {
   yield part;
 }
 
-async function* pagesOf(
-  request: RangeRequest,
-  parts: readonly Part[],
-  ahead: number,
-): AsyncGenerator<KeyValue[]> {
-  const read = async (part: Part): Promise<KeyValue[]> => {
-    const kvs = keyValuesOf(request, typeof part === "function" ? await part() : part);
-    return isDescending(request) ? kvs.reverse() : kvs;
-  };
-  const reads: Promise<KeyValue[]>[] = [];
-  for (const part of parts) {
-    const reading = read(part);
-    // A read may fail before its turn, or after the client has gone.
-    reading.catch(() => undefined);
-    if (reads.push(reading) > ahead) yield* reads.splice(0, 1);
-  }
-  yield* reads;
+async function* oneByOne<T>(reads: readonly (() => Promise<T>)[]): AsyncGenerator<T> {
+  for (const read of reads) yield read();
+}
+
+async function readPart(request: RangeRequest, part: Part): Promise<KeyValue[]> {
+  const kvs = keyValuesOf(request, typeof part === "function" ? await part() : part);
+  return isDescending(request) ? kvs.reverse() : kvs;
 }
 
 function sorted(request: RangeRequest, entries: Listed[]): Selected {

@@ -4,6 +4,8 @@ const ETCD = "docs/adr/etcd-api.md";
 const READS = "docs/adr/certified-reads.md";
 const READ_CHANGES = "packages/client/src/events/read-changes.ts";
 const PUT_BATCHER = "packages/gateway/src/etcd/put-batcher.ts";
+const RANGE_SECTIONS = "packages/gateway/src/etcd/range-sections.ts";
+const RANGE_TESTS = "packages/gateway/src/etcd/range-pages.test.ts";
 const VERIFIED_READS = "packages/gateway/src/backend/verified-reads.ts";
 
 /** Bugs of the client and the gateway, which simulations with callers must notice. */
@@ -33,6 +35,21 @@ export const CALLER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "step.revision || first.revision",
     replace: "step.revision",
     oracle: "S22 one state",
+  },
+  "callers-sections-overlap": {
+    title: "divides a range also at keys that it has read already",
+    source: ETCD,
+    file: RANGE_SECTIONS,
+    find: "compareBytes(key, range.keys.start) >= 0",
+    replace: "true",
+    test: [RANGE_TESTS, "sections give"],
+  },
+  "callers-section-cut-short": {
+    title: "takes the first page of a section for the whole section",
+    source: ETCD,
+    file: "packages/gateway/src/etcd/range-pages.ts",
+    find: "await this.#read(rest, visitor);",
+    test: [RANGE_TESTS, "a section that"],
   },
   "callers-batch-not-split": {
     title: "fails all puts of a batch that was refused because of one",

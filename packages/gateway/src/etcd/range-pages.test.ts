@@ -1,0 +1,127 @@
+import { setImmediate as turn } from "node:timers/promises";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
+import {
+  type EtcdRequest,
+  encodeEtcdRequest,
+  NUMBER_MAX,
+} from "@destiny/core/service/key-value/etcd/requests";
+import {
+  type BranchResult,
+  decodeEtcdResult,
+  type KeysResult,
+} from "@destiny/core/service/key-value/etcd/results";
+import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { expect, test } from "vitest";
+import { AddressShares } from "../http/address-shares.ts";
+import type { EtcdStore } from "./etcd-store.ts";
+import { RangePages } from "./range-pages.ts";
+import { ReadAhead } from "./read-ahead.ts";
+
+const KEYS = Array.from({ length: 100 }, (_, i) => `${100 + i}`);
+
+/** A store of 10 MB that answers all waiting pages in rounds, the newest page first. */
+class Rounds {
+  /** The number of pages in each round. */
+  readonly pages: number[] = [];
+  readonly places: AddressShares;
+  roundMillis = 100;
+  edit = (page: KeysResult): KeysResult => page;
+  readonly #store = new StoreInMemory();
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(places = 8) {
+    this.places = new AddressShares(places);
+    for (const key of KEYS) this.#put(key, 100_000);
+  }
+
+  /** Lists the keys that have their first value. Keys are added and changed in each round. */
+  async list(take = NUMBER_MAX, valuesWanted = take): Promise<{ keys: string[]; count: number }> {
+    const step = {
+      type: "range",
+      keys: intervalOfPrefix(NO_BYTES),
+      revision: 0,
+      take,
+      withValues: true,
+    } as const;
+    const ask = async (request: EtcdRequest) => {
+      await new Promise<void>((resolve) => this.#waiting.unshift(resolve));
+      return { answer: { results: [this.edit(this.#query(request))] } };
+    };
+    const store = { rules: rulesOf({ featureLevel: 5 }), ask } as unknown as EtcdStore;
+    const ahead = new ReadAhead(
+      { runningMillis: () => this.pages.length * this.roundMillis },
+      this.places,
+      "",
+    );
+    const first = this.#query({ type: "transaction", compare: [], success: [step], failure: [] });
+    const range = new RangePages({ store, call: { isOver: false }, ahead }, step, first);
+    const keys: string[] = [];
+    const visit = ({ entries }: KeysResult): void => {
+      for (const { key, value } of entries)
+        keys.push(value.length === 100_000 ? `${Buffer.from(key)}` : "later");
+    };
+    await Promise.all([range.all(visit, () => keys.length >= valuesWanted), this.#answer()]);
+    return { keys, count: range.count };
+  }
+
+  async #answer(): Promise<void> {
+    for (; this.#waiting.length > 0; await turn()) {
+      this.pages.push(this.#waiting.length);
+      for (const key of [`${190 - this.pages.length}`, `150-${this.pages.length}`]) this.#put(key, 1);
+      for (const resolve of this.#waiting.splice(0)) resolve();
+    }
+  }
+
+  #put(key: string, bytes: number): void {
+    const puts = [{ key: Buffer.from(key), value: new Uint8Array(bytes), lease: 0 }];
+    this.#store.apply(encodeEtcdRequest({ type: "puts", puts }));
+  }
+
+  #query(request: EtcdRequest): KeysResult {
+    const { answer } = decodeEtcdResult(this.#store.query(encodeEtcdRequest(request)));
+    return (answer as BranchResult).results[0] as KeysResult;
+  }
+}
+
+test.each([
+  { take: NUMBER_MAX, places: 8, roundMillis: 100, pages: [2, 6] },
+  { take: 60, places: 8, roundMillis: 100, pages: [2, 3] },
+  { take: 15, places: 8, roundMillis: 100, pages: [1] },
+  { take: NUMBER_MAX, places: 2, roundMillis: 100, pages: [2, 3, 3] },
+  { take: NUMBER_MAX, places: 0, roundMillis: 100, pages: [1, 1, 1, 1, 1, 1] },
+  { take: NUMBER_MAX, places: 8, roundMillis: 4_000, pages: [2, 1, 1, 1, 1, 1, 1] },
+])(
+  "sections give the keys of one revision, with $places places and $roundMillis ms in rounds of $pages pages",
+  async (given) => {
+    const rounds = new Rounds(given.places);
+    rounds.roundMillis = given.roundMillis;
+    expect(await rounds.list(given.take)).toEqual({ keys: KEYS.slice(0, given.take), count: 100 });
+    expect(rounds.pages).toEqual(given.pages);
+    expect(rounds.places.hasRoom("", 2 * given.places), "all places are free").toBe(true);
+  },
+);
+
+test("a section that ends early is continued, as is a page of sizes", async () => {
+  const rounds = new Rounds();
+  rounds.edit = (page) => {
+    const count = page.entries.length > 50 ? 50 : 9;
+    const next = page.entries[count]?.key;
+    return next === undefined ? page : { ...page, count, entries: page.entries.slice(0, count), next };
+  };
+  expect(await rounds.list()).toEqual({ keys: KEYS, count: 100 });
+});
+
+test("once sizes suffice, one page has those of all further sections", async () => {
+  const rounds = new Rounds(1);
+  expect(await rounds.list(NUMBER_MAX, 30)).toEqual({ keys: KEYS, count: 100 });
+  expect(rounds.pages).toEqual([2, 2, 1]);
+});
+
+test.each([1, 2])("pages that fail in round %i fail the range, and free their places", async (round) => {
+  const rounds = new Rounds();
+  rounds.edit = (page) => (rounds.pages.length < round ? page : expect.unreachable("lost"));
+  await expect(rounds.list()).rejects.toThrow("lost");
+  await turn();
+  expect(rounds.places.hasRoom("", 16)).toBe(true);
+});
