@@ -16,6 +16,7 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../../cluster-description.ts";
 import type { ReadLinks } from "../read-links.ts";
+import { CollectorChoice } from "./collector-choice.ts";
 import { ReadAccount } from "./read-account.ts";
 import { type Members, type Vouched, verifyVouches } from "./verify-vouches.ts";
 
@@ -43,7 +44,7 @@ interface Cryptography {
 /** Gets the verified answer; "unsuited" if no query can run outside the order; or null. */
 type OnAnswer = (answer: Vouched | "unsuited" | null) => void;
 
-/** Sends bundles of queries to the client's coordinator, verifies the answers, and keeps the account. */
+/** Sends bundles of queries to a collector, verifies the answers, and keeps the account. */
 export class BundleSender {
   readonly account: ReadAccount = new ReadAccount();
   readonly client: ReadingClient;
@@ -52,6 +53,7 @@ export class BundleSender {
   /** The functions that end the bundles under way. */
   readonly #underWay = new Set<() => void>();
   #epoch: (Members & { readonly links: ReadLinks }) | undefined;
+  #collectors = new CollectorChoice();
   #isOrderingBarrier = false;
 
   constructor(client: ReadingClient, openLinks: () => ReadLinks, given: Cryptography = { randomBytes }) {
@@ -71,15 +73,16 @@ export class BundleSender {
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
     const request = encodeBundle({ epoch: members.cluster.epoch ?? 0, nonce, needsPosition, queries });
     const began = timing.runningMillis();
+    const replica = this.#collectors.choose(coordinator ?? 0);
     const end = (outcome?: ReadReply["outcome"]): void => {
       stop();
       const bytes = typeof outcome === "object" ? outcome.answer : null;
       const found = bytes && this.#verify(bytes, bundleSubject(id, request, digestOf), members);
       const vouched = found !== "unsuited" && (found?.isConfirmed || !needsPosition) ? found : null;
-      this.#count(began, queries.length, vouched?.outcomes ?? []);
+      this.#count(replica, began, queries.length, vouched?.outcomes ?? []);
       done(found === "unsuited" ? found : vouched);
     };
-    const poll = { replica: coordinator ?? 0, topic: ReadTopic.Unanimous, request, done: end };
+    const poll = { replica, topic: ReadTopic.Unanimous, request, done: end };
     const cancel = members.links.start(poll);
     const timer = timing.inBackground(BUNDLE_MILLIS_MAX, () => end());
     const stop = (): void => {
@@ -95,6 +98,7 @@ export class BundleSender {
     for (const stop of this.#underWay) stop();
     this.#epoch?.links.close();
     this.#epoch = undefined;
+    this.#collectors = new CollectorChoice();
   }
 
   #enterEpoch(): Members & { readonly links: ReadLinks } {
@@ -113,14 +117,17 @@ export class BundleSender {
     return verifyVouches(answer, subject, members);
   }
 
-  #count(began: number, queries: number, outcomes: Vouched["outcomes"]): void {
+  #count(replica: ReplicaId, began: number, queries: number, outcomes: Vouched["outcomes"]): void {
     const now = this.client.timing.runningMillis();
     let [count, bytes] = [0, 0];
     for (const outcome of outcomes) {
       if (outcome !== undefined) count += 1;
       if (outcome?.ok === true) bytes += outcome.result.length;
     }
-    this.account.onAnswered(Math.max(0, now - began - bytes / BYTES_PER_MILLI), count / queries, now);
+    const netMillis = Math.max(0, now - began - bytes / BYTES_PER_MILLI);
+    if (count < queries) this.#collectors.onFailed(replica);
+    else this.#collectors.onAnswered(replica, now - began, netMillis);
+    this.account.onAnswered(netMillis, count / queries, now);
     if (this.account.takeMeasurement()) this.#orderBarrier([]);
   }
 
