@@ -352,3 +352,16 @@ test("a filtered stream advances over other events, so it outlives their expiry"
   await pass(100);
   expect(await next).toEqual({ done: false, value: 81 });
 });
+
+test("a busy stream needs no pause, and returns to its replica after each check at another", async () => {
+  const cluster = new ScriptedEvents();
+  const events = connectTo(cluster).events(null);
+  for (let round = 0; round < 1_200; round += 1) {
+    const taken = vi.fn();
+    void events.next().then(taken);
+    cluster.emit(1);
+    await vi.advanceTimersByTimeAsync(20);
+    expect(taken).toHaveBeenCalled();
+  }
+  expect(cluster.asked.filter((replica) => replica !== 0)).toEqual([1, 2]);
+});

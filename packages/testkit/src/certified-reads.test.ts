@@ -19,7 +19,7 @@ import { ReadAsk, ReadFollow, ReadShare, subjectOf } from "@destiny/core/wire/re
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Parcel } from "@destiny/simulator/network/network";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { commandOf, Ledger } from "./cluster.ts";
 import { Simulation, type SimulationOptions } from "./simulation.ts";
 
@@ -323,4 +323,13 @@ test("a peer gets unasked shares only within the limits, and only for a while", 
   scene.world.run(6 * SECOND);
   scene.emit("c");
   expect(scene.count(MessageKind.ReadShare)).toBe(1);
+});
+
+test("each replica signs a page once, although readers wait at all of them", () => {
+  const scene = new Scene();
+  const certify = vi.spyOn(scene.world.trust, "certify");
+  const waiting = [0, 1, 2].map((replica) => scene.read(replica, 0));
+  scene.emit("a");
+  expect(waiting.map((outcomes) => scene.told(outcomes))).toEqual([["a"], ["a"], ["a"]]);
+  expect(certify.mock.calls.filter(([, , claim]) => claim.type === "read")).toHaveLength(3);
 });

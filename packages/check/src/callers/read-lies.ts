@@ -4,6 +4,7 @@ import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   type ChangeRequest,
+  decodeChangeQuestion,
   decodeChangeRequest,
   encodeChangeRequest,
 } from "@destiny/core/replica/state/events/change-questions";
@@ -61,7 +62,7 @@ const READ_LIES: readonly ReadLie[] = [
       }),
   },
   { name: "false page of events", topic: ReadTopic.Events, tell: (read, { events }) => events.open(read) },
-  otherChanges("changes after a gap", ({ after }) => ({ after: after + 1 })),
+  otherChanges("changes after a gap", (_, last) => ({ after: last, wanted: 1 })),
   otherChanges("changes of other keys", ({ filter }) => ({
     filter: { ...filter, isPrefix: false },
     wanted: 1,
@@ -70,13 +71,16 @@ const READ_LIES: readonly ReadLie[] = [
 ];
 
 /** A true and certified page of the store's history, for another request. */
-function otherChanges(name: string, alter: (asked: ChangeRequest) => Partial<ChangeRequest>): ReadLie {
+function otherChanges(
+  name: string,
+  alter: (asked: ChangeRequest, last: number) => Partial<ChangeRequest>,
+): ReadLie {
   const tell: ReadLie["tell"] = (read, liar) => {
     const asked = decodeChangeRequest(read.request);
-    const request = encodeChangeRequest({ ...asked, ...alter(asked) });
-    withTrueAnswer(read, liar, () =>
-      liar.harness.world.engine.after(0, () => withTrueAnswer({ ...read, request }, liar, read.reply)),
-    );
+    withTrueAnswer(read, liar, ({ question }) => {
+      const request = encodeChangeRequest({ ...asked, ...alter(asked, decodeChangeQuestion(question).last) });
+      liar.harness.world.engine.after(0, () => withTrueAnswer({ ...read, request }, liar, read.reply));
+    });
   };
   return { name, topic: ReadTopic.Changes, tell };
 }
@@ -102,7 +106,8 @@ export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: 
       // A client goes on asking a replica only while that replica answers.
       if (liar.random.chance(0.5)) return withTrueAnswer(read, liar, read.reply);
       const fitting = READ_LIES.filter(({ topic = read.topic }) => topic === read.topic);
-      const lie = oneOf(fitting, liar.random);
+      const special = fitting.filter(({ topic }) => topic !== undefined);
+      const lie = oneOf(special.length > 0 && liar.random.chance(0.5) ? special : fitting, liar.random);
       tally.fault(`read: ${lie.name}`);
       lie.tell(read, liar);
     });

@@ -3,6 +3,9 @@ import type { Protocol } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import { newClusterParameters } from "@destiny/core/parameters";
+import type { Replica } from "@destiny/core/replica/replica";
+import type { KeyValue } from "@destiny/core/service/key-value";
+import type { ReplicaParts } from "@destiny/simulator/cluster/replica-cluster";
 import { LinkedCluster } from "../links/linked-cluster.ts";
 import { DELAYS } from "../links/simulate-links.ts";
 
@@ -10,6 +13,20 @@ const ROUND_TRIP: Micros = 100_000;
 const WITHIN_SITE: Micros = 200;
 const SECOND: Micros = 1_000_000;
 const SECONDS_MAX = 60;
+
+/** Its replicas agree on a time, which leases need. */
+class ClusterWithClocks extends LinkedCluster {
+  protected override createReplica(parts: ReplicaParts<KeyValue>): Replica {
+    const { world } = this;
+    const members = world.trust.identities?.(0, world.host(0).subsystem)?.genesis ?? [];
+    return super.createReplica({
+      ...parts,
+      hostKeys: members.map(({ hostKey }) => hostKey),
+      clock: () => world.clockOf(parts.self),
+      monotonicClock: () => world.monotonicClockOf(parts.self),
+    });
+  }
+}
 
 /** Correct replicas of the store at sites that are a round trip of 100 ms apart. Bandwidth has no limit. */
 export class Sites {
@@ -20,7 +37,7 @@ export class Sites {
   constructor(protocol: Protocol, n: number, createService?: LinkedCluster["createService"]) {
     const sites = Array.from({ length: n }, (_, self) => self);
     this.#sites = sites;
-    this.cluster = new LinkedCluster({
+    this.cluster = new ClusterWithClocks({
       ...{ protocol, n, seed: 1, delays: DELAYS, mesh: { rates: [] } },
       parameters: newClusterParameters(n, { replies: "proven" }),
       latency: () => ({ micros: (from, to) => roundTripOf(sites[from], sites[to]) / 2 }),

@@ -1,5 +1,6 @@
 import { EventStream } from "@destiny/client/events/event-stream";
 import { Notifier } from "@destiny/gateway/etcd/notifier";
+import { ofType } from "@destiny/gateway/store/ask-store";
 import { pause } from "@destiny/system/time/waits";
 import { expect, test } from "vitest";
 import { subjectOf } from "../campaign/subject.ts";
@@ -55,3 +56,23 @@ test.each([
   },
   60_000,
 );
+
+test("the calls of etcd3's lock and unlock take three agreements", async () => {
+  const sites = new Sites(subjectOf({ protocol: "dqpbft", n: 4, slow: 0 }).protocol, 4);
+  const port = new EtcdPort(sites.connect(1), 30_000, (error) => expect.unreachable(String(error)));
+  const { store } = port;
+  const lockAndUnlock = async (): Promise<void> => {
+    const { answer } = await store.ask(
+      { type: "lease", request: { type: "grant", ttlMillis: 30_000 } },
+      "lease",
+    );
+    const { lease } = ofType(answer.result, "lease");
+    const renewal = store.execute({ type: "lease", request: { type: "keepAlive", lease } });
+    await pause(store.timing, 2);
+    await port.call("put", { key: KEY, lease });
+    await Promise.all([renewal, store.execute({ type: "lease", request: { type: "revoke", lease } })]);
+  };
+  // The first grant shows the replicas that such calls need the time.
+  await sites.roundTrips(lockAndUnlock);
+  expect(await sites.roundTrips(lockAndUnlock)).toBeLessThan(9);
+});

@@ -40,6 +40,7 @@ export interface EtcdResponse {
 
 /** The services of `destiny gateway` for etcd's clients, without a socket. Requests have etcd's fields. */
 export class EtcdPort {
+  readonly store: EtcdStore;
   readonly #kv: KvService;
   readonly #watching: WatchSettings;
 
@@ -51,6 +52,7 @@ export class EtcdPort {
     const service = () => ({ kind: "store" }) as ServiceFacts;
     const backend = { ...verifiedBackend(client, () => true), service };
     const store = new EtcdStore({ backend, deadlineMillis, rules: () => rulesOf(client.cluster) });
+    this.store = store;
     this.#kv = new KvService(store);
     this.#watching = createWatchSettings(store, new OpenStreams(store.timing, PROGRESS_MILLIS), fail);
   }
