@@ -5,6 +5,7 @@ import type { Pack } from "@destiny/client/session/queue/call";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Rules } from "@destiny/core/kernel/rules";
+import { isImportStep } from "@destiny/core/service/key-value/etcd/import-step";
 import { type EtcdRequest, etcdTypeOf } from "@destiny/core/service/key-value/etcd/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
@@ -103,8 +104,10 @@ export class VerifiedReads implements Reads {
   }
 }
 
+/** A step of an import may wrap any request. */
 function suitsVouches(query: Uint8Array): boolean {
-  return !ALWAYS_ORDERED.has(etcdTypeOf(query.subarray(1)));
+  const body = query.subarray(1);
+  return !isImportStep(body) && !ALWAYS_ORDERED.has(etcdTypeOf(body));
 }
 
 /** Encodes queries so that replicas keep no results. Equal queries of the store are sent once. */
