@@ -115,13 +115,13 @@ test.each([
 );
 
 test.each(Object.entries(HINT_LIES))(
-  "a replica whose hints are %s stops no update and causes few reads",
+  "a lying replica stops no update and causes few reads: %s",
   async (_, lie) => {
     const { runs, subscribe, pay, corrupt, run } = bank();
     const random = new Random(1);
     corrupt(1, (read) => withFalseHints(read, lie, random));
     const results = subscribe(7);
-    await run(1);
+    await run(3);
     void pay(7);
     await run(1);
     expect(results.map(({ value }) => value)).toEqual([0, 1]);
