@@ -28,7 +28,11 @@ export class Connection {
   /** Executes an operation that the service must not refuse. */
   async execute(kind: OperationKind, body: Uint8Array): Promise<Uint8Array> {
     const options = { deadlineMillis: this.#deadlineMillis, mayBeUnanimous: true };
-    const { reply, position } = await this.client.calls.execute(encodeOperation(kind, body), options);
+    const { reply, position, isUnanimous } = await this.client.calls.execute(
+      encodeOperation(kind, body),
+      options,
+    );
+    if (isUnanimous) this.#stage.tally.add("reads without a slot");
     const outcome = reply.outcomes[position];
     invariant(outcome?.ok === true, "a workload's operation succeeds");
     return outcome.result;

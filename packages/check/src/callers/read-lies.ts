@@ -15,6 +15,7 @@ import { lieInReads } from "../applications/lying-read-signer.ts";
 import type { Harness } from "../harness/harness.ts";
 import { oneOf } from "../plan/plan.ts";
 import type { Tally } from "../run/tally.ts";
+import { VouchForger } from "./forged-vouches.ts";
 import { HINT_LIES, withFalseHints } from "./live/hint-lies.ts";
 
 const LATE_MICROS_MAX = 2_000_000;
@@ -98,7 +99,10 @@ export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: 
       [false as const, HINT_LIES.withheld, ...Object.values(HINT_LIES)],
       new Random(seed).fork(3),
     );
+    const forger = new VouchForger(harness, self, new Random(seed).fork(3), tally);
+    if (harness.plan.forgesVouches === true) relayTo(forger, harness);
     harness.falseReads.set(self, (read) => {
+      if (read.topic === ReadTopic.Unanimous && liar.random.chance(0.9)) return forger.open(read);
       if (read.topic === ReadTopic.Live && hintLie) {
         tally.fault("read: false hints");
         return harness.read(self, withFalseHints(read, hintLie, liar.random));
@@ -122,4 +126,12 @@ function withTrueAnswer(read: ClientRead, liar: Liar, use: (real: CertifiedRead)
     use(outcome);
   };
   liar.harness.read(liar.self, { ...read, reply });
+}
+
+/** Gives the forger the bundles that callers send to correct replicas. */
+function relayTo(forger: VouchForger, harness: Harness): void {
+  for (const self of harness.replicas.filter((each) => !harness.faulty.has(each)))
+    harness.falseReads.set(self, (read) =>
+      read.topic === ReadTopic.Unanimous ? forger.open(read) : harness.read(self, read),
+    );
 }

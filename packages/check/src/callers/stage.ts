@@ -15,6 +15,8 @@ import { CallerLinks } from "./caller-links.ts";
 const STREAM = 7_000;
 const PAUSE_MILLIS_MAX = 600;
 const CUT_MILLIS_MAX = 3_000;
+/** The chance that all correct machines restart at the answer to a write. */
+const POWER_FAILURE = 0.25;
 
 /** What a workload gets from a run. */
 export class Stage {
@@ -61,7 +63,9 @@ export class Stage {
   /** Has one caller read a key beside its write, and again at the write's answer, when a stale read is most likely. */
   async witnessed(key: string, write: Promise<void>): Promise<void> {
     const read = oneOf(this.witnesses, this.random);
-    await Promise.all([this.random.chance(0.5) && read(key), write.then(() => read(key))]);
+    const readAfter = (): Promise<unknown> =>
+      this.#failsPower() ? Promise.all(this.witnesses.map((each) => each(key))) : read(key);
+    await Promise.all([this.random.chance(0.5) && read(key), write.then(readAfter)]);
   }
 
   /** Repeats a step with pauses, until it has begun after the trouble and has resolved with true. */
@@ -84,6 +88,19 @@ export class Stage {
   /** Closes all clients. Later errors of callers do not count. */
   close(): void {
     for (const client of this.#clients.splice(0)) void client.close();
+  }
+
+  /** Sometimes restarts the correct machines, which then have executed less than their callers were told. */
+  #failsPower(): boolean {
+    const { engine, plan, newest } = this.#cluster;
+    const isLate = engine.now > 0.7 * plan.troubleMicros && engine.now < plan.troubleMicros;
+    if (plan.forgesVouches !== true || !isLate || !this.random.chance(POWER_FAILURE)) return false;
+    this.tally.fault("power failure after a write");
+    this.timing.after(0, () => {
+      for (const machine of this.#cluster.machines)
+        if (!newest.faulty.has(machine.number) && machine.crash(0)) machine.start();
+    });
+    return true;
   }
 
   #cutLater(links: CallerLinks, random: Random): void {

@@ -2,7 +2,7 @@ import type { Client } from "@destiny/client/calls/client";
 import { decodeValue, encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { pause } from "@destiny/system/time/waits";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { subjectOf } from "../campaign/subject.ts";
 import { Sites } from "./round-trips.ts";
 import { EtcdPort } from "./store/etcd-port.ts";
@@ -109,6 +109,16 @@ test("a connection's read sees its earlier writes and none of its later ones", a
   const afterFailure = await run(() => put(client, "key", "late", 20).catch(() => get(client)));
   expect(afterFailure).toBe("late in a slot");
   expect(await run(() => get(client))).toBe("late");
+});
+
+test("a connection's reads do not go back if the collector holds the first bundle until a write", async () => {
+  const { client, port, cluster, run, wait } = await start();
+  vi.spyOn(cluster.replica(1).reads, "open").mockImplementationOnce((read) => {
+    const written = port.call("put", { ...ENTRY, value: Buffer.from("new") });
+    void written.then(() => cluster.step(1, ({ reads }) => reads.open(read)));
+  });
+  const values = await run(() => Promise.all([get(client), wait(5).then(() => get(client))]));
+  expect(values).toEqual(["new", "new in a slot"]);
 });
 
 test("overlapping reads leave the order again after a write", async () => {

@@ -129,6 +129,7 @@ const CALLER_COUNTS = [
   "ranges of several pages",
   "refused puts",
   "epochs that callers entered",
+  "reads without a slot",
   "view changes",
 ];
 const CALLER_FAULTS = ["crash", "partition", "caller cut off", "swapped reply", "read: changed answer"];

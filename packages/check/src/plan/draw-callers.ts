@@ -6,6 +6,8 @@ import { oneOf, type Plan } from "./plan.ts";
 
 /** Keeps this random stream apart from those of the rest of the plan. */
 const STREAM = 6_000;
+/** The seeds whose faults are all aimed at reads without a slot. */
+const FORGING_SEEDS = { period: 7, first: 2, troubleMicros: 12_000_000 };
 const OF_CLIENTS: readonly Decision["kind"][] = ["command", "rogue", "client-sleep"];
 
 /**
@@ -19,7 +21,26 @@ export function withCallers(drawn: Plan, maxFaulty: number): Plan {
   const parameters = { ...kept, ...level, replies: "proven" } as const;
   // With little room for clients or replies, calls may fail in ways that the callers take for faults.
   const { keptBytesMax: __, ...plan } = withChanges({ ...drawn, parameters, callers: true }, maxFaulty);
+  if (drawn.seed % FORGING_SEEDS.period === FORGING_SEEDS.first && maxFaulty > 0)
+    return withForger({ ...plan, parameters: { ...kept, replies: "proven" } }, maxFaulty, random);
   const omitted = random.chance(0.5) ? OF_CLIENTS : [...OF_CLIENTS, "change"];
   const faults = plan.decisions.filter(({ kind }) => !omitted.includes(kind));
   return { ...plan, homes: [], decisions: [...faults, ...drawLiars(random, plan, maxFaulty)] };
+}
+
+/** The last replicas lie, and a correct one is cut off for a while, so that it has an old state to vouch for. */
+function withForger(plan: Plan, maxFaulty: number, random: Random): Plan {
+  const { troubleMicros } = FORGING_SEEDS;
+  const replicas = Array.from({ length: plan.n }, (_, replica) => replica);
+  const lagging = plan.n - maxFaulty - 1;
+  const others = replicas.filter((other) => other !== lagging);
+  const blocked = others.flatMap((other) => [[lagging, other] as const, [other, lagging] as const]);
+  const [from, until] = [troubleMicros / 2, (2 * troubleMicros) / 3];
+  const decisions: Decision[] = [
+    { kind: "partition", shape: "isolated", blocked, flapMicros: 0, from, until },
+  ];
+  for (const replica of replicas.slice(-maxFaulty))
+    decisions.push({ kind: "lying-server", replica, seed: random.next() });
+  const latency = { min: 500, max: 3_000 };
+  return { ...plan, homes: [], decisions, troubleMicros, latency, forgesVouches: true };
 }

@@ -49,6 +49,8 @@ export interface Plan {
   readonly connections?: true;
   /** Whether a workload on the shipped client and gateway takes the place of the clients. */
   readonly callers?: true;
+  /** Whether a faulty replica gets all reads without a slot, as a relay can, and power fails after writes. */
+  readonly forgesVouches?: true;
   /** Present if the signers are external, so that a new one needs the approval of administrators. */
   readonly signers?: "external";
   /** A low limit on the replies that replicas keep. */

@@ -26,6 +26,7 @@ import { SBFT_BUGS } from "./bugs/sbft.ts";
 import { STATE_TRANSFER_BUGS } from "./bugs/state-transfer.ts";
 import { TIME_BUGS } from "./bugs/time.ts";
 import { TRUST_BUGS } from "./bugs/trust.ts";
+import { UNANIMOUS_READ_BUGS } from "./bugs/unanimous-reads.ts";
 import { VARIANT_BUGS } from "./bugs/variants.ts";
 import { VIEW_CHANGE_SAFETY_BUGS } from "./bugs/view-change.ts";
 import { VIEW_CHANGE_LIVENESS_BUGS } from "./bugs/view-change-liveness.ts";
@@ -56,6 +57,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CLIENT_BUGS,
   ...CALLER_BUGS,
   ...LIVE_QUERY_BUGS,
+  ...UNANIMOUS_READ_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
   ...COLLECTION_BUGS,

@@ -1,0 +1,142 @@
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Random } from "@destiny/core/kernel/random";
+import { isBefore, START } from "@destiny/core/replica/reads/order-position";
+import { latestState } from "@destiny/core/replica/reads/unanimous/latest-state";
+import type { Asked, Voucher } from "@destiny/core/replica/reads/unanimous/voucher";
+import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
+import { lastingOf, vouchStatement } from "@destiny/core/wire/statement";
+import {
+  type BundleAnswer,
+  bundleSubject,
+  decodeBundle,
+  encodeBundleAnswer,
+  resultsDigest,
+  type StateName,
+  type Vouch,
+  VouchAgain,
+  VouchAnswer,
+  vouchDigest,
+} from "@destiny/core/wire/unanimous-reads";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Harness } from "../harness/harness.ts";
+import { oneOf } from "../plan/plan.ts";
+import type { Tally } from "../run/tally.ts";
+
+/** The time for which the forger waits for signatures. */
+const SIGNING_MICROS = 10_000;
+/** The time by which it may hold back its questions, so that writes or later bundles come first. */
+const DELAY_MICROS = 150_000;
+const NO_BYTES = new Uint8Array(0);
+const PLOTS = [
+  "oldest state",
+  "late question",
+  "later state",
+  "false revision",
+  "forged signatures",
+] as const;
+
+interface Forgery {
+  readonly asked: Asked;
+  readonly plot: (typeof PLOTS)[number];
+  readonly results: Map<ReplicaId, readonly Uint8Array[]>;
+  readonly answers: Map<ReplicaId, VouchAnswer>;
+}
+
+/**
+ * A faulty collector that has the keys of all faulty members, and reaches the correct ones at once. It offers
+ * the oldest results that a correct member has, with the best vouches that it can get for them.
+ */
+export class VouchForger {
+  readonly #harness: Harness;
+  readonly #self: ReplicaId;
+  readonly #random: Random;
+  readonly #tally: Tally;
+  readonly #open = new Map<Digest, Forgery>();
+  /** The first answer for each subject. A subject comes again only if a client repeats its nonce. */
+  readonly #given = new Map<Digest, CertifiedRead>();
+
+  constructor(harness: Harness, self: ReplicaId, random: Random, tally: Tally) {
+    this.#harness = harness;
+    this.#self = self;
+    this.#random = random;
+    this.#tally = tally;
+    harness.departures.push((host, effect) => {
+      if (effect.type === "send" && effect.message instanceof VouchAnswer)
+        this.#open.get(effect.message.subject)?.answers.set(host.self, effect.message);
+    });
+  }
+
+  open({ client: caller, request, reply }: ClientRead): void {
+    const subject = bundleSubject(caller, request, digestOf);
+    const given = this.#given.get(subject);
+    if (given !== undefined) return reply(given);
+
+    const { engine } = this.#harness.world;
+    const asked = { collector: this.#self, subject, caller, bundle: decodeBundle(request, digestOf) };
+    const plot = oneOf(PLOTS, this.#random);
+    const forgery: Forgery = { asked, plot, results: new Map(), answers: new Map() };
+    this.#open.set(subject, forgery);
+    this.#tally.fault(`vouches: ${plot}`);
+    const delay = plot === "late question" || plot === "later state" ? this.#random.below(DELAY_MICROS) : 0;
+    engine.after(plot === "late question" ? delay : 0, () => this.#ask(forgery));
+    if (plot === "later state") engine.after(delay, () => this.#advance(asked));
+    engine.after(delay + SIGNING_MICROS, () => {
+      this.#open.delete(subject);
+      const answer = this.#assemble(forgery);
+      if (answer === null) return reply(ReadRefusal.Unavailable);
+      const outcome = { question: NO_BYTES, answer: encodeBundleAnswer(answer), certificate: NO_BYTES };
+      if (answer.vouches.length > 0) this.#given.set(subject, outcome);
+      reply(outcome);
+    });
+  }
+
+  #ask({ asked, results }: Forgery): void {
+    this.#atCorrectMembers((voucher, member) => results.set(member, voucher.ask(asked, START) ?? []));
+  }
+
+  #advance(asked: Asked): void {
+    this.#atCorrectMembers((voucher, member) => {
+      const seq = this.#harness.replica(member).queries.executedParts?.slot ?? 0;
+      voucher.again(new VouchAgain({ ...asked, seq, entry: 0 }));
+    });
+  }
+
+  #atCorrectMembers(act: (voucher: Voucher, member: ReplicaId) => void): void {
+    const harness = this.#harness;
+    for (let member = 0; member < harness.faults.n; member += 1) {
+      if (harness.faulty.has(member) || !harness.serves(member)) continue;
+      harness.step(member, ({ queries }) => queries.unanimous && act(queries.unanimous.voucher, member));
+    }
+  }
+
+  #assemble({ asked, plot, answers, results: found }: Forgery): BundleAnswer | null {
+    const newRuns = [...answers.values()].flatMap(({ newRun }) => newRun ?? []);
+    if (newRuns.length > 0) return { newRuns, vouches: [], results: [] };
+    const real = [...answers].flatMap(([member, { vouch }]) => (vouch === null ? [] : { member, ...vouch }));
+    if (real.length === 0) return null;
+
+    const oldest = real.reduce((a, b) => (isBefore(b.state, a.state) ? b : a));
+    const results = found.get(oldest.member) ?? [];
+    const { state: latest } = latestState(real);
+    const named = plot === "late question" || plot === "later state" ? latest : oldest.state;
+    const state = plot === "false revision" ? beyond(latest) : named;
+    const vouches = Array.from({ length: this.#harness.faults.n }, (_, member): Vouch => {
+      if (this.#harness.faulty.has(member)) return this.#sign(member, asked.subject, state, results);
+      return (plot !== "forged signatures" && answers.get(member)?.vouch) || oldest;
+    });
+    return { newRuns, vouches, results };
+  }
+
+  #sign(member: ReplicaId, subject: Digest, state: StateName, results: readonly Uint8Array[]): Vouch {
+    const { world, allHostKeys } = this.#harness;
+    const digests = results.map((result) => digestOf(result));
+    const digest = vouchDigest(subject, state, resultsDigest(digests, digestOf), digestOf);
+    const sign = world.trust.clientSigner(allHostKeys[member] ?? "");
+    return { state, digests, signature: sign(vouchStatement(lastingOf(world.trust.preamble), digest)) };
+  }
+}
+
+function beyond({ seq, entry, revisions }: StateName): StateName {
+  return { seq: seq + 1, entry, revisions: revisions.map((revision) => revision + 3) };
+}

@@ -1,0 +1,146 @@
+import { hash as nodeHash } from "node:crypto";
+import { expect, test, vi } from "vitest";
+import type { Effect } from "../../../effects/effects.ts";
+import { Jobs } from "../../../effects/jobs.ts";
+import { Port } from "../../../effects/port.ts";
+import { FaultModel } from "../../../kernel/fault-model.ts";
+import { ROOT } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import type { Delivery } from "../../../ordering/orderer.ts";
+import { defaultParameters } from "../../../parameters.ts";
+import { encodeJson } from "../../../service/canonical-json.ts";
+import { defineService } from "../../../service/define-service.ts";
+import { encodeOperation, OperationKind } from "../../../service/operation.ts";
+import { encodeBatch } from "../../../wire/batch.ts";
+import { ReadRefusal } from "../../../wire/client-reads.ts";
+import { Request } from "../../../wire/request.ts";
+import { bundleSubject, encodeBundle, VouchAnswer, VouchAsk } from "../../../wire/unanimous-reads.ts";
+import { ReadTopic } from "../../base/read-source.ts";
+import { createExecutionState } from "../../execution/execution-state.ts";
+import { START } from "../order-position.ts";
+import { StateQueries } from "../state-queries.ts";
+import { VOUCH_LIMITS } from "./limits.ts";
+import { encodeRunBarrier } from "./run-barrier.ts";
+
+const [ALICE, BOB, STRANGER] = ["a".repeat(32), "b".repeat(32), "c".repeat(32)];
+const RUN = 7;
+const SIGNATURE = new Uint8Array(64);
+const hash = (bytes: Uint8Array): string => nodeHash("sha256", bytes, "binary");
+const service = defineService({
+  name: "probe",
+  initial: () => ({}),
+  commands: {},
+  queries: {
+    caller: (_state, _args, context) => context.caller,
+    now: (_state, _args, context) => context.now,
+    long: () => "x".repeat(200_000),
+  },
+});
+
+function bundleOf(name = "caller", epoch = 0): Uint8Array {
+  const queries = [encodeOperation(OperationKind.Query, encodeJson([name]))];
+  return encodeBundle({ epoch, nonce: new Uint8Array(16), needsPosition: false, queries });
+}
+
+/** Member 0 of three, which has executed a barrier for this run id. */
+function start(named = RUN) {
+  const effects: Effect[] = [];
+  const options = {
+    ...{ self: 0, faults: FaultModel.hybrid(3), hash, service: service.create(), runId: RUN },
+    parameters: defaultParameters(3, { featureLevel: 6 }),
+    clientPolicy: { type: "list", clients: new Set([ALICE, BOB]) },
+    replies: "proven",
+  } as const;
+  const state = createExecutionState({ ...options, isPartitioned: () => true, push: () => {} });
+  const outbox = { push: (effect: Effect) => void effects.push(effect) };
+  const port = new Port(outbox, ROOT);
+  const parts = { state, outbox, port, jobs: new Jobs(port), checkpointer: { transfer: null } };
+  const reads = present(
+    new StateQueries({ ...options, ...parts, orderer: { executed: 0 } }).unanimous,
+    "reads",
+  );
+  const fields = { client: ALICE, timestamp: 1, operations: [encodeRunBarrier([named])] };
+  const value = encodeBatch([Request.create(fields, hash, () => SIGNATURE)], hash, false);
+  reads.voucher.onExecuted({ seq: 1, entry: 0, value } as Delivery);
+  for (const peer of [1, 2]) reads.collector.onStatus(peer);
+  /** Signs, and returns the effects since the last call. */
+  const drain = (): Effect[] => {
+    for (const effect of effects)
+      if (effect.type === "certify")
+        parts.jobs.complete(effect.job.ticket, {
+          type: "certified",
+          share: SIGNATURE,
+          certificate: SIGNATURE,
+        });
+    return effects.splice(0);
+  };
+  const ask = (caller = ALICE, bundle = bundleOf()): VouchAnswer => {
+    reads.receive(1, new VouchAsk({ caller, bundle, ...START }));
+    return drain().find((effect) => effect.type === "send")?.message as VouchAnswer;
+  };
+  const open = (request: Uint8Array) => {
+    const reply = vi.fn();
+    reads.open({ client: ALICE, topic: ReadTopic.Unanimous, request, reply });
+    return reply;
+  };
+  return { ...parts, reads, drain, ask, open };
+}
+
+test("a vouch is for one caller", () => {
+  const { ask } = start();
+  expect(ask(ALICE).subject).not.toBe(ask(BOB).subject);
+  expect(ask(ALICE).vouch?.digests).not.toEqual(ask(BOB).vouch?.digests);
+});
+
+test("a member refuses a stranger, another epoch, and all during a transfer or after the epoch's end", () => {
+  const { ask, state, checkpointer } = start();
+  expect([ask(STRANGER).vouch, ask(ALICE, bundleOf("caller", 1)).vouch]).toEqual([null, null]);
+  Object.assign(checkpointer, { transfer: {} });
+  expect(ask().vouch).toBeNull();
+  checkpointer.transfer = null;
+  expect(ask().vouch).not.toBeNull();
+  vi.spyOn(state.members, "hasEnded", "get").mockReturnValue(true);
+  expect(ask().vouch).toBeNull();
+});
+
+test("a member asks for a barrier after that of another run, and after a state transfer", () => {
+  const transferred = start();
+  transferred.reads.voucher.onInstalled();
+  for (const { ask } of [start(RUN - 1), transferred])
+    expect(ask()).toMatchObject({ vouch: null, newRun: RUN });
+});
+
+test("a client that has used its budget is refused until the next tick, and others are served", () => {
+  const { ask, reads } = start();
+  let served = 0;
+  while (served < 200 && ask(ALICE, bundleOf("long")).vouch !== null) served += 1;
+  expect(served).toBeLessThan(200);
+  expect(ask(BOB).vouch).not.toBeNull();
+  reads.tick();
+  expect(ask(ALICE).vouch).not.toBeNull();
+});
+
+test("the answer waits for all members, and then like a reply for the log", () => {
+  const { ask, open, reads, drain } = start();
+  const { vouch } = ask();
+  const reply = open(bundleOf());
+  const answer = new VouchAnswer({ subject: bundleSubject(ALICE, bundleOf(), hash), vouch, newRun: null });
+  for (const from of [1, 1, 3]) reads.receive(from, answer);
+  expect(drain().map(({ type }) => type)).not.toContain("answer");
+  reads.receive(2, answer);
+  expect(reply).not.toHaveBeenCalled();
+  expect(drain().map(({ type }) => type)).toEqual(["answer"]);
+});
+
+test("no peer is asked about a malformed bundle or the time, and a read without answers ends with the timer", () => {
+  const { open, reads, drain } = start();
+  expect(open(Uint8Array.of(1))).toHaveBeenCalledWith(ReadRefusal.Malformed);
+  open(bundleOf("now"));
+  expect(drain().map(({ type }) => type)).not.toContain("broadcast");
+  const reply = open(bundleOf());
+  for (let tick = 1; tick < VOUCH_LIMITS.lifeTicks; tick += 1) reads.tick();
+  drain();
+  reads.tick();
+  expect(reply).toHaveBeenCalledWith(ReadRefusal.Unavailable);
+  expect(drain()).toEqual([]);
+});

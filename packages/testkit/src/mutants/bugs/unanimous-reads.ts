@@ -1,0 +1,125 @@
+import { type PlantedBug, plant } from "../planted-bug.ts";
+
+const source = "docs/adr/ordered-reads.md";
+const VERIFY = "packages/client/src/reads/unanimous/verify-vouches.ts";
+const READER = "packages/client/src/reads/unanimous/unanimous-reader.ts";
+const REPLICA = "packages/core/src/replica/reads";
+const CALLER_TESTS = "packages/check/src/callers/unanimous-reads.test.ts";
+const VOUCHER_TESTS = `${REPLICA}/unanimous/unanimous-reads.test.ts`;
+
+/** Each bug removes one condition of the argument for reads without a slot. */
+export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
+  "unanimous-quorum-suffices": {
+    title: "accepts a read with the signatures of a quorum",
+    source,
+    file: VERIFY,
+    find: "!vouches.every(isSigned)",
+    replace: "vouches.filter(isSigned).length < cluster.faults.quorum",
+    oracle: "S12 linearizability",
+  },
+  "unanimous-dissent-ignored": {
+    title: "accepts a result although one member has signed another",
+    source,
+    file: VERIFY,
+    find: "differing.every(({ digests }) => digests[index] === own[index])",
+    replace: "differing.filter(({ digests }) => digests[index] !== own[index]).length <= 1",
+  },
+  "unanimous-same-nonce": {
+    title: "gives all bundles the same nonce",
+    source,
+    file: "packages/client/src/reads/unanimous/bundle-sender.ts",
+    find: "this.#cryptography.randomBytes(NONCE_BYTES)",
+    replace: "new Uint8Array(NONCE_BYTES)",
+    oracle: "S12 linearizability",
+  },
+  "unanimous-no-barrier": {
+    title: "vouches after a restart without a barrier",
+    source,
+    file: `${REPLICA}/unanimous/voucher.ts`,
+    find: "if (!this.#isPastBarrier) return this.#refuse(open, runId);",
+    oracle: "S12 linearizability",
+  },
+  "unanimous-unconfirmed-revision": {
+    title: "believes the revision that one member names",
+    source,
+    file: VERIFY,
+    find: "count >= cluster.faults.oneCorrect",
+    replace: "count >= 1",
+  },
+  "unanimous-oldest-revision": {
+    title: "gives a result the oldest revision that the members name",
+    source,
+    file: `${REPLICA}/unanimous/latest-state.ts`,
+    find: "isBefore(latest, each)",
+    replace: "isBefore(each, latest)",
+    oracle: "S12 linearizability",
+  },
+  "unanimous-changed-keys-ignored": {
+    title: "vouches for a result at a later revision although its keys have changed",
+    source,
+    file: `${REPLICA}/unanimous/bundle-runner.ts`,
+    find: "this.#isUntouched(query, changed)",
+    replace: "true",
+    oracle: "S22 one state",
+  },
+  "unanimous-passes-earlier-write": {
+    title: "sends a read while an earlier write of its connection is under way",
+    source,
+    file: READER,
+    find: "if (this.#lastOrdered?.isSettled === false) return this.#orderAll();",
+    more: [{ file: READER, find: "!this.#queue.isEmpty", replace: "false" }],
+    oracle: "S19 call order",
+  },
+  "unanimous-sees-later-write": {
+    title: "lets a write pass an earlier read of its connection",
+    source,
+    file: "packages/client/src/calls/calls.ts",
+    find: "this.unanimous?.beforeOrdered(call);",
+    oracle: "S19 call order",
+  },
+  "unanimous-bundles-swapped": {
+    title: "accepts a connection's later bundle from an earlier state",
+    source,
+    file: READER,
+    find: "follows(vouched, last)",
+    replace: "true",
+    test: [CALLER_TESTS, "a connection's reads do not go back"],
+  },
+  "unanimous-passes-failed-write": {
+    title: "reads without a slot while a write that has timed out may still execute",
+    source,
+    file: "packages/client/src/session/queue/call-queue.ts",
+    find: "this.failures += 1",
+    replace: "this.failures += 0",
+    test: [CALLER_TESTS, "a connection's read sees"],
+  },
+  "unanimous-after-the-end": {
+    title: "vouches after the end of its epoch, and during a state transfer",
+    source,
+    file: `${REPLICA}/state-queries.ts`,
+    find: "&& this.hasReached(START) ",
+    test: [VOUCHER_TESTS, "a member refuses"],
+  },
+  "unanimous-other-epoch": {
+    title: "vouches for a bundle of another epoch",
+    source,
+    file: `${REPLICA}/state-queries.ts`,
+    find: "epoch === state.members.number && ",
+    test: [VOUCHER_TESTS, "a member refuses"],
+  },
+  "unanimous-other-caller": {
+    title: "signs a vouch that does not name the caller",
+    source,
+    file: "packages/core/src/wire/unanimous-reads.ts",
+    find: ".digest(caller)",
+    test: [VOUCHER_TESTS, "a vouch is for one caller"],
+  },
+  "unanimous-before-durable": {
+    title: "answers before the collector's log is durable",
+    source,
+    file: `${REPLICA}/unanimous/vouch-collector.ts`,
+    find: 'this.#options.outbox.push({ type: "answer", deliver: () => reply(answer) });',
+    replace: "reply(answer);",
+    test: [VOUCHER_TESTS, "the answer waits"],
+  },
+}).map((bug) => ({ ...bug, callers: true }));
