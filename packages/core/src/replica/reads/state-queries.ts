@@ -52,7 +52,7 @@ export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "event
   readonly outbox: Outbox;
   readonly port: Port;
   readonly runId?: number | undefined;
-  readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time">;
+  readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time" | "quota">;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
 }
@@ -79,7 +79,7 @@ export class StateQueries {
   constructor(options: StateQueriesOptions) {
     const { parameters = {}, state, faults, outbox, port, runId } = options;
     this.#options = options;
-    this.#runner = new OperationRunner({ ...options, events: state.events });
+    this.#runner = new OperationRunner({ ...options, events: state.events, quota: state.quota });
     this.#keepsState = this.#runner.traits.hasPureQueries;
     this.unanimous = this.#createUnanimous();
     this.live = new LiveFeeds({
