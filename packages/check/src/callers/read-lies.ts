@@ -107,13 +107,7 @@ export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: 
         tally.fault("read: false hints");
         return harness.read(self, withFalseHints(read, hintLie, liar.random));
       }
-      // A client goes on asking a replica only while that replica answers.
-      if (liar.random.chance(0.5)) return withTrueAnswer(read, liar, read.reply);
-      const fitting = READ_LIES.filter(({ topic = read.topic }) => topic === read.topic);
-      const special = fitting.filter(({ topic }) => topic !== undefined);
-      const lie = oneOf(special.length > 0 && liar.random.chance(0.5) ? special : fitting, liar.random);
-      tally.fault(`read: ${lie.name}`);
-      lie.tell(read, liar);
+      answerOrLie(read, liar, tally);
     });
   }
 }
@@ -134,4 +128,14 @@ function relayTo(forger: VouchForger, harness: Harness): void {
     harness.falseReads.set(self, (read) =>
       read.topic === ReadTopic.Unanimous ? forger.open(read) : harness.read(self, read),
     );
+}
+
+function answerOrLie(read: ClientRead, liar: Liar, tally: Tally): void {
+  // A client goes on asking a replica only while that replica answers.
+  if (liar.random.chance(0.5)) return withTrueAnswer(read, liar, read.reply);
+  const fitting = READ_LIES.filter(({ topic = read.topic }) => topic === read.topic);
+  const special = fitting.filter(({ topic }) => topic !== undefined);
+  const lie = oneOf(special.length > 0 && liar.random.chance(0.5) ? special : fitting, liar.random);
+  tally.fault(`read: ${lie.name}`);
+  lie.tell(read, liar);
 }
