@@ -67,7 +67,7 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source,
     file: READER,
     find: "if (this.#lastOrdered?.isSettled === false) return this.#orderAll();",
-    more: [{ file: READER, find: "!this.#queue.isEmpty", replace: "false" }],
+    more: [{ file: READER, find: "this.#queue.hasCallsBesideLive", replace: "false" }],
     oracle: "S19 call order",
   },
   "unanimous-sees-later-write": {
