@@ -48,6 +48,7 @@ const CLIENT_FRAMES: Table = {
     ["Hello", "anybody", `${SAME}; refused for a session of a library that signs`],
     ["SignedHello", "a named client, with the key's signature", SAME],
     ["Submit", "a named client, with the key's signature", CALLER],
+    // A read that runs queries also needs a signed hello.
     ["Assign Read", "a named client, with the key's signature", SAME],
     // Any other named client is only told to send its requests whole.
     ["Inquire", "a client that has proved its key, or has sent a new signed request", CALLER],

@@ -1,3 +1,4 @@
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import { decodeReadReply, ReadRefusal, type ReadRequest } from "@destiny/core/wire/client-reads";
 import { bytes, digest } from "@destiny/testkit/wire/vectors";
@@ -56,3 +57,14 @@ test("a cancellation and the end of the connection free the replica, also during
   await checking;
   expect(waiting.size).toBe(0);
 });
+
+test.each([ReadTopic.Unanimous, ReadTopic.Live])(
+  "a copied read of topic %i runs no query after an unsigned hello",
+  async (topic) => {
+    const { reads, waiting, outcomes, connection, link } = open();
+    await reads.receive(connection, { ...REQUEST, topic }, link, false);
+    expect([waiting.size, outcomes]).toEqual([0, [ReadRefusal.Forbidden]]);
+    await reads.receive(connection, { ...REQUEST, topic }, link, true);
+    expect(waiting.size).toBe(1);
+  },
+);

@@ -18,6 +18,12 @@ export const UNREAD_BYTES_MAX = 4_194_304;
 /** The same for reads without a slot: the pages of a long range are answered together. */
 const UNREAD_PAGES_BYTES_MAX = 11_534_336;
 
+/**
+ * These reads run queries as their client, so a copy of one would give ever newer results. No library sends
+ * them after an unsigned hello.
+ */
+const QUERY_TOPICS: ReadonlySet<number> = new Set([ReadTopic.Unanimous, ReadTopic.Live]);
+
 type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
 
 /**
@@ -34,9 +40,14 @@ export class ClientReads {
 
   /**
    * Handles a message of a client that has said hello on the connection. Resolves when the signature is
-   * checked.
+   * checked. `isProven` says whether the client has signed that hello.
    */
-  async receive(connection: Connection, message: ReadMessage, link: ClientLink): Promise<void> {
+  async receive(
+    connection: Connection,
+    message: ReadMessage,
+    link: ClientLink,
+    isProven = false,
+  ): Promise<void> {
     const name = `${message.client}${message.id}`;
     const reads = this.#openReads.get(connection) ?? new Map<string, ClientRead>();
     this.#openReads.set(connection, reads);
@@ -48,6 +59,7 @@ export class ClientReads {
     const read = createRead(message, connection, () => reads.get(name) === read && reads.delete(name));
     reads.set(name, read);
     if (this.#handler === undefined) return read.reply(ReadRefusal.Unsupported);
+    if (!isProven && QUERY_TOPICS.has(message.topic)) return read.reply(ReadRefusal.Forbidden);
     if (!(await this.#handler.isSigned(message))) return read.reply(ReadRefusal.Malformed);
     if (reads.get(name) !== read) return;
     link.prove();

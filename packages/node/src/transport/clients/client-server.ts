@@ -207,7 +207,7 @@ export class ClientServer {
       case "inquire":
         return this.#onInquiry(access, message.inquiry);
       default:
-        return this.#reads.receive(access.connection, message, this.#linkOf(access));
+        return this.#reads.receive(access.connection, message, this.#linkOf(access), access.isProven);
     }
   }
 
