@@ -22,7 +22,8 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     this.#present = (outcome) => decode(resultOf(outcome));
   }
 
-  readonly getSnapshot: LiveQuery<T>["getSnapshot"] = () => this.#snapshot;
+  readonly getSnapshot: LiveQuery<T>["getSnapshot"] = () =>
+    this.#listeners.size > 0 ? this.#snapshot : LOADING;
 
   readonly subscribe: LiveQuery<T>["subscribe"] = (listener) => {
     if (typeof listener !== "function") throw badArgument("subscribe takes a function");
@@ -36,10 +37,8 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     if (this.#close === undefined) this.#start();
     else queueMicrotask(notify);
     return () => {
-      if (!this.#listeners.delete(notify) || this.#listeners.size > 0) return;
-      this.#close?.();
-      this.#close = undefined;
-      this.#snapshot = LOADING;
+      // React removes a component's listener just before it adds that of the component that replaces it.
+      if (this.#listeners.delete(notify)) queueMicrotask(() => this.#stopIfUnused());
     };
   };
 
@@ -65,6 +64,13 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     } catch (error) {
       end(error);
     }
+  }
+
+  #stopIfUnused(): void {
+    if (this.#listeners.size > 0) return;
+    this.#close?.();
+    this.#close = undefined;
+    this.#snapshot = LOADING;
   }
 
   #snapshotOf(outcome: Outcome): LiveSnapshot<T> {

@@ -1,0 +1,23 @@
+import { setImmediate as turn } from "node:timers/promises";
+import type { Subscriber } from "@destiny/client/live/subscription";
+import { expect, test } from "vitest";
+import { SubscribedQuery } from "./subscribed-query.ts";
+
+test("a query keeps its result when one listener replaces another, and ends without listeners", async () => {
+  const open = new Set<Subscriber>();
+  const add = (subscriber: Subscriber) => {
+    open.add(subscriber);
+    return () => void open.delete(subscriber);
+  };
+  const { subscribe, getSnapshot } = new SubscribedQuery(add, ([value]) => value);
+  const removeFirst = subscribe(() => {});
+  for (const subscriber of open) subscriber.next({ ok: true, result: Uint8Array.of(7) });
+  removeFirst();
+  const removeSecond = subscribe(() => {});
+  await turn();
+  expect([getSnapshot().value, open.size]).toEqual([7, 1]);
+  removeSecond();
+  expect(getSnapshot().status).toBe("loading");
+  await turn();
+  expect(open.size).toBe(0);
+});
