@@ -11,6 +11,11 @@ const PAUSE_MILLIS = { failed: { min: 1_000, max: 8_000 }, misled: { min: 30_000
 
 type Fault = keyof typeof PAUSE_MILLIS;
 
+interface Faults extends Record<Fault | "pausedUntil", number> {
+  /** Whether the replica's last feed has misled. */
+  isMisleading: boolean;
+}
+
 /** What live queries need of a client. */
 export type LiveClient = Pick<Client, "reader" | "coordinator" | "timing">;
 
@@ -29,7 +34,7 @@ export class HintSources {
   readonly #client: LiveClient;
   readonly #listener: HintListener;
   readonly #feeds = new Map<ReplicaId, HintFeed>();
-  readonly #faults = new Map<ReplicaId, Record<Fault | "pausedUntil", number>>();
+  readonly #faults = new Map<ReplicaId, Faults>();
   #feedCount = 0;
 
   constructor(client: LiveClient, listener: HintListener) {
@@ -62,7 +67,10 @@ export class HintSources {
   }
 
   replace(replica: ReplicaId, fault: Fault): void {
-    const faults = this.#faults.get(replica) ?? { failed: 0, misled: 0, pausedUntil: 0 };
+    const faults = this.#faults.get(replica) ?? { failed: 0, misled: 0, pausedUntil: 0, isMisleading: false };
+    // The reads of many queries can end with the same verdict, which counts once.
+    if (fault === "misled" && faults.isMisleading) return;
+    faults.isMisleading = fault === "misled";
     const { min, max } = PAUSE_MILLIS[fault];
     faults.pausedUntil = this.#client.timing.runningMillis() + Math.min(min * 2 ** faults[fault], max);
     faults[fault] += 1;
@@ -83,6 +91,8 @@ export class HintSources {
 
   #open(replica: ReplicaId): void {
     const { links, timing } = this.#client.reader;
+    const faults = this.#faults.get(replica);
+    if (faults !== undefined) faults.isMisleading = false;
     this.#feedCount += 1;
     const name = digestOf(writeClient(new Writer(), links.client).u48(this.#feedCount).finish());
     const feed = new HintFeed({

@@ -8,7 +8,6 @@ interface LastHint {
   readonly digest: Digest;
   /** The value of `count` with this hint. */
   readonly number: number;
-  vainReads: number;
 }
 
 /** What replicas have last said about one live query, and how often that was wrong. */
@@ -17,6 +16,8 @@ export class QueryHints {
   count = 0;
   readonly #oneCorrect: () => number;
   readonly #last = new Map<ReplicaId, LastHint>();
+  /** Outlasts a feed, because a replica can end its feed at will. */
+  readonly #vainReads = new Map<ReplicaId, number>();
   readonly #reportingChange = new Set<ReplicaId>();
   /** Includes replaced replicas, so that f + 1 are reached although a faulty one contradicts. */
   readonly #reportingSlot = new Set<ReplicaId>();
@@ -39,7 +40,7 @@ export class QueryHints {
   add(replica: ReplicaId, digest: Digest): void {
     const last = this.#last.get(replica);
     this.count += 1;
-    this.#last.set(replica, { digest, number: this.count, vainReads: last?.vainReads ?? 0 });
+    this.#last.set(replica, { digest, number: this.count });
     if (digest === NEEDS_SLOT) this.#reportingSlot.add(replica);
     else this.#reportingSlot.delete(replica);
     if (last !== undefined) this.#reportingChange.add(replica);
@@ -53,15 +54,14 @@ export class QueryHints {
 
   onChanged(): void {
     this.#reportingChange.clear();
-    for (const hint of this.#last.values()) hint.vainReads = 0;
+    this.#vainReads.clear();
   }
 
   /** Notes that the replica has caused a read without news. Returns whether it is to be replaced. */
   blame(replica: ReplicaId): boolean {
-    const hint = this.#last.get(replica);
-    if (hint === undefined) return false;
-    hint.vainReads += 1;
-    return hint.vainReads >= VAIN_READS_MAX;
+    const count = (this.#vainReads.get(replica) ?? 0) + 1;
+    this.#vainReads.set(replica, count % VAIN_READS_MAX);
+    return count === VAIN_READS_MAX;
   }
 
   /** A replica that has named another outcome after the first `count` hints. */
@@ -76,8 +76,8 @@ export class QueryHints {
    * outcome has changed back, and the replica has not run the query in between.
    */
   contradicting(shown: Digest, seconds: number): ReplicaId | undefined {
-    for (const [replica, { digest, vainReads }] of this.#last)
-      if (digest !== shown && seconds > 2 ** vainReads) return replica;
+    for (const [replica, { digest }] of this.#last)
+      if (digest !== shown && seconds > 2 ** (this.#vainReads.get(replica) ?? 0)) return replica;
     return undefined;
   }
 }

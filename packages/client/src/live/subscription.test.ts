@@ -29,7 +29,8 @@ async function scene() {
   const shown = join();
   for (const replica of [0, 1]) hint(replica, 0);
   await answer(0);
-  return { reads, misled, shown, join, answer, hint, tick: () => subscription.tick(false) };
+  const { hints } = subscription;
+  return { hints, reads, misled, shown, join, answer, hint, tick: () => subscription.tick(false) };
 }
 
 test("a result does not go back when an earlier read ends late", async () => {
@@ -83,4 +84,14 @@ test.each([
     await answer(0);
   }
   expect(misled).toEqual(expected);
+});
+
+test("a replica that ends its feed after each false hint is replaced too", async () => {
+  const { hints, misled, answer, hint } = await scene();
+  for (let round = 0; round < 4; round += 1) {
+    hint(0, 1);
+    hints.remove(0);
+    await answer(0);
+  }
+  expect(misled).toEqual([0]);
 });
