@@ -144,3 +144,12 @@ test("no peer is asked about a malformed bundle or the time, and a read without 
   expect(reply).toHaveBeenCalledWith(ReadRefusal.Unavailable);
   expect(drain()).toEqual([]);
 });
+
+test("bundles that reach no peer do not keep a late member from being asked again", () => {
+  const { open, reads, drain } = start();
+  open(bundleOf());
+  for (let tick = 0; tick < VOUCH_LIMITS.lifeTicks; tick += 1) reads.tick();
+  drain();
+  for (const bundle of [bundleOf("now"), bundleOf("caller", 1), bundleOf(), bundleOf("long")]) open(bundle);
+  expect(drain().filter(({ type }) => type === "broadcast")).toHaveLength(1);
+});

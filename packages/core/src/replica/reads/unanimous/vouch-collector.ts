@@ -66,8 +66,9 @@ export class VouchCollector {
 
     read.reply(ReadRefusal.Unavailable);
     if (this.#testedAtTick === this.#ticks) return;
-    this.#testedAtTick = this.#ticks;
     this.#begin(asked, read.request, undefined);
+    // A bundle that has ended at once has asked no peer.
+    if (this.#open.has(asked.subject)) this.#testedAtTick = this.#ticks;
   }
 
   onAnswer(from: ReplicaId, answer: VouchAnswer): void {
