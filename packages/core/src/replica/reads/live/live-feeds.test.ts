@@ -62,15 +62,16 @@ const plain = defineService({
 const queryOf = (call: Json): Uint8Array => encodeOperation(OperationKind.Query, encodeJson(call));
 
 /** The feeds of a replica that has one client. */
-function bed(service: Service) {
-  service.state.setFeatureLevel?.(6);
+function bed(service: Service, featureLevel = 6) {
+  service.state.setFeatureLevel?.(featureLevel);
   const seen = { runs: 0, hints: 0, digests: new Map<number, string>(), refusal: 0 };
   const onCall = (): void => {
     seen.runs += 1;
   };
   const feeds = new LiveFeeds({
     ...{ service, hash, admits: () => true, isServing: () => true, port: { setTimer() {} } },
-    runner: new OperationRunner({ service, hash, onCall, parameters: { featureLevel: 6 } }),
+    parameters: { featureLevel },
+    runner: new OperationRunner({ service, hash, onCall, parameters: { featureLevel } }),
     outbox: { push: (effect) => void (effect.type === "answer" && effect.deliver()) },
   });
   let [answered, waited] = [0, -1];
@@ -164,4 +165,21 @@ test("a key's queries have limits of work and memory, no other key changes them,
   for (let tick = 0; tick < LIVE_LIMITS.abandonedTicks; tick += 1) feeds.tick();
   request([{ id: 0, operation }]);
   expect(seen.refusal).toBe(ReadRefusal.Unavailable);
+});
+
+test("below feature level 6, a query follows a cache that commands keep current", () => {
+  let cached = 0;
+  const set = (state: Item, { n }: Write): void => {
+    [state.n, cached] = [n, n];
+  };
+  const { create } = defineService({
+    name: "cached",
+    initial: (): Item => ({ n: 0 }),
+    commands: { set },
+    queries: { get: () => cached },
+  });
+  const { seen, request, execute } = bed(create(), 5);
+  request([{ id: 0, operation: queryOf(["get"]) }]);
+  execute("set", { key: "a", n: 1 });
+  expect(seen.digests.get(0)).toBe(hash(encodeOutcome({ ok: true, result: encodeJson(1) })));
 });

@@ -1,4 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
 import type { Parameters } from "../../../parameters.ts";
 import type { Service } from "../../../service/service.ts";
 import { WORK } from "../../../service/work.ts";
@@ -24,7 +25,7 @@ export interface WatchedQuery {
 
 export interface LiveRunsOptions {
   readonly service: Pick<Service, "state">;
-  readonly parameters?: Pick<Parameters, "uncountedCollections">;
+  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
   readonly runner: Pick<OperationRunner, "runUnordered" | "work">;
   readonly hash: Hash;
 }
@@ -39,9 +40,10 @@ export class LiveRuns<Query extends WatchedQuery> {
 
   constructor(options: LiveRunsOptions) {
     this.#options = options;
-    // With `uncountedCollections`, a query may take entries from a cache of its module.
-    const isObserved =
-      options.service.state.observe !== undefined && options.parameters?.uncountedCollections !== true;
+    const { service, parameters } = options;
+    // Outside the realm, a query may take entries from a cache that commands keep current.
+    const isInRealm = rulesOf(parameters).serviceRealm && parameters?.uncountedCollections !== true;
+    const isObserved = isInRealm && service.state.observe !== undefined;
     this.dependencies = new Dependencies(isObserved, (query) => this.add(query));
   }
 
