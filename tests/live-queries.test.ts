@@ -4,6 +4,7 @@ import { readClientKey } from "@destiny/node/configuration/key-files";
 import { type Connection, connect, type LiveQuery } from "destiny";
 import { startCluster, type TestCluster } from "destiny/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import cached from "./support/cached-service.ts";
 import { startGateway, untilReady } from "./support/gateway-process.ts";
 import scores from "./support/scores-service.ts";
 
@@ -69,6 +70,22 @@ test("events continue from a query's cursor without a gap", async () => {
   for await (const event of db.events(scores, { after: cursor })) {
     expect(event).toMatchObject({ data: 2, cursor: answer.headers.get("Destiny-Cursor") });
     break;
+  }
+});
+
+test("a query takes no slot under the newest rules, and under others sees that a command has cleared its cache", async () => {
+  const slotsOfReads = async (): Promise<number> => {
+    const { seq } = await score("d").withSlot();
+    for (let read = 0; read < 10; read += 1) await scores(cluster.db).live("d");
+    return (await score("d").withSlot()).seq - seq;
+  };
+  await expect.poll(slotsOfReads, PATIENCE).toBeLessThan(10);
+
+  const other = await startCluster({ program: new URL("./support/cached-service.ts", import.meta.url) });
+  onTestFinished(() => other.stop());
+  for (let count = 1; count <= 10; count += 1) {
+    await cached(other.db).add();
+    expect(await cached(other.db).count()).toBe(count);
   }
 });
 
