@@ -86,6 +86,12 @@ test("a query takes no slot under the newest rules, and under others sees that a
   for (let count = 1; count <= 10; count += 1) {
     await cached(other.db).add();
     expect(await cached(other.db).count()).toBe(count);
+    const answer = await fetch(`${other.gateways[0]}/call/count`, { method: "POST" });
+    expect(await answer.json()).toBe(count);
+  }
+  for await (const count of other.db.live(cached).count()) {
+    if (count === 12) break;
+    await cached(other.db).add();
   }
 });
 

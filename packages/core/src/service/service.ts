@@ -27,8 +27,11 @@ export interface Service {
   readonly allow?: readonly Resource[] | undefined;
   /** The rules that the service's definition names. */
   readonly rules?: RulesName | undefined;
-  /** Set by the replica's host if queries may rely on running among the commands, as in the released versions. */
-  readonly ordersVerifiedReads?: boolean | undefined;
+  /**
+   * Set by the replica's host if queries may rely on running among the commands. Then verified reads are
+   * ordered, or all reads that must be current.
+   */
+  readonly orderedReads?: "verified" | "current" | undefined;
   /**
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
    * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the

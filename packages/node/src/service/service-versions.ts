@@ -172,9 +172,7 @@ export class ServiceVersions {
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
       const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
       service = this.#indexes?.wrap(service, mayRefuse) ?? service;
-      // Under earlier rules, a query may use a module's cache that commands clear.
-      const isStrict = made instanceof RealmService && made.version.rules.isStrict;
-      service = { ...service, ordersVerifiedReads: !isStrict };
+      service = { ...service, orderedReads: made instanceof RealmService ? made.orderedReads : "verified" };
     }
     this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses };
     this.#conversionFailure = null;

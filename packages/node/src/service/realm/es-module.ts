@@ -1,7 +1,7 @@
 // Node evaluates an ES module only once, and asynchronously. As a function, the module can run again between two commands.
-import { createRequire } from "node:module";
 import type * as Acorn from "acorn";
 import type { ScopeManager } from "eslint-scope";
+import { analyzeScopes, parse } from "./syntax.ts";
 
 /** An export of another module. `name` is null for that module's namespace. */
 export interface Imported {
@@ -36,8 +36,6 @@ export interface ModuleAccess {
 }
 
 const [ACCESS, DEFAULT] = ["$destinyModule", "$destinyDefault"];
-// Only replicas of a user's service need the parser.
-const require = createRequire(import.meta.url);
 
 /** Throws a `SyntaxError` if the text is no ES module. */
 export function compileEsModule(text: string): EsModule {
@@ -61,13 +59,8 @@ class Compiler {
 
   constructor(text: string) {
     this.#text = text;
-    this.#program = parse(text, (node) => this.#note(node));
-    const { analyze } = require("eslint-scope") as typeof import("eslint-scope");
-    this.#scopes = analyze(this.#program as never, {
-      ecmaVersion: 2025,
-      sourceType: "module",
-      ignoreEval: true,
-    });
+    this.#program = parse(text, "module", (node) => this.#note(node));
+    this.#scopes = analyzeScopes(this.#program, "module");
   }
 
   compile(): EsModule {
@@ -176,22 +169,6 @@ class Compiler {
     }
     return edited + this.#text.slice(at);
   }
-}
-
-/** Calls `onNode` from Acorn's interface for plugins, which saves a walk over the tree. */
-function parse(text: string, onNode: (node: Acorn.AnyNode) => void): Acorn.Program {
-  const { Parser } = require("acorn") as {
-    Parser: new (
-      options: Acorn.Options,
-      text: string,
-    ) => { parse(): Acorn.Program; finishNode(node: Acorn.AnyNode, type: string): Acorn.AnyNode };
-  };
-  const parser = new Parser({ ecmaVersion: "latest", sourceType: "module", ranges: true }, text);
-  parser.finishNode = (node, type) => {
-    onNode(Parser.prototype.finishNode.call(parser, node, type));
-    return node;
-  };
-  return parser.parse();
 }
 
 function nameOf(node: Acorn.Identifier | Acorn.Literal): string {

@@ -6,6 +6,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { IS_OWN_MODULE } from "../guard/call-sites.ts";
 import { isEsModule, sourceOf } from "../loading/import-copy.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
+import { changesVariables } from "./changed-variables.ts";
 import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
 
 /** A module whose script gives a function that runs the module. `es` is absent for CommonJS and JSON. */
@@ -49,6 +50,13 @@ export class ModuleGraph {
         if (/^\w+ (?!.*node_modules)([./#]|file:)/.test(name)) own.add(target);
     for (const path of this.#modules.keys())
       for (const file of [path, pathToFileURL(path).href]) IS_OWN_MODULE.set(file, own.has(path));
+  }
+
+  /** Whether a function in one of the program's own modules changes a module's variable. */
+  changesVariables(): boolean {
+    return [...this.#modules.values()]
+      .filter(({ path }) => IS_OWN_MODULE.get(path) === true && !path.endsWith(".json"))
+      .some((module) => changesVariables(sourceOf(module), module.es !== undefined));
   }
 
   /** Undefined for a module of Node or Destiny. */

@@ -68,6 +68,13 @@ export class RealmService implements Service {
     return this.#version;
   }
 
+  /** Under released rules, verified reads do not rely on the estimate from the program's text. */
+  get orderedReads(): Service["orderedReads"] {
+    const { program, rules } = this.#version;
+    if (program.changesVariables) return "current";
+    return rules.isStrict ? undefined : "verified";
+  }
+
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
     return this.#run("ordered", () => this.#inner.apply(operation, invocation));
   }

@@ -24,7 +24,7 @@ export interface WatchedQuery {
 }
 
 export interface LiveRunsOptions {
-  readonly service: Pick<Service, "state">;
+  readonly service: Pick<Service, "state" | "orderedReads">;
   readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
   readonly runner: Pick<OperationRunner, "runUnordered" | "work">;
   readonly hash: Hash;
@@ -85,7 +85,8 @@ export class LiveRuns<Query extends WatchedQuery> {
   }
 
   #run(query: Query): Digest {
-    const { runner, hash } = this.#options;
+    const { runner, hash, service } = this.#options;
+    if (service.orderedReads === "current") return NEEDS_SLOT;
     const { client, operation } = query;
     runner.work.units = 0;
     const { result, readCount } = this.dependencies.record(query, () =>

@@ -1,0 +1,34 @@
+import { createRequire } from "node:module";
+import type * as Acorn from "acorn";
+import type { ScopeManager } from "eslint-scope";
+
+type SourceType = "module" | "commonjs";
+
+// Only replicas of a user's service need the parser.
+const require = createRequire(import.meta.url);
+
+/** Calls `onNode` from Acorn's interface for plugins, which saves a walk over the tree. */
+export function parse(
+  text: string,
+  sourceType: SourceType,
+  onNode: (node: Acorn.AnyNode) => void,
+): Acorn.Program {
+  const { Parser } = require("acorn") as {
+    Parser: new (
+      options: Acorn.Options,
+      text: string,
+    ) => { parse(): Acorn.Program; finishNode(node: Acorn.AnyNode, type: string): Acorn.AnyNode };
+  };
+  const parser = new Parser({ ecmaVersion: "latest", sourceType, ranges: true }, text);
+  parser.finishNode = (node, type) => {
+    onNode(Parser.prototype.finishNode.call(parser, node, type));
+    return node;
+  };
+  return parser.parse();
+}
+
+/** The scopes of a module, with their variables and the references to those variables. */
+export function analyzeScopes(program: Acorn.Program, sourceType: SourceType): ScopeManager {
+  const { analyze } = require("eslint-scope") as typeof import("eslint-scope");
+  return analyze(program as never, { ecmaVersion: 2025, sourceType, ignoreEval: true });
+}
