@@ -26,6 +26,7 @@ const SERVICE = defineService({
     },
   },
   queries: {
+    caller: (_, __, { caller }) => caller,
     balance: ({ balances }, account: string) => balances.get(account) ?? 0,
     count: ({ deposits }, prefix: string) => [...deposits.keys({ prefix })].length,
     isOdd: ({ balances }, account: string) => (balances.get(account) ?? 0) % 2,
@@ -54,20 +55,20 @@ export class AccountsWorkload implements Workload {
     const { random } = stage;
     const runs = Array.from({ length: CONNECTIONS }, () => {
       const connection = new Connection(stage);
-      const read = (account: string): Promise<void> => this.#read(stage, connection, account);
+      const read = (account: string): Promise<void> => this.read(stage, connection, account);
       const write = (account: string): Promise<void> =>
-        stage.witnessed(account, this.#deposit(stage, connection, account));
+        stage.witnessed(account, this.deposit(stage, connection, account));
       stage.witnesses.push((account) => connection.isAnswered(read(account)));
       return stage.repeat(() =>
         connection.burst(() => oneOf([read, write], random)(oneOf(ACCOUNTS, random))),
       );
     });
-    for (const account of ACCOUNTS) connectSubscriber(stage, this.#liveQueriesOf(account));
+    for (const account of ACCOUNTS) connectSubscriber(stage, this.liveQueriesOf(account));
     await Promise.all(runs);
   }
 
   /** The queries read an entry and a range, and the third often changes back. */
-  #liveQueriesOf(account: string): ModelledQuery[] {
+  liveQueriesOf(account: string): ModelledQuery[] {
     const model = (name: string, next: (result: number, amount: number) => number): ModelledQuery => ({
       call: [name, account],
       results: () => {
@@ -86,12 +87,22 @@ export class AccountsWorkload implements Workload {
     ];
   }
 
-  async #deposit({ told }: Stage, connection: Connection, account: string): Promise<void> {
+  async deposit(
+    { told }: Stage,
+    connection: Connection,
+    account: string,
+    deadlineMillis?: number,
+  ): Promise<void> {
     const amount = ++this.#lastAmount;
     const tell = told.begin(`the deposit of ${amount} to ${account}`, connection);
     const body = encodeJson(["deposit", { account, amount }]);
-    const balance = decodeJson(await connection.execute(OperationKind.Command, body));
     const isOwn = (version: number): boolean => this.#deposits[version - 1]?.amount === amount;
+    const result = await connection.execute(OperationKind.Command, body, deadlineMillis).catch((error) => {
+      const versions = (): number[] => this.#deposits.map((_, index) => index + 1).filter(isOwn);
+      tell({ text: "an error", isWrite: true, hasFailed: true, versions });
+      throw error;
+    });
+    const balance = decodeJson(result);
     tell({
       text: `${balance}`,
       isWrite: true,
@@ -99,7 +110,7 @@ export class AccountsWorkload implements Workload {
     });
   }
 
-  async #read({ told }: Stage, connection: Connection, account: string): Promise<void> {
+  async read({ told }: Stage, connection: Connection, account: string): Promise<void> {
     const tell = told.begin(`the query of the balance of ${account}`, connection);
     const balance = decodeJson(
       await connection.execute(OperationKind.Query, encodeJson(["balance", account])),

@@ -62,8 +62,9 @@ export class CallerLinks implements LinkSource {
     return this.current.open(replica, user);
   }
 
-  /** Returns whether the caller has entered a later epoch. */
+  /** Returns whether the caller has entered a later epoch. A faulty relay withholds the handovers. */
   #follow(): boolean {
+    if (this.current.relay !== undefined) return false;
     const { epoch: known = 0 } = this.#description;
     const { length } = this.#cluster.fetchHandovers(known);
     if (length === 0) return false;

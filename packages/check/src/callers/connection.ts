@@ -26,8 +26,12 @@ export class Connection {
   }
 
   /** Executes an operation that the service must not refuse. */
-  async execute(kind: OperationKind, body: Uint8Array): Promise<Uint8Array> {
-    const options = { deadlineMillis: this.#deadlineMillis, mayBeUnanimous: true };
+  async execute(
+    kind: OperationKind,
+    body: Uint8Array,
+    deadlineMillis: number = this.#deadlineMillis,
+  ): Promise<Uint8Array> {
+    const options = { deadlineMillis, mayBeUnanimous: true };
     const { reply, position, isUnanimous } = await this.client.calls.execute(
       encodeOperation(kind, body),
       options,

@@ -36,9 +36,12 @@ const PLOTS = [
   "forged signatures",
 ] as const;
 
+type Plot = (typeof PLOTS)[number];
+
 interface Forgery {
   readonly asked: Asked;
-  readonly plot: (typeof PLOTS)[number];
+  readonly plot: Plot;
+  readonly members: number;
   readonly results: Map<ReplicaId, readonly Uint8Array[]>;
   readonly answers: Map<ReplicaId, VouchAnswer>;
 }
@@ -67,15 +70,20 @@ export class VouchForger {
     });
   }
 
-  open({ client: caller, request, reply }: ClientRead): void {
+  /** The answer has the vouches of the first `members`. The plot is random unless one is `chosen`. */
+  open(
+    { client: caller, request, reply }: ClientRead,
+    chosen?: Plot,
+    members: number = this.#harness.faults.n,
+  ): void {
     const subject = bundleSubject(caller, request, digestOf);
     const given = this.#given.get(subject);
     if (given !== undefined) return reply(given);
 
     const { engine } = this.#harness.world;
     const asked = { collector: this.#self, subject, caller, bundle: decodeBundle(request, digestOf) };
-    const plot = oneOf(PLOTS, this.#random);
-    const forgery: Forgery = { asked, plot, results: new Map(), answers: new Map() };
+    const plot = chosen ?? oneOf(PLOTS, this.#random);
+    const forgery: Forgery = { asked, plot, members, results: new Map(), answers: new Map() };
     this.#open.set(subject, forgery);
     this.#tally.fault(`vouches: ${plot}`);
     const delay = plot === "late question" || plot === "later state" ? this.#random.below(DELAY_MICROS) : 0;
@@ -110,7 +118,7 @@ export class VouchForger {
     }
   }
 
-  #assemble({ asked, plot, answers, results: found }: Forgery): BundleAnswer | null {
+  #assemble({ asked, plot, members, answers, results: found }: Forgery): BundleAnswer | null {
     const newRuns = [...answers.values()].flatMap(({ newRun }) => newRun ?? []);
     if (newRuns.length > 0) return { newRuns, vouches: [], results: [] };
     const real = [...answers].flatMap(([member, { vouch }]) => (vouch === null ? [] : { member, ...vouch }));
@@ -121,7 +129,7 @@ export class VouchForger {
     const { state: latest } = latestState(real);
     const named = plot === "late question" || plot === "later state" ? latest : oldest.state;
     const state = plot === "false revision" ? beyond(latest) : named;
-    const vouches = Array.from({ length: this.#harness.faults.n }, (_, member): Vouch => {
+    const vouches = Array.from({ length: members }, (_, member): Vouch => {
       if (this.#harness.faulty.has(member)) return this.#sign(member, asked.subject, state, results);
       return (plot !== "forged signatures" && answers.get(member)?.vouch) || oldest;
     });

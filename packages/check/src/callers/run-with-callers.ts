@@ -13,6 +13,7 @@ import { boundOf } from "../run/recovery.ts";
 import { countEpoch, findingIn, type RunOptions, type RunResult } from "../run/run.ts";
 import { Tally } from "../run/tally.ts";
 import { AccountsWorkload } from "./accounts-workload.ts";
+import { DirectedWorkload } from "./directed/directed-workload.ts";
 import { lieToReaders } from "./read-lies.ts";
 import { Stage } from "./stage.ts";
 import { storeWorkload } from "./store/store-workload.ts";
@@ -32,7 +33,10 @@ export async function runWithCallers({
   plan,
   protocol,
 }: Pick<RunOptions, "plan" | "protocol">): Promise<RunResult> {
-  const workload = present(WORKLOADS[plan.seed % WORKLOADS.length], "a workload")();
+  const workload =
+    plan.isDirected === true
+      ? new DirectedWorkload()
+      : present(WORKLOADS[plan.seed % WORKLOADS.length], "a workload")();
   const tally = new Tally();
   const cluster = new EpochCluster(plan, protocol, tally, workload);
   const stage = new Stage(cluster);
@@ -77,6 +81,7 @@ function applyFaults(cluster: EpochCluster, operator: Operator): void {
   const certified: CertifiedRead[] = [];
   const open = (harness: EpochHarness): void => {
     watchEpoch(cluster, harness, [saboteurs.enter(harness)]);
+    if (cluster.plan.isDirected === true) return;
     liars.enter(harness);
     lieToReaders(harness, certified, cluster.tally);
   };

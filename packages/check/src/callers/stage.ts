@@ -28,13 +28,13 @@ export class Stage {
   readonly witnesses: ((key: string) => Promise<unknown>)[] = [];
   /** False once the faults and the changes of the plan are over. */
   isTroubled = true;
-  readonly #cluster: EpochCluster;
-  readonly #clients: Client[] = [];
+  readonly cluster: EpochCluster;
+  readonly #clients = new Map<Client, CallerLinks>();
   /** A process refers to these caches weakly, and a run must not depend on the garbage collector. */
   readonly #caches: SharedPages[] = [];
 
   constructor(cluster: EpochCluster) {
-    this.#cluster = cluster;
+    this.cluster = cluster;
     this.timing = new VirtualTiming(cluster.engine);
     this.random = new Random(cluster.plan.seed).fork(STREAM);
     this.tally = cluster.tally;
@@ -43,10 +43,10 @@ export class Stage {
 
   /** Starts the library's client in a process of its own, which may be cut off from some replicas for a while. */
   connect(): Client {
-    const { newest, epochs } = this.#cluster;
+    const { newest, epochs, plan } = this.cluster;
     const random = new Random(this.random.next());
-    const id = newest.world.trust.clientKey(STREAM + this.#clients.length);
-    const pool = new CallerLinks(this.#cluster, this.timing, id, random);
+    const id = newest.world.trust.clientKey(STREAM + this.#clients.size);
+    const pool = new CallerLinks(this.cluster, this.timing, id, random);
     const first = oneOf([...newest.replicas, ...newest.faulty], random);
     const client = startClient(newest, {
       ...{ id, random, pool, first, timing: this.timing.ofNewProcess() },
@@ -55,9 +55,14 @@ export class Stage {
     const keepCache = (): void => void this.#caches.push(SharedPages.ofCluster(client));
     keepCache();
     pool.epochs?.listen({ leave() {}, enter: keepCache });
-    this.#clients.push(client);
-    if (random.chance(0.5)) this.#cutLater(pool, random);
+    this.#clients.set(client, pool);
+    if (plan.isDirected !== true && random.chance(0.5)) this.#cutLater(pool, random);
     return client;
+  }
+
+  /** The links of a client in the epoch that it is in. */
+  linksOf(client: Client): CallerLinks["current"] {
+    return present(this.#clients.get(client), "a client of this stage").current;
   }
 
   /** Has one caller read a key beside its write, and again at the write's answer, when a stale read is most likely. */
@@ -79,7 +84,7 @@ export class Stage {
 
   /** Ends the run with this error. A `Violation` names its oracle, and any other error counts as a crash. */
   readonly fail = (error: unknown): void => {
-    if (this.#clients.length === 0) return;
+    if (this.#clients.size === 0) return;
     this.timing.after(0, () => {
       throw error;
     });
@@ -87,24 +92,25 @@ export class Stage {
 
   /** Closes all clients. Later errors of callers do not count. */
   close(): void {
-    for (const client of this.#clients.splice(0)) void client.close();
+    for (const client of this.#clients.keys()) void client.close();
+    this.#clients.clear();
   }
 
   /** Sometimes restarts the correct machines, which then have executed less than their callers were told. */
   #failsPower(): boolean {
-    const { engine, plan, newest } = this.#cluster;
+    const { engine, plan, newest } = this.cluster;
     const isLate = engine.now > 0.7 * plan.troubleMicros && engine.now < plan.troubleMicros;
     if (plan.forgesVouches !== true || !isLate || !this.random.chance(POWER_FAILURE)) return false;
     this.tally.fault("power failure after a write");
     this.timing.after(0, () => {
-      for (const machine of this.#cluster.machines)
+      for (const machine of this.cluster.machines)
         if (!newest.faulty.has(machine.number) && machine.crash(0)) machine.start();
     });
     return true;
   }
 
   #cutLater(links: CallerLinks, random: Random): void {
-    const { n, troubleMicros } = this.#cluster.plan;
+    const { n, troubleMicros } = this.cluster.plan;
     this.timing.after(random.below(troubleMicros) / 1_000, () => {
       const { cut } = links.current;
       for (const replica of shuffled(n, random).slice(1 + random.below(n - 1))) cut.add(replica);

@@ -65,6 +65,8 @@ export class Machine implements HostedMachine {
   /** The name of the keys in the machine's folder; null while the folder has its first keys. */
   rotatedKeys: MemberKeys["name"] | null = null;
   isAsleep = false;
+  /** While this is set, the machine applies no handover, and its replica runs on in the ended epoch. */
+  delaysHandovers = false;
   /** Whether the machine has exited for good, and was destroyed. */
   isGone = false;
   readonly #cluster: MachineCluster;
@@ -155,7 +157,7 @@ export class Machine implements HostedMachine {
 
   get #staysBehind(): boolean {
     const isTraitor = this.sabotage === "votes on" || this.sabotage === "claims Ready falsely";
-    return isTraitor && this.id !== undefined;
+    return (isTraitor || this.delaysHandovers) && this.id !== undefined;
   }
 
   /** Applies the oracles and the plan's faults to news. Returns whether the machine then acts on the news. */

@@ -49,6 +49,8 @@ export class SimulatedLinks implements LinkSource {
   readonly address: Address;
   /** The links to these replicas lose all messages, and stay up. */
   readonly cut: Set<ReplicaId> = new Set();
+  /** A faulty relay, such as a page's gateway. It takes all reads, and hides that replicas have stopped. */
+  relay: ((read: ClientRead, replica: ReplicaId) => void) | undefined;
   readonly #servers: Servers;
   readonly #timing: VirtualTiming;
   readonly #roundTrip: (replica: ReplicaId) => Micros;
@@ -89,6 +91,7 @@ export class SimulatedLinks implements LinkSource {
 
   /** Called when a replica has crashed or started. */
   onReplicaChanged(replica: ReplicaId): void {
+    if (this.relay !== undefined) return;
     for (const link of this.#links) if (link.replica === replica) this.#updateLater(link);
   }
 
@@ -108,10 +111,11 @@ export class SimulatedLinks implements LinkSource {
   /** Does the part of a replica's server. */
   #onRead(link: OpenLink, message: ReadMessage): void {
     const [servers, { replica, reads, user }, { client, id }] = [this.#servers, link, message];
-    if (!servers.serves(replica)) return;
+    const isServed = servers.serves(replica);
+    if (!isServed && this.relay === undefined) return;
     const earlier = reads.get(id);
     reads.delete(id);
-    if (earlier !== undefined) servers.step(replica, (own) => own.reads.cancel(earlier));
+    if (earlier !== undefined && isServed) servers.step(replica, (own) => own.reads.cancel(earlier));
     if (message.type === "cancel") return;
     const reply: ClientRead["reply"] = (outcome) => {
       reads.delete(id);
@@ -120,6 +124,7 @@ export class SimulatedLinks implements LinkSource {
     };
     const read = { client: identityOf(client), topic: message.topic, request: message.request, reply };
     reads.set(id, read);
+    if (this.relay !== undefined) return this.relay(read, replica);
     const lie = servers.falseReads?.get(replica);
     if (lie === undefined) servers.step(replica, (own) => own.reads.open(read));
     else lie(read);

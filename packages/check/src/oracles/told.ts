@@ -6,6 +6,8 @@ import { demand } from "./violation.ts";
 export interface Answer {
   readonly text: string;
   readonly isWrite?: boolean;
+  /** A write that has failed may have no version. If it has one, it keeps its place in its connection. */
+  readonly hasFailed?: boolean;
   /** The ascending versions that explain the answer; for a write, the one it has made. Asked after the run. */
   versions(): readonly number[];
 }
@@ -58,6 +60,7 @@ export class Told {
     this.#moments.push({ call, isAnswer: false });
     return (answer) => {
       call.answer = answer;
+      if (answer.hasFailed === true) return;
       this.#moments.push({ call, isAnswer: true });
       this.#trace.digest(answer.text);
       this.#tally.add(answer.isWrite === true ? "judged writes" : "judged reads");
@@ -109,7 +112,7 @@ export class Told {
     const previous = new Map<object | undefined, Call>();
     for (const { call, isAnswer } of this.#moments) {
       if (isAnswer && call.version > (newest?.version ?? 0)) newest = call;
-      if (isAnswer || call.answer === undefined) continue;
+      if (isAnswer || !hasTakenEffect(call.answer)) continue;
       call.version = lowestVersion(call.name, call.answer, newest, previous.get(call.connection));
       if (call.connection !== undefined) previous.set(call.connection, call);
     }
@@ -121,6 +124,10 @@ export interface Follower {
   tell(entry: ToldStream["entries"][number]): void;
   /** The stream has ended for a good reason. */
   end(): void;
+}
+
+function hasTakenEffect(answer: Answer | undefined): answer is Answer {
+  return answer !== undefined && (answer.hasFailed !== true || answer.versions().length > 0);
 }
 
 /** `newest` was answered before the call began, and `previous` began before it on its connection. */

@@ -8,6 +8,15 @@ import { oneOf, type Plan } from "./plan.ts";
 const STREAM = 6_000;
 /** The seeds whose faults are all aimed at reads without a slot. */
 const FORGING_SEEDS = { period: 7, first: 2, troubleMicros: 12_000_000 };
+/** The seeds with directed faults, and the times at which their clusters grow, are replaced and are healed. */
+export const DIRECTED_SEEDS = {
+  period: 14,
+  first: 5,
+  growthMicros: 10_000_000,
+  replacementMicros: 24_000_000,
+  troubleMicros: 30_000_000,
+} as const;
+const SHORT_LATENCY = { min: 500, max: 3_000 };
 const OF_CLIENTS: readonly Decision["kind"][] = ["command", "rogue", "client-sleep"];
 
 /**
@@ -23,6 +32,8 @@ export function withCallers(drawn: Plan, maxFaulty: number): Plan {
   const { keptBytesMax: __, ...plan } = withChanges({ ...drawn, parameters, callers: true }, maxFaulty);
   if (drawn.seed % FORGING_SEEDS.period === FORGING_SEEDS.first && maxFaulty > 0)
     return withForger({ ...plan, parameters: { ...kept, replies: "proven" } }, maxFaulty, random);
+  if (drawn.seed % DIRECTED_SEEDS.period === DIRECTED_SEEDS.first && maxFaulty > 0)
+    return withDirectedFaults({ ...plan, parameters: { ...kept, replies: "proven" } });
   const omitted = random.chance(0.5) ? OF_CLIENTS : [...OF_CLIENTS, "change"];
   const faults = plan.decisions.filter(({ kind }) => !omitted.includes(kind));
   return { ...plan, homes: [], decisions: [...faults, ...drawLiars(random, plan, maxFaulty)] };
@@ -41,6 +52,18 @@ function withForger(plan: Plan, maxFaulty: number, random: Random): Plan {
   ];
   for (const replica of replicas.slice(-maxFaulty))
     decisions.push({ kind: "lying-server", replica, seed: random.next() });
-  const latency = { min: 500, max: 3_000 };
-  return { ...plan, homes: [], decisions, troubleMicros, latency, forgesVouches: true };
+  return { ...plan, homes: [], decisions, troubleMicros, latency: SHORT_LATENCY, forgesVouches: true };
+}
+
+/** The last replica is faulty. Two members join, and later all members are replaced at once. */
+function withDirectedFaults(plan: Plan): Plan {
+  const { growthMicros, replacementMicros, troubleMicros } = DIRECTED_SEEDS;
+  const plain = { position: 0, prelude: null, isLoaded: false, requiresAll: true, traitor: null };
+  const decisions: Decision[] = [
+    { kind: "lying-server", replica: plan.n - 1, seed: plan.seed },
+    { kind: "change", type: "add", at: growthMicros, ...plain },
+    { kind: "change", type: "add", at: growthMicros, ...plain },
+    { kind: "change", type: "disjoint", at: replacementMicros, ...plain },
+  ];
+  return { ...plan, homes: [], decisions, troubleMicros, latency: SHORT_LATENCY, isDirected: true };
 }

@@ -51,6 +51,8 @@ export interface Plan {
   readonly callers?: true;
   /** Whether a faulty replica gets all reads without a slot, as a relay can, and power fails after writes. */
   readonly forgesVouches?: true;
+  /** Whether the workload causes all faults and lies itself, each at the moment of a call. */
+  readonly isDirected?: true;
   /** Present if the signers are external, so that a new one needs the approval of administrators. */
   readonly signers?: "external";
   /** A low limit on the replies that replicas keep. */

@@ -1,3 +1,4 @@
+import type { Client } from "@destiny/client/calls/client";
 import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import type { Subscriptions } from "@destiny/client/live/subscriptions";
 import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
@@ -15,10 +16,12 @@ export interface ModelledQuery {
 }
 
 /** Connects a program that subscribes to each query twice, at random moments. */
-export function connectSubscriber(stage: Stage, queries: readonly ModelledQuery[]): void {
-  const subscriptions = subscriptionsOf(stage.connect());
+export function connectSubscriber(stage: Stage, queries: readonly ModelledQuery[]): Client {
+  const client = stage.connect();
+  const subscriptions = subscriptionsOf(client);
   for (const query of [...queries, ...queries])
     stage.timing.after(stage.random.below(START_MILLIS_MAX), () => subscribe(stage, subscriptions, query));
+  return client;
 }
 
 /** Each result is judged as a read that began at the result before it. The last must be of the final state. */

@@ -12,7 +12,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/client/src/live/hint-sources.ts",
     find: "this.#client.reader.cluster.faults.oneCorrect",
     replace: "1",
-    test: ["packages/check/src/callers/live/live-queries.test.ts", "a lying replica stops no update"],
+    oracle: "L12 readers",
   },
   "live-new-key-unnoticed": {
     title: "does not run a live query again when a key is added to a range that it has read",

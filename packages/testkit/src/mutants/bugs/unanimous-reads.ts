@@ -4,7 +4,6 @@ const source = "docs/adr/ordered-reads.md";
 const VERIFY = "packages/client/src/reads/unanimous/verify-vouches.ts";
 const READER = "packages/client/src/reads/unanimous/unanimous-reader.ts";
 const REPLICA = "packages/core/src/replica/reads";
-const CALLER_TESTS = "packages/check/src/callers/unanimous-reads.test.ts";
 const VOUCHER_TESTS = `${REPLICA}/unanimous/unanimous-reads.test.ts`;
 
 /** Each bug removes one condition of the argument for reads without a slot. */
@@ -83,7 +82,7 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: READER,
     find: "follows(vouched, last)",
     replace: "true",
-    test: [CALLER_TESTS, "a connection's reads do not go back"],
+    oracle: "S19 call order",
   },
   "unanimous-passes-failed-write": {
     title: "reads without a slot while a write that has timed out may still execute",
@@ -91,28 +90,28 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/client/src/session/queue/call-queue.ts",
     find: "this.failures += 1",
     replace: "this.failures += 0",
-    test: [CALLER_TESTS, "a connection's read sees"],
+    oracle: "S19 call order",
   },
   "unanimous-after-the-end": {
     title: "vouches after the end of its epoch, and during a state transfer",
     source,
     file: `${REPLICA}/state-queries.ts`,
     find: "&& this.hasReached(START) ",
-    test: [VOUCHER_TESTS, "a member refuses"],
+    oracle: "S12 linearizability",
   },
   "unanimous-other-epoch": {
     title: "vouches for a bundle of another epoch",
     source,
     file: `${REPLICA}/state-queries.ts`,
     find: "epoch === state.members.number && ",
-    test: [VOUCHER_TESTS, "a member refuses"],
+    oracle: "S12 linearizability",
   },
   "unanimous-other-caller": {
     title: "signs a vouch that does not name the caller",
     source,
     file: "packages/core/src/wire/unanimous-reads.ts",
     find: ".digest(caller)",
-    test: [VOUCHER_TESTS, "a vouch is for one caller"],
+    oracle: "S21 own answer",
   },
   "unanimous-before-durable": {
     title: "answers before the collector's log is durable",
