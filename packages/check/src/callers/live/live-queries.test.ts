@@ -104,7 +104,7 @@ test.each([
     );
     expect(lone.length).toBeGreaterThan(500);
     expect(Math.max(...lone.map(delayOf))).toBeLessThanOrEqual(0.7 * ROUND_TRIP);
-    expect(booked.filter((each) => delayOf(each) > ROUND_TRIP).length).toBeLessThan(0.05 * booked.length);
+    expect(booked.filter((each) => delayOf(each) > ROUND_TRIP).length).toBeLessThan(0.03 * booked.length);
     expect(Math.max(...booked.map(delayOf))).toBeLessThanOrEqual(4 * ROUND_TRIP);
     expect(new Set(runs)).toEqual(new Set(booked.map(({ account }) => account)));
     const before = [runs.length, slots()];

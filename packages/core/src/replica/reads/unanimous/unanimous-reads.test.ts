@@ -132,6 +132,20 @@ test("the answer waits for all members, and then like a reply for the log", () =
   expect(drain().map(({ type }) => type)).toEqual(["answer"]);
 });
 
+test.each([
+  { peers: "one peer has", callers: [ALICE, BOB], effects: ["answer"] },
+  { peers: "all peers have", callers: [BOB, BOB], effects: ["certify", "answer"] },
+])("if $peers another result, the collector's next effects are $effects", ({ callers, effects }) => {
+  const { ask, open, reads, drain } = start();
+  const vouches = callers.map((caller) => ask(caller).vouch);
+  const subject = bundleSubject(ALICE, bundleOf(), hash);
+  open(bundleOf());
+  drain();
+  for (const [index, vouch] of vouches.entries())
+    reads.receive(1 + index, new VouchAnswer({ subject, vouch, newRun: null }));
+  expect(drain().map(({ type }) => type)).toEqual(effects);
+});
+
 test("no peer is asked about a malformed bundle or the time, and a read without answers ends with the timer", () => {
   const { open, reads, drain } = start();
   expect(open(Uint8Array.of(1))).toHaveBeenCalledWith(ReadRefusal.Malformed);

@@ -33,6 +33,7 @@ interface Collection {
   digests?: readonly Digest[] | undefined;
   /** The latest position at which members were asked to vouch again. */
   target: OrderPosition;
+  hasRunAgain?: true;
 }
 
 /** Collects the vouches of all members for its clients' bundles. The clients verify the signatures. */
@@ -116,9 +117,7 @@ export class VouchCollector {
     const results = this.#voucher.ask(asked, runner.position);
     if (!this.#open.has(subject)) return;
     if (results !== undefined) {
-      open.results = results;
-      open.bytes = results.reduce((sum, { length }) => sum + length, 0);
-      this.#hold(caller, 0, open.bytes);
+      this.#keep(open, results);
       if (open.bytes === 0) return this.#end(open, { newRuns: [], vouches: [], results });
     }
     port.broadcast(new VouchAsk({ caller, bundle, ...runner.position }));
@@ -132,10 +131,38 @@ export class VouchCollector {
     if (newRuns.length > 0) return this.#end(open, { newRuns, vouches: [], results: [] });
     const vouches = answers.flatMap(({ vouch }) => vouch ?? []);
     const { state, count } = latestState(vouches);
-    if (count < faults.oneCorrect && needsConfirmation(open.asked.bundle, state.revisions))
-      return this.#askAgain(open, state, count);
+    const mustConfirm = needsConfirmation(open.asked.bundle, state.revisions);
+    if (mustConfirm && count < faults.oneCorrect) return this.#askAgain(open, state, count);
+    const mayRunAgain = !mustConfirm && !open.hasRunAgain && this.#hasRoomForResults(open.asked.caller);
+    if (mayRunAgain && this.#differsAlone(open, vouches)) return this.#runAgain(open);
     const short = vouches.map((vouch) => withoutKnown(vouch, open.digests ?? []));
     this.#end(open, { newRuns, vouches: short, results: open.results });
+  }
+
+  /** Whether all peers have the same result for some query, and the collector has another. */
+  #differsAlone({ digests: own = [] }: Collection, vouches: readonly Vouch[]): boolean {
+    const peers = vouches.filter((_, member) => member !== this.#options.self);
+    return own.some((digest, index) => {
+      const theirs = new Set(peers.map(({ digests }) => digests[index]));
+      return theirs.size === 1 && !theirs.has(digest);
+    });
+  }
+
+  /** The peers have run the bundle later, and the collector has usually executed as far by now. */
+  #runAgain(open: Collection): void {
+    const { self, runner } = this.#options;
+    open.hasRunAgain = true;
+    open.digests = undefined;
+    open.answers.delete(self);
+    const results = this.#voucher.ask(open.asked, runner.position);
+    if (results !== undefined) this.#keep(open, results);
+  }
+
+  #keep(open: Collection, results: readonly Uint8Array[]): void {
+    const bytes = results.reduce((sum, { length }) => sum + length, 0);
+    this.#hold(open.asked.caller, 0, bytes - open.bytes);
+    open.results = results;
+    open.bytes = bytes;
   }
 
   #askAgain(open: Collection, target: OrderPosition, count: number): void {
@@ -161,10 +188,14 @@ export class VouchCollector {
   }
 
   #hasRoom({ caller, subject }: Asked): boolean {
-    const { bundles = 0, bytes = 0 } = this.#heldByClient.get(caller) ?? {};
-    if (bundles >= VOUCH_LIMITS.clientBundles || bytes >= VOUCH_LIMITS.clientHeldBytes) return false;
-    if (this.#open.size >= VOUCH_LIMITS.bundles || this.#heldBytes >= VOUCH_LIMITS.heldBytes) return false;
-    return !this.#open.has(subject);
+    const { bundles = 0 } = this.#heldByClient.get(caller) ?? {};
+    if (bundles >= VOUCH_LIMITS.clientBundles || this.#open.size >= VOUCH_LIMITS.bundles) return false;
+    return this.#hasRoomForResults(caller) && !this.#open.has(subject);
+  }
+
+  #hasRoomForResults(caller: Digest): boolean {
+    const { bytes = 0 } = this.#heldByClient.get(caller) ?? {};
+    return bytes < VOUCH_LIMITS.clientHeldBytes && this.#heldBytes < VOUCH_LIMITS.heldBytes;
   }
 
   #hold(caller: Digest, bundles: number, bytes: number): void {
