@@ -1,10 +1,16 @@
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Client } from "@destiny/client/calls/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import { withEarlier } from "@destiny/client/epochs/vouching";
+import { toProof } from "@destiny/client/proofs/proof";
 import { Session } from "@destiny/client/session/session";
 import { present } from "@destiny/core/kernel/invariant";
 import { START } from "@destiny/core/replica/reads/order-position";
 import { encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { toHex } from "@destiny/core/wire/hex";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { ownerOf } from "@destiny/gateway/idempotency/identities";
 import { openLog } from "@destiny/node/observability/logger";
@@ -13,6 +19,7 @@ import { StandaloneGateway } from "@destiny/node/process/standalone-gateway";
 import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
 import { connect, verifyProof, verifyReceipt } from "destiny";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { destiny } from "./support/command.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const PUT = encodeOperation(OperationKind.Command, encodePut("other", Uint8Array.of(1)));
@@ -117,6 +124,87 @@ test("destiny gateway serves the store, and hundreds of its puts or gets share o
   expect(await (await fetch(`${url}/kv/other?consistency=local`)).text()).toBe("new");
 });
 
+/** Four reads of one bundle, which were answered without a slot. */
+async function answeredReads() {
+  const db = await connect(cluster.local.directory);
+  onTestFinished(() => db.close());
+  const { seq } = await db.put("late", "one").withSlot();
+  const read = async () => {
+    const start = await cluster.converged();
+    const calls = [db.get("absent"), db.get("late"), db.range({ prefix: "late" }), db.get("late")] as const;
+    await Promise.all(calls);
+    expect((await cluster.converged()).commands).toBe(start.commands);
+    return calls;
+  };
+  return { db, seq, calls: await vi.waitFor(read, { timeout: 20_000 }) };
+}
+
+test("an answered read keeps its value in withProof and withSlot, after a write and after close", async () => {
+  const { directory, description } = cluster.local;
+  const { db, seq, calls } = await answeredReads();
+  const [unchanged, changed, , closed] = calls;
+  const write = await db.put("late", "two").withSlot();
+  expect((await unchanged.withProof()).proof.reply).toHaveProperty("proof.aggregate");
+  const { proof } = await changed.withProof();
+  await db.close();
+  for (const call of calls) {
+    const [value, proven, slot] = [await call, await call.withProof(), await call.withSlot()];
+    expect([proven.value, slot.value]).toEqual([value, value]);
+    expect(slot.seq).toBeGreaterThanOrEqual(seq);
+    expect(slot.seq).toBeLessThan(write.seq);
+    expect(await verifyProof(JSON.parse(JSON.stringify(proven.proof)), directory)).toBe(true);
+  }
+  expect(JSON.stringify(proof)).not.toContain(toHex(Buffer.from("absent")));
+  const [file, slot] = [join(directory, "late.json"), (await closed.withSlot()).seq];
+  writeFileSync(file, JSON.stringify(proof));
+  const { stdout } = await destiny("verify", file, "--json", "--dir", directory);
+  expect(JSON.parse(stdout)).toMatchObject({ valid: true, caller: db.id, seq: slot, result: "one" });
+
+  const next = { ...description, epoch: 1, hostKeys: description.hostKeys?.toReversed() };
+  const endedAt = (slotsBefore: number) =>
+    clusterDescriptionToJson(withEarlier({ ...next, slotsBefore }, description));
+  expect(await verifyProof(proof, endedAt(slot))).toBe(true);
+  expect(await verifyProof(proof, endedAt(slot - 1))).toBe(false);
+});
+
+test("a changed proof of vouches is refused, also if its caller has signed the change", async () => {
+  const { db, calls } = await answeredReads();
+  await db.close();
+  const spy = vi.spyOn(Client.prototype, "withVouches");
+  onTestFinished(() => spy.mockRestore());
+  const { reply } = (await calls[2].withProof()).proof;
+  const holds = (change: object) => verifyProof({ ...reply, ...change }, cluster.local.directory);
+  const { seq, entry, results, vouches } = Object(reply);
+  const flip = (hex: string, at = 0) => hex.slice(0, at) + (hex[at] === "0" ? "1" : "0") + hex.slice(at + 1);
+  const inner = [
+    { index: 0 },
+    { form: 1 },
+    { form: 254 },
+    { members: "" },
+    { bundle: flip(vouches.bundle) },
+    { signature: flip(vouches.signature) },
+  ];
+  expect(await holds({})).toBe(true);
+  for (const change of [
+    ...[{ seq: seq + 1 }, { entry: entry + 1 }, { timestamp: 1 }, { client: flip(db.id) }],
+    ...[{ vouches: null }, { results: [...results, ...results] }],
+    ...inner.map((each) => ({ vouches: { ...vouches, ...each } })),
+    // These include the bytes of the revision, which members sign apart from the result.
+    ...Array.from(results[0], (_, at) => ({ results: [flip(results[0], at)] })),
+  ])
+    expect(await holds(change), JSON.stringify(change)).toBe(false);
+
+  const [answer, { evidence, index }] = present(spy.mock.calls[0], "a proof of vouches");
+  const all = evidence.vouches;
+  for (const list of [all, all.slice(0, 2), all.with(2, present(all[0], "a vouch"))]) {
+    const signed = (spy.mock.contexts[0] as Client).withVouches(answer, {
+      evidence: { ...evidence, vouches: list },
+      index,
+    });
+    expect(await holds(toProof(signed, 0, "store").reply)).toBe(list === all);
+  }
+});
+
 test("the library and destiny gateway read without slots, and order a read for a proof or a silent member", async () => {
   const { reads } = (await openStandalone(cluster.local.description)).context.backend;
   const db = await connect(cluster.local.directory);
@@ -132,10 +220,7 @@ test("the library and destiny gateway read without slots, and order a read for a
   };
   await expect.poll(readAll, { timeout: 20_000 }).toBe(0);
 
-  const answered = db.get("vouched");
-  await answered;
-  for (const call of [answered, db.get("vouched")])
-    expect(await verifyProof((await call.withProof()).proof, cluster.local.directory)).toBe(true);
+  expect((await db.get("vouched").withProof()).proof.reply).toHaveProperty("proof.aggregate");
   cluster.suspend(2);
   onTestFinished(() => cluster.resume(2));
   expect((await reads.read(GET, 30_000, null)).outcome.ok).toBe(true);

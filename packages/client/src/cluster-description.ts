@@ -69,7 +69,10 @@ export interface ClusterDescription {
 }
 
 /** The fault model, the keys and the start of an ended epoch, with which that epoch's proofs are verified. */
-export type EarlierEpoch = Pick<ClusterDescription, "faults" | "replyScheme" | "checkpointScheme"> & {
+export type EarlierEpoch = Pick<
+  ClusterDescription,
+  "faults" | "replyScheme" | "checkpointScheme" | "hostKeys"
+> & {
   readonly slotsBefore: number;
 };
 
@@ -133,7 +136,6 @@ function readDescription(shape: Shape): ClusterDescription {
     ...(shape.has("featureLevel") && {
       featureLevel: shape.integer("featureLevel", 1, Number.MAX_SAFE_INTEGER),
     }),
-    ...(shape.has("hostKeys") && { hostKeys: readHostKeys(shape, faults) }),
     ...(shape.has("epoch") && readEpoch(shape, faults)),
   };
 }
@@ -151,6 +153,7 @@ function readProofKeys(shape: Shape, faults: FaultModel): Omit<EarlierEpoch, "sl
     ...(shape.has("checkpointScheme") && {
       checkpointScheme: readKeys(shape.field("checkpointScheme"), faults.quorum),
     }),
+    ...(shape.has("hostKeys") && { hostKeys: readHostKeys(shape, faults) }),
   };
 }
 

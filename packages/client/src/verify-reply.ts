@@ -6,6 +6,7 @@ import { lastSlotOf, type Voucher } from "./epochs/vouching.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 import { claimOf } from "./proofs/reply-json.ts";
 import type { VerifiedReply } from "./proofs/verified-reply.ts";
+import { vouchesHold } from "./proofs/vouched-reply.ts";
 
 // biome-ignore lint/performance/noBarrelFile: programs import them from here.
 export { replyFromJson, replyToJson } from "./proofs/reply-json.ts";
@@ -37,7 +38,10 @@ export async function voucherOfReply(
   const voucher = await findVoucher(
     lineage,
     () => reply.seq,
-    (keys) => withProofs(keys, verifierFor(keys, cluster, verifier), (proofs) => verifyWith(reply, proofs)),
+    async (keys) =>
+      reply.vouches
+        ? vouchesHold(reply, reply.vouches, keys)
+        : withProofs(keys, verifierFor(keys, cluster, verifier), (proofs) => verifyWith(reply, proofs)),
   );
   return voucher && { ...voucher, lastSlot: lastSlotOf(lineage, voucher.epoch) };
 }

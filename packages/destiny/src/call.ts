@@ -15,8 +15,6 @@ export interface Answer<T> {
   /** The slot of the global order in which the call executed. */
   readonly seq: number;
   prove(): Proof | Promise<Proof>;
-  /** Present for a query that was answered without a slot: runs it again in one. */
-  readonly inSlot?: (() => Promise<Answer<T>>) | undefined;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: what a promise rejects with has this type in every other promise.
@@ -30,7 +28,6 @@ export class Call<T> implements Promise<T> {
   readonly [Symbol.toStringTag] = "Call";
   readonly #answer: Promise<Answer<T>>;
   readonly #order: ReceiptOrder;
-  #ordered: Promise<Answer<T>> | undefined;
 
   constructor(answer: Promise<Answer<T>>, order: ReceiptOrder = new ReceiptOrder(undefined)) {
     this.#answer = answer;
@@ -38,8 +35,7 @@ export class Call<T> implements Promise<T> {
   }
 
   /**
-   * The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none. A query that
-   * was already answered without a slot runs again, here and in `withSlot`.
+   * The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none.
    */
   async withProof(): Promise<Proven<T>> {
     const answer = await this.#inSlot();
@@ -48,6 +44,7 @@ export class Call<T> implements Promise<T> {
 
   /**
    * The value together with `seq`, the slot of the global order in which the call executed. Needs no proof.
+   * For a query that was already answered without a slot, `seq` is the slot whose state it has read.
    */
   async withSlot(): Promise<{ readonly value: T; readonly seq: number }> {
     const { value, seq } = await this.#inSlot();
@@ -56,8 +53,7 @@ export class Call<T> implements Promise<T> {
 
   #inSlot(): Promise<Answer<T>> {
     this.#order.needsSlot = true;
-    this.#ordered ??= this.#answer.then((answer) => answer.inSlot?.() ?? answer);
-    return this.#ordered;
+    return this.#answer;
   }
 
   /**

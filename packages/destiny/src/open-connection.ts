@@ -65,6 +65,7 @@ export async function openConnection(
       issuer: {
         id: toHex(surroundings.cluster.cluster),
         withLineage: (reply) => client.withLineage(reply),
+        withVouches: (reply, read) => client.withVouches(reply, read),
         get proves() {
           return client.cluster.replyScheme.kind !== "plain";
         },

@@ -6,7 +6,7 @@ export type { AnyProof, Encoding, Proof } from "@destiny/client/proofs/proof";
 
 /** The proof of one result of a reply. Throws a {@link DestinyError} if the reply has none. */
 export function proofOf(reply: VerifiedReply, position: number, encoding: Encoding): Proof {
-  if (reply.proof !== null) return toProof(reply, position, encoding);
+  if (reply.proof !== null || reply.vouches !== undefined) return toProof(reply, position, encoding);
   throw new DestinyError(
     "NO_PROOF",
     "the reply came without a certificate: enough replicas gave the same answer, which proves nothing to others",

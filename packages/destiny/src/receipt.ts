@@ -6,7 +6,7 @@ import {
   toReceipt,
   type VerifiedReceipt,
 } from "@destiny/client/proofs/receipt";
-import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
+import type { VerifiedReply, VouchedRead } from "@destiny/client/proofs/verified-reply";
 import type { ReceiptOption } from "@destiny/client/session/queue/receipt-option";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { routeOf } from "@destiny/core/service/versions/routes";
@@ -28,6 +28,8 @@ export interface ReceiptIssuer {
   readonly proves: boolean;
   /** As `Client.withLineage`. */
   withLineage?(reply: VerifiedReply): Promise<VerifiedReply>;
+  /** As `Client.withVouches`. */
+  withVouches?(reply: VerifiedReply, read: VouchedRead): VerifiedReply;
 }
 
 /** Whether a call is to have a receipt, and the reply from which the receipt is made. */

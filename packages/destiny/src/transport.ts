@@ -4,10 +4,14 @@ import type { Subscriptions } from "@destiny/client/live/subscriptions";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { ReceiptOption } from "@destiny/client/session/queue/receipt-option";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
+import { sameBytes } from "@destiny/core/wire/reply";
 import { type Answer, Call } from "./call.ts";
 import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";
 import { type Encoding, type Proof, proofOf } from "./proof.ts";
 import { type ReceiptIssuer, ReceiptOrder } from "./receipt.ts";
+
+/** How long a proof waits for the repetition of a read. */
+const REPETITION_MILLIS = 2_000;
 
 /** Of one call. */
 export interface CallOptions {
@@ -95,10 +99,14 @@ async function answer<T>(
       ? withMayHaveExecuted(toDestinyError(error))
       : toDestinyError(error);
   }
-  const { reply, position } = executed;
+  const { reply, position, vouched } = executed;
+  let provable: Promise<Executed> | undefined;
   const prove = async (): Promise<Proof> => {
     try {
-      return proofOf((await transport.issuer?.withLineage?.(reply)) ?? reply, position, encoding);
+      provable ??= toProvable(transport, operation, executed);
+      const proven = await provable;
+      const linked = await transport.issuer?.withLineage?.(proven.reply);
+      return proofOf(linked ?? proven.reply, proven.position, encoding);
     } catch (error) {
       throw toErrorAfterReply(error);
     }
@@ -108,11 +116,8 @@ async function answer<T>(
     const outcomes = reply.outcomes.slice(position, position + 1);
     order.answered = { operation: operation.bytes, reply: { ...reply, outcomes } };
   }
-  const inSlot =
-    executed.isUnanimous &&
-    (() => answer({ transport, order }, () => operation, { encoding, decode }, withoutSignal(options)));
   try {
-    return { value: decode(resultOf(outcome)), seq: reply.seq, prove, inSlot };
+    return { value: decode(resultOf(outcome)), seq: (vouched?.evidence.reached ?? reply).seq, prove };
   } catch (error) {
     // A result that the call cannot use, such as the store's request to try again, is not the call's outcome.
     if (outcome?.ok === true) order.answered = undefined;
@@ -120,8 +125,23 @@ async function answer<T>(
   }
 }
 
-function withoutSignal({ signal: _signal, ...rest }: CallOptions): CallOptions {
-  return rest;
+/**
+ * A read without a slot is repeated in one, because every version can verify a certificate. If that fails or
+ * has another result, the members' vouches prove the first result.
+ */
+async function toProvable(transport: Transport, operation: Operation, first: Executed): Promise<Executed> {
+  const [{ issuer }, { reply, position, vouched }] = [transport, first];
+  if (vouched === undefined || issuer?.proves !== true) return first;
+  const order = new ReceiptOrder(issuer);
+  order.needsSlot = true;
+  try {
+    const again = await transport.execute(operation, { timeoutMillis: REPETITION_MILLIS }, order);
+    const result = resultOf(again.reply.outcomes[again.position]);
+    if (again.reply.proof !== null && sameBytes(result, resultOf(reply.outcomes[position]))) return again;
+  } catch {
+    // The vouches need neither the connection nor the cluster.
+  }
+  return { reply: issuer.withVouches?.(reply, vouched) ?? reply, position };
 }
 
 /** What a caller passed may be no key, no value or no plain data. */

@@ -32,11 +32,11 @@ export class Connection {
     deadlineMillis: number = this.#deadlineMillis,
   ): Promise<Uint8Array> {
     const options = { deadlineMillis, mayBeUnanimous: true };
-    const { reply, position, isUnanimous } = await this.client.calls.execute(
+    const { reply, position, vouched } = await this.client.calls.execute(
       encodeOperation(kind, body),
       options,
     );
-    if (isUnanimous) this.#stage.tally.add("reads without a slot");
+    if (vouched) this.#stage.tally.add("reads without a slot");
     const outcome = reply.outcomes[position];
     invariant(outcome?.ok === true, "a workload's operation succeeds");
     return outcome.result;

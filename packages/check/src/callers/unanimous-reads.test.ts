@@ -13,10 +13,10 @@ const ENTRY = { key: Buffer.from("key"), value: Buffer.from("old") };
 /** The value, followed by "in a slot" if the read was ordered. */
 async function get({ calls }: Client, key = "key", signal?: AbortSignal): Promise<string> {
   const query = encodeOperation(OperationKind.Query, encodeGet(key));
-  const { reply, position, isUnanimous } = await calls.execute(query, { ...OPTIONS, signal });
+  const { reply, position, vouched } = await calls.execute(query, { ...OPTIONS, signal });
   const outcome = reply.outcomes[position];
   const value = outcome?.ok === true && Buffer.from(decodeValue(outcome.result) ?? []);
-  return isUnanimous ? `${value}` : `${value} in a slot`;
+  return vouched ? `${value}` : `${value} in a slot`;
 }
 
 function put({ calls }: Client, key: string, value: string, deadlineMillis = 30_000): Promise<unknown> {

@@ -11,13 +11,14 @@ import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch } from "../epochs/on-epoch.ts";
-import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
+import { encodeLineage, fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
 import { hellosOf } from "../links/hellos.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/link-user.ts";
 import type { LocalLink } from "../links/local-links.ts";
 import { SharedLinks } from "../links/shared-links.ts";
-import type { VerifiedReply } from "../proofs/verified-reply.ts";
+import type { VerifiedReply, VouchedRead } from "../proofs/verified-reply.ts";
+import { withVouches } from "../proofs/vouched-reply.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
 import { ReadLinks } from "../reads/read-links.ts";
 import { BundleSender } from "../reads/unanimous/bundle-sender.ts";
@@ -206,6 +207,12 @@ export class Client {
     );
     const epochs = await this.#lineage;
     return epochs === undefined ? reply : { ...reply, epochs };
+  }
+
+  /** Proves a read without a slot, for this client's first `client.json` and later ones. Sends nothing. */
+  withVouches(reply: VerifiedReply, read: VouchedRead): VerifiedReply {
+    const { epochs } = this.#parts.pool;
+    return { ...withVouches(reply, read, this.#parts), epochs: epochs && encodeLineage(epochs.chain) };
   }
 
   /** Rejects all pending submissions with {@link ClosedError}, and closes all connections. */

@@ -51,8 +51,8 @@ export async function findVoucher(
   holds: (epoch: ClusterDescription) => Promise<boolean | null>,
 ): Promise<Voucher | null> {
   for (const voucher of vouchersOf(cluster)) {
-    const { epoch, faults, replyScheme, checkpointScheme } = voucher;
-    const keys = { ...cluster, epoch, faults, replyScheme, checkpointScheme };
+    const { epoch, faults, replyScheme, checkpointScheme, hostKeys } = voucher;
+    const keys = { ...cluster, epoch, faults, replyScheme, checkpointScheme, hostKeys };
     if (mayVouch(cluster, epoch, slotIn(voucher)) && (await holds(keys)) === true) return voucher;
   }
   return null;

@@ -17,13 +17,24 @@ const lineages = new WeakMap<ClusterDescription, Lineage | undefined>();
  * kilobytes for every member.
  */
 export function lineageOf(chain: EpochChain): Lineage | undefined {
-  const { current, handovers, identity } = chain;
+  const { current, handovers } = chain;
   if (handovers.length === 0) return undefined;
   if (lineages.has(current)) return lineages.get(current);
   const needed = handovers.slice(0, Math.max(0, epochOfKeys(current) - (chain.epoch - handovers.length)));
-  const lineage = { ...(identity && { identity: toBase64(identity) }), handovers: needed.map(toBase64) };
-  lineages.set(current, needed.length === 0 ? undefined : lineage);
+  lineages.set(current, encodeLineage(chain, needed));
   return lineages.get(current);
+}
+
+/** The lineage with these handovers of the chain, by default all; undefined if there are none. */
+export function encodeLineage(
+  chain: EpochChain,
+  handovers: readonly Uint8Array[] = chain.handovers,
+): Lineage | undefined {
+  if (handovers.length === 0) return undefined;
+  return {
+    ...(chain.identity && { identity: toBase64(chain.identity) }),
+    handovers: handovers.map(toBase64),
+  };
 }
 
 /**

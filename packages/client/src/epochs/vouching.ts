@@ -7,12 +7,13 @@ import type { ClusterDescription, EarlierEpoch } from "../cluster-description.ts
  * itself.
  */
 export function withEarlier(next: ClusterDescription, previous: ClusterDescription): ClusterDescription {
-  const { slotsBefore = 0, faults, replyScheme, checkpointScheme, earlier = [] } = previous;
+  const { slotsBefore = 0, faults, replyScheme, checkpointScheme, hostKeys, earlier = [] } = previous;
   const ended: EarlierEpoch = {
     slotsBefore,
     faults,
     replyScheme,
     ...(checkpointScheme && { checkpointScheme }),
+    ...(hostKeys && { hostKeys }),
   };
   return { ...next, earlier: [...earlier, ended] };
 }
@@ -28,7 +29,11 @@ export interface Voucher extends EarlierEpoch {
  */
 export function vouchersOf(description: ClusterDescription): Voucher[] {
   const { epoch = 0, slotsBefore = 0, faults, replyScheme, checkpointScheme, earlier = [] } = description;
-  const all = [...earlier, { slotsBefore, faults, replyScheme, checkpointScheme }];
+  const { hostKeys } = description;
+  const all = [
+    ...earlier,
+    { slotsBefore, faults, replyScheme, checkpointScheme, ...(hostKeys && { hostKeys }) },
+  ];
   return all.map((each, i) => ({ ...each, epoch: epoch - earlier.length + i }));
 }
 

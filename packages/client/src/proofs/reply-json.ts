@@ -4,6 +4,7 @@ import { SESSION_BYTES } from "@destiny/core/wire/client-id";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { PATH_MAX } from "@destiny/core/wire/merkle";
+import { ANSWER_BYTES_MAX } from "@destiny/core/wire/read-messages";
 import { toDigest } from "@destiny/core/wire/reader";
 import {
   decodeOutcome,
@@ -12,14 +13,16 @@ import {
   type Outcome,
   type ProvenReply,
 } from "@destiny/core/wire/reply";
+import { BUNDLE_QUERIES_MAX, ResultForm } from "@destiny/core/wire/unanimous-reads";
+import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { readLineage } from "../epochs/lineage.ts";
-import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
+import type { ReplyProof, ReplyVouches, VerifiedReply } from "./verified-reply.ts";
 
 const ENTRY_INDEX_MAX = 0xffff;
 
 /** The reply as a JSON value: digests and bytes in hexadecimal. */
 export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
-  const { client, request, timestamp, seq, entry, outcomes, proof, epochs } = reply;
+  const { client, request, timestamp, seq, entry, outcomes, proof, vouches, epochs } = reply;
   return {
     client: toHex(client),
     ...(request && { request: { session: toHex(request.session), digest: toHex(request.digest) } }),
@@ -34,6 +37,14 @@ export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
       count: proof.count,
       path: proof.path.map(toHex),
     },
+    ...(vouches && {
+      vouches: {
+        ...vouches,
+        bundle: toHex(vouches.bundle),
+        members: toHex(vouches.members),
+        signature: toHex(vouches.signature),
+      },
+    }),
     ...(epochs !== undefined && { epochs }),
   };
 }
@@ -41,7 +52,7 @@ export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
 /** Reads an unverified reply from parsed JSON; `verifyReply` verifies it. Throws `ShapeError`. */
 export function replyFromJson(json: unknown): VerifiedReply {
   const shape = new Shape("the reply", json);
-  const proof = shape.field("proof");
+  const proof = shape.has("vouches") && Object(json).proof === null ? null : shape.field("proof");
   return {
     client: toDigest(fromHex(shape.hex("client", DIGEST_BYTES))),
     ...(shape.has("request") && { request: readRequest(shape.field("request")) }),
@@ -49,14 +60,25 @@ export function replyFromJson(json: unknown): VerifiedReply {
     seq: shape.integer("seq", 0, COUNTER_MAX),
     entry: shape.integer("entry", 0, ENTRY_INDEX_MAX),
     outcomes: readOutcomes(shape),
-    proof: {
+    proof: proof && {
       root: toDigest(fromHex(proof.hex("root", DIGEST_BYTES))),
       aggregate: fromHex(proof.hexUpTo("aggregate", LIMITS.certificateBytesMax)),
       index: proof.integer("index", 0, LIMITS.batchBytesMax),
       count: proof.integer("count", 1, LIMITS.batchBytesMax),
       path: proof.hexes("path", DIGEST_BYTES, PATH_MAX).map((digest) => toDigest(fromHex(digest))),
     },
+    ...(proof === null && { vouches: readVouches(shape.field("vouches")) }),
     ...(shape.has("epochs") && { epochs: readLineage(Object(json).epochs) }),
+  };
+}
+
+function readVouches(shape: Shape): ReplyVouches {
+  return {
+    bundle: toDigest(fromHex(shape.hex("bundle", DIGEST_BYTES))),
+    index: shape.integer("index", 0, BUNDLE_QUERIES_MAX - 1),
+    form: shape.integer("form", 0, ResultForm.Whole),
+    members: fromHex(shape.hexUpTo("members", ANSWER_BYTES_MAX)),
+    signature: fromHex(shape.hex("signature", SIGNATURE_BYTES)),
   };
 }
 

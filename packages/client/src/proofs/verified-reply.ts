@@ -1,6 +1,7 @@
 import { DIGEST_BYTES, type Digest, type SequenceNumber } from "@destiny/core/kernel/ids";
 import { hasSession, identityOf } from "@destiny/core/wire/client-id";
 import { decodeOutcome, type Outcome, type PlainReply, type ProvenReply } from "@destiny/core/wire/reply";
+import type { StateName, Vouch } from "@destiny/core/wire/unanimous-reads";
 import type { Lineage } from "../epochs/lineage.ts";
 
 /**
@@ -18,6 +19,35 @@ export interface ReplyProof {
   readonly path: readonly Digest[];
 }
 
+/** What the reads of one bundle share for their proofs. It holds no query and no result. */
+export interface BundleEvidence {
+  /** The digest of the encoded bundle. */
+  readonly bundle: Digest;
+  readonly vouches: readonly Vouch[];
+  /** The digest and the first byte of each result. */
+  readonly digests: readonly Digest[];
+  readonly forms: readonly (number | undefined)[];
+  /** The latest position that f + 1 members had reached. It is within those that correct members name. */
+  readonly reached: Pick<StateName, "seq" | "entry">;
+}
+
+/** A read without a slot, by its index in its bundle. */
+export interface VouchedRead {
+  readonly evidence: BundleEvidence;
+  readonly index: number;
+}
+
+/** The proof of a read without a slot. */
+export interface ReplyVouches {
+  readonly bundle: Digest;
+  readonly index: number;
+  readonly form: number;
+  /** The encoded vouches of all members. */
+  readonly members: Uint8Array;
+  /** The caller's signature over `bundle` and `members`. */
+  readonly signature: Uint8Array;
+}
+
 /** The outcome of a request that was executed once, at position (`seq`, `entry`) of the global order. */
 export interface VerifiedReply {
   /** The key that has signed the request. */
@@ -31,6 +61,8 @@ export interface VerifiedReply {
   readonly outcomes: readonly Outcome[];
   /** Null if the reply was accepted because of f + 1 matching replies instead of a certificate. */
   readonly proof: ReplyProof | null;
+  /** Replaces `proof` for a read without a slot, which follows (`seq`, `entry`) and has the timestamp 0. */
+  readonly vouches?: ReplyVouches | undefined;
   /**
    * The proofs of the changes of epoch that lead to the keys of `proof`. Absent if the keys have not changed.
    */
@@ -48,7 +80,7 @@ export interface Executed {
    * Set if all members have vouched for the outcome. The reply then belongs to no request and has no proof,
    * and in the lane `commands` its `seq` may be 0.
    */
-  readonly isUnanimous?: true;
+  readonly vouched?: VouchedRead;
 }
 
 /**

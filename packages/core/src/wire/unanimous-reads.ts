@@ -112,8 +112,13 @@ function decoded<T>(field: fields.Field<T>, encoded: Uint8Array, hash: Hash): T 
 
 /** The digest that names a caller's encoded bundle. */
 export function bundleSubject(caller: Digest, bundle: Uint8Array, hash: Hash): Digest {
-  const out = Writer.pooled(DIGEST_BYTES + bundle.length);
-  return hash(out.digest(caller).raw(bundle).finish());
+  return subjectOfDigest(caller, hash(bundle), hash);
+}
+
+/** The same from the bundle's digest, so that a proof can name the caller without showing the queries. */
+export function subjectOfDigest(caller: Digest, bundle: Digest, hash: Hash): Digest {
+  const out = Writer.pooled(2 * DIGEST_BYTES);
+  return hash(out.digest(caller).digest(bundle).finish());
 }
 
 /** The digest of the digests of a bundle's results. */

@@ -5,12 +5,7 @@ import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barr
 import type { ReadReply } from "@destiny/core/wire/client-reads";
 import { fromHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import {
-  bundleSubject,
-  decodeBundleAnswer,
-  encodeBundle,
-  NONCE_BYTES,
-} from "@destiny/core/wire/unanimous-reads";
+import { decodeBundleAnswer, encodeBundle, NONCE_BYTES } from "@destiny/core/wire/unanimous-reads";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
@@ -68,7 +63,7 @@ export class BundleSender {
 
   /** Needs {@link canSend}. Calls `done` once and later, unless {@link reset} comes first. */
   send(queries: readonly Uint8Array[], needsPosition: boolean, done: OnAnswer): void {
-    const { id, timing, coordinator } = this.client;
+    const { timing, coordinator } = this.client;
     const members = this.#epoch ?? this.#enterEpoch();
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
     const request = encodeBundle({ epoch: members.cluster.epoch ?? 0, nonce, needsPosition, queries });
@@ -77,7 +72,7 @@ export class BundleSender {
     const end = (outcome?: ReadReply["outcome"]): void => {
       stop();
       const bytes = typeof outcome === "object" ? outcome.answer : null;
-      const found = bytes && this.#verify(bytes, bundleSubject(id, request, digestOf), members);
+      const found = bytes && this.#verify(bytes, digestOf(request), members);
       const vouched = found !== "unsuited" && (found?.isConfirmed || !needsPosition) ? found : null;
       this.#count(replica, began, queries.length, vouched?.outcomes ?? []);
       done(found === "unsuited" ? found : vouched);
@@ -109,12 +104,12 @@ export class BundleSender {
     return this.#epoch;
   }
 
-  #verify(bytes: Uint8Array, subject: Digest, members: Members): Parameters<OnAnswer>[0] {
+  #verify(bytes: Uint8Array, bundle: Digest, members: Members): Parameters<OnAnswer>[0] {
     const answer = unlessMalformed(() => decodeBundleAnswer(bytes, digestOf));
     if (answer === null) return null;
     if (answer.newRuns.length > 0) this.#orderBarrier(answer.newRuns);
     else if (answer.vouches.length === 0) return "unsuited";
-    return verifyVouches(answer, subject, members);
+    return verifyVouches(answer, { caller: this.client.id, bundle }, members);
   }
 
   #count(replica: ReplicaId, began: number, queries: number, outcomes: Vouched["outcomes"]): void {

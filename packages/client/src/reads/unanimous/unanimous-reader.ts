@@ -196,7 +196,7 @@ export class UnanimousReader {
     this.#contendedUntil.set(name, this.#isLive && !isRepeated ? now : now + CONTENDED.millis);
   }
 
-  #resolve({ call, lane }: Read, shared: Outcome, states: VouchedStates): void {
+  #resolve({ call, lane, index }: Read, shared: Outcome, states: Vouched): void {
     this.#accepted = states;
     if (call.isSettled) return;
     call.isSettled = true;
@@ -205,7 +205,7 @@ export class UnanimousReader {
     const outcome = shared.ok && lane === "commands" ? { ...shared, result: shared.result.slice() } : shared;
     const client = this.#sender.client.id;
     const reply = { client, timestamp: 0, seq, entry, outcomes: [outcome], proof: null };
-    call.resolve({ reply, position: 0, isUnanimous: true });
+    call.resolve({ reply, position: 0, vouched: { evidence: states.evidence, index } });
   }
 
   /** Orders a read, on an ordered connection with all others. */

@@ -9,12 +9,14 @@ import {
   ResultForm,
   resultsDigest,
   type StateName,
+  subjectOfDigest,
   type Vouch,
   vouchDigest,
 } from "@destiny/core/wire/unanimous-reads";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../../cluster-description.ts";
+import type { BundleEvidence } from "../../proofs/verified-reply.ts";
 
 /** The members of an epoch, as a client verifies their vouches. */
 export interface Members {
@@ -34,13 +36,25 @@ export interface VouchedStates {
 /** A verified answer. A query has no outcome unless all members vouch for the same one. */
 export interface Vouched extends VouchedStates {
   readonly outcomes: readonly (Outcome | undefined)[];
+  readonly evidence: BundleEvidence;
 }
 
-/** Returns null unless each member has signed for this subject. Fills in the revisions of the answer's results. */
-export function verifyVouches(answer: BundleAnswer, subject: Digest, members: Members): Vouched | null {
+/** A caller, and the digest of its encoded bundle. */
+interface Asked {
+  readonly caller: Digest;
+  readonly bundle: Digest;
+}
+
+/** Returns null unless each member has signed for this bundle. Fills in the revisions of the answer's results. */
+export function verifyVouches(
+  answer: BundleAnswer,
+  { caller, bundle }: Asked,
+  members: Members,
+): Vouched | null {
   const { vouches, results } = answer;
   const { cluster, keys, verify } = members;
   if (vouches.length !== cluster.faults.n) return null;
+  const subject = subjectOfDigest(caller, bundle, digestOf);
   const own = results.map((result) => digestOf(result));
   const ownDigest = resultsDigest(own, digestOf);
   const isSigned = ({ state, digests, signature }: Vouch, member: number): boolean => {
@@ -58,7 +72,12 @@ export function verifyVouches(answer: BundleAnswer, subject: Digest, members: Me
       ? outcomeOf(result, isConfirmed ? latest.revisions : [])
       : undefined,
   );
-  return { outcomes, latest, isConfirmed, states: vouches.map(({ state }) => state) };
+  const states = vouches.map(({ state }) => state);
+  const reached = states.toSorted((a, b) => b.seq - a.seq || b.entry - a.entry)[
+    cluster.faults.f
+  ] as StateName;
+  const evidence = { bundle, vouches, digests: own, forms: results.map((result) => result[0]), reached };
+  return { outcomes, latest, isConfirmed, states, evidence };
 }
 
 /** Whether the latest state of a correct member in `later` is certain to be no older than that in `earlier`. */

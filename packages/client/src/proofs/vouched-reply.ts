@@ -1,0 +1,77 @@
+import type { Digest } from "@destiny/core/kernel/ids";
+import { setRevision } from "@destiny/core/service/key-value/result-revisions";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { encodeOutcome, sameBytes } from "@destiny/core/wire/reply";
+import { vouchStatement } from "@destiny/core/wire/statement";
+import {
+  decodeBundleAnswer,
+  encodeBundleAnswer,
+  ResultForm,
+  resultsDigest,
+} from "@destiny/core/wire/unanimous-reads";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import type { ClusterDescription } from "../cluster-description.ts";
+import { verifyVouches } from "../reads/unanimous/verify-vouches.ts";
+import type { ReplyVouches, VerifiedReply, VouchedRead } from "./verified-reply.ts";
+
+/** Gives the reply of a read without a slot its position, and the members' vouches as its proof. */
+export function withVouches(
+  reply: VerifiedReply,
+  { evidence, index }: VouchedRead,
+  { cluster, key }: { readonly cluster: ClusterDescription; readonly key: Ed25519Key },
+): VerifiedReply {
+  const { bundle, digests, forms, reached } = evidence;
+  const vouches = evidence.vouches.map((vouch) => (vouch.digests.length > 0 ? vouch : { ...vouch, digests }));
+  const members = encodeBundleAnswer({ newRuns: [], vouches, results: [] });
+  const signature = key.sign(callerStatement(cluster, bundle, members));
+  const form = forms[index] as number;
+  return {
+    ...reply,
+    seq: reached.seq,
+    entry: reached.entry,
+    vouches: { bundle, index, form, members, signature },
+  };
+}
+
+/** Whether all members of this epoch vouch for the reply's caller, result and position, and the caller has signed. */
+export function vouchesHold(reply: VerifiedReply, proof: ReplyVouches, cluster: ClusterDescription): boolean {
+  const { bundle, index, form, members, signature } = proof;
+  const [outcome, ...others] = reply.outcomes;
+  if (cluster.hostKeys === undefined || outcome?.ok !== true || others.length > 0) return false;
+  if (reply.timestamp !== 0 || reply.request !== undefined || reply.proof !== null) return false;
+  const { verify } = openEd25519();
+  const message = callerStatement(cluster, bundle, members);
+  if (!verify({ publicKey: fromHex(toHex(reply.client)), message, signature })) return false;
+
+  const keys = cluster.hostKeys.map((key) => fromHex(key));
+  const vouched = unlessMalformed(() => {
+    const results = Array.from({ length: index }, (): Uint8Array => new Uint8Array(0));
+    results.push(asSigned(outcome.result, form));
+    const answer = { ...decodeBundleAnswer(members, digestOf), results };
+    return verifyVouches(answer, { caller: reply.client, bundle }, { cluster, keys, verify });
+  });
+  const proven = vouched?.outcomes[index];
+  if (vouched === null || proven === undefined) return false;
+  const { seq, entry } = vouched.evidence.reached;
+  return (
+    seq === reply.seq && entry === reply.entry && sameBytes(encodeOutcome(proven), encodeOutcome(outcome))
+  );
+}
+
+/**
+ * The caller signs too, because a faulty collector can get vouches in any caller's name. This is no member's
+ * vouch even under a host key, since `vouchDigest` hashes more than two digests.
+ */
+function callerStatement(cluster: ClusterDescription, bundle: Digest, members: Uint8Array): Uint8Array {
+  return vouchStatement(cluster, resultsDigest([bundle, digestOf(members)], digestOf));
+}
+
+function asSigned(result: Uint8Array, form: number): Uint8Array {
+  const signed = new Uint8Array(1 + result.length);
+  signed[0] = form;
+  signed.set(result, 1);
+  if (form < ResultForm.Whole) setRevision(signed.subarray(1), form, 0);
+  return signed;
+}
