@@ -10,6 +10,8 @@ const BACKLOG_BYTES_MAX = 536_870_912;
 const INTERVAL_MICROS: Micros = 1_000_000;
 /** A queued item is refused if it would be late even at this multiple of the measured rate. */
 const SPEED_UP_MAX = 2;
+/** A rate counts as rising if it exceeds all earlier rates by this factor. */
+const RISE_MIN = 1.25;
 const MARGIN_MICROS_MAX: Micros = 1_000_000;
 
 /** The queue whose backlog is measured. */
@@ -38,6 +40,10 @@ interface Interval {
 export class Backlog<Item extends { readonly bytes: number }> {
   /** The total size of the queued items. The queue's owner keeps it up to date. */
   bytes = 0;
+  /** False while the rate in bytes is unknown or rises, as it does while the windows of connections open. */
+  isRateSteady = false;
+  /** The most bytes in a microsecond that an interval has had. */
+  #peakRate = 0;
   readonly #queue: Queue<Item>;
   /** The last two complete intervals. */
   #measured: Interval[] = [];
@@ -83,6 +89,8 @@ export class Backlog<Item extends { readonly bytes: number }> {
   restart(): void {
     this.#current = null;
     this.#measured.length = 0;
+    this.#peakRate = 0;
+    this.isRateSteady = false;
   }
 
   /**
@@ -120,6 +128,9 @@ export class Backlog<Item extends { readonly bytes: number }> {
       // Replies come in groups, so an interval lasts at least as long as a reply takes.
       if (current.micros < Math.max(INTERVAL_MICROS, this.#queue.replyMicros())) return false;
       this.#measured = [...this.#measured.slice(-1), current];
+      const rate = current.bytes / current.micros;
+      this.isRateSteady = rate <= RISE_MIN * this.#peakRate;
+      this.#peakRate = Math.max(this.#peakRate, rate);
     }
     this.#current = { bytes: 0, count: 0, micros: 0 };
     return true;

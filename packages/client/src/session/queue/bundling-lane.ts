@@ -155,7 +155,9 @@ export class BundlingLane extends Lane<OperationCall> {
   }
 
   get #waitMax(): Micros {
-    const isLong = this.waiting.size > SHORT_LANE.operations || this.backlog.bytes > SHORT_LANE.bytes;
+    // Bytes that wait for a window to open are no sign of overload.
+    const hasManyBytes = this.backlog.bytes > SHORT_LANE.bytes && this.backlog.isRateSteady;
+    const isLong = this.waiting.size > SHORT_LANE.operations || hasManyBytes;
     return isLong ? this.#policy.waitMillisMax * 1000 : Number.POSITIVE_INFINITY;
   }
 
