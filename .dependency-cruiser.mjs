@@ -84,6 +84,7 @@ const replicaSubfolders = {
   state: ["retention", "clients", "members", "tree", "idempotency", "events", "quota"],
   execution: ["invocation", "time"],
   checkpoints: ["transfer", "forms", "released"],
+  reads: ["unanimous", "live"],
 };
 
 /** A folder of the node may import these folders of the node and no other. No folder imports `operator`, so a replica never loads it. */

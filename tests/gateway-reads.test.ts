@@ -7,7 +7,7 @@ import { withEarlier } from "@destiny/client/epochs/vouching";
 import { toProof } from "@destiny/client/proofs/proof";
 import { Session } from "@destiny/client/session/session";
 import { present } from "@destiny/core/kernel/invariant";
-import { START } from "@destiny/core/replica/reads/order-position";
+import { START } from "@destiny/core/replica/base/order-position";
 import { encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { toHex } from "@destiny/core/wire/hex";

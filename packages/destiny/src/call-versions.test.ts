@@ -94,7 +94,7 @@ function open(version: ServiceVersion, featureLevel = 4, events: ServiceEvent[] 
       cluster: "c".repeat(32),
       async *stream({ after = 0, present }) {
         for (const [at, each] of events.entries())
-          if (at >= after) yield present({ ...each, number: at + 1 });
+          if (at >= Number(after)) yield present({ ...each, number: at + 1 });
       },
     },
     close: async () => undefined,

@@ -43,8 +43,9 @@ class LocalBackend implements ReplicaBackend {
   readonly store = new KeyValue();
   readonly relays = new ClientRelays(CLUSTER);
   readonly streams = new EventStreams({ unexpected: () => undefined });
-  /** Without a replica, every query goes to `execute`. */
+  readonly subscriptions = { subscribe: () => expect.unreachable("no test here subscribes") };
   readonly timing = REAL_TIMING;
+  /** Without a replica, every query goes to `execute`. */
   readonly reads = new GatewayReads({
     ...{ caller: CLUSTER.cluster, cluster: CLUSTER.cluster, deadlineMillis: 1_000, waitingMax: 1 },
     source: () => null,

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
-import { isBefore } from "@destiny/core/replica/reads/order-position";
+import { isBefore } from "@destiny/core/replica/base/order-position";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, beforeEach, expect, test } from "vitest";

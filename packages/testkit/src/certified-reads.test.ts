@@ -1,9 +1,9 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { FOLLOW_LIMITS } from "@destiny/core/replica/reads/followed-read";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   ALL_EVENTS,
   decodeEventPage,

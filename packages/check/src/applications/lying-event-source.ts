@@ -1,8 +1,8 @@
 import type { Share } from "@destiny/core/effects/effects";
 import { type Digest, type Micros, peersOf, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   decodeEventPage,
   decodeEventQuestion,

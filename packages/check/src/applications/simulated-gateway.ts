@@ -1,8 +1,8 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
+import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
 import { drivenQueries } from "@destiny/core/replica/machine/driven";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
-import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
 import type { PollSource } from "@destiny/core/replica/reads/polls";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { READ_TICK_MILLIS, type ReadResult, StateReads } from "@destiny/core/replica/reads/state-reads";

@@ -1,9 +1,9 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Random } from "@destiny/core/kernel/random";
-import { isBefore, START } from "@destiny/core/replica/reads/order-position";
+import { isBefore, START } from "@destiny/core/replica/base/order-position";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { latestState } from "@destiny/core/replica/reads/unanimous/latest-state";
 import type { Asked, Voucher } from "@destiny/core/replica/reads/unanimous/voucher";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { lastingOf, vouchStatement } from "@destiny/core/wire/statement";
 import {

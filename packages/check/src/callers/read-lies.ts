@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import {
   type ChangeRequest,
   decodeChangeQuestion,

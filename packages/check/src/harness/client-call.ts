@@ -1,5 +1,5 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
+import type { OrderPosition } from "@destiny/core/replica/base/order-position";
 import type { Request } from "@destiny/core/wire/request";
 
 /** The answer to a call, and its time. */

@@ -1,7 +1,7 @@
 import type { Link, LinkSource } from "@destiny/client/links/link-pool";
 import type { LinkEvents, LinkUser } from "@destiny/client/links/link-user";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import type { Replica } from "@destiny/core/replica/replica";
 import { identityOf } from "@destiny/core/wire/client-id";
 import { decodeClientMessage } from "@destiny/core/wire/client-protocol";

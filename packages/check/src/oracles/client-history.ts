@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { isBefore, type OrderPosition } from "@destiny/core/replica/reads/order-position";
+import { isBefore, type OrderPosition } from "@destiny/core/replica/base/order-position";
 import type { CallAnswer, ClientCall } from "../harness/client-call.ts";
 import type { Harness } from "../harness/harness.ts";
 import { checkHistory, describeHistoryResult, flawOf } from "../linearizability/check-history.ts";

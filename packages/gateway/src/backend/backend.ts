@@ -1,8 +1,8 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Subscriptions } from "@destiny/client/live/subscriptions";
 import type { Receipt } from "@destiny/client/proofs/receipt";
+import type { OrderPosition } from "@destiny/core/replica/base/order-position";
 import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
-import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { BearerToken } from "../http/bearer-token.ts";

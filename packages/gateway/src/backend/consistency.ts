@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { START } from "@destiny/core/replica/reads/order-position";
+import { START } from "@destiny/core/replica/base/order-position";
 import { badQuery } from "../http/target.ts";
 import type { RouteContext } from "./backend.ts";
 

@@ -1,8 +1,8 @@
 import { DeadlineError } from "@destiny/client/client-errors";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { asError } from "@destiny/core/kernel/thrown";
+import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
-import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
 import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
 import {
   READ_TICK_MILLIS,

@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { END_OF_SLOT, type OrderPosition } from "@destiny/core/replica/reads/order-position";
+import { END_OF_SLOT, type OrderPosition } from "@destiny/core/replica/base/order-position";
 import { toHex } from "@destiny/core/wire/hex";
 import { HttpError } from "../http/http-error.ts";
 

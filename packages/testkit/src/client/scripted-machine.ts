@@ -1,5 +1,5 @@
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";

@@ -1,6 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import { OperationKind } from "@destiny/core/service/operation";
 import { pause } from "@destiny/system/time/waits";

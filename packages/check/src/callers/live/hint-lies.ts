@@ -1,5 +1,5 @@
 import type { Random } from "@destiny/core/kernel/random";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { decodeHints, encodeHints, type Hint, NEEDS_SLOT } from "@destiny/core/wire/live-messages";
 
 /** A client numbers its live queries from 1. */

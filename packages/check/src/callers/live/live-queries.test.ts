@@ -1,8 +1,8 @@
 import { resultOf } from "@destiny/client/calls/operation-result";
 import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import { Random } from "@destiny/core/kernel/random";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import { collection } from "@destiny/core/service/collection";
 import type { Context } from "@destiny/core/service/context";

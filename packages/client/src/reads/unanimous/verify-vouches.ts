@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { isBefore } from "@destiny/core/replica/reads/order-position";
+import { isBefore } from "@destiny/core/replica/base/order-position";
 import { latestState } from "@destiny/core/replica/reads/unanimous/latest-state";
 import { setRevision } from "@destiny/core/service/key-value/result-revisions";
 import { decodeOutcome, type Outcome } from "@destiny/core/wire/reply";

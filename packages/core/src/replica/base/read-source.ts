@@ -1,4 +1,5 @@
 import type { Digest } from "../../kernel/ids.ts";
+import type { CertifiedRead, ReadRefusal } from "../../wire/client-reads.ts";
 
 /** What a certified read is about. The topic is part of the signed statement. */
 export const ReadTopic = {
@@ -49,4 +50,13 @@ export interface PagedLog {
   requestAfter(request: Uint8Array, position: number): Uint8Array;
   /** The position of a reader that has the answer to this question. */
   lastOf(question: Uint8Array): number;
+}
+
+/** One request of a client whose signature the driver has checked. */
+export interface ClientRead {
+  readonly client: Digest;
+  readonly topic: number;
+  readonly request: Uint8Array;
+  /** Called once with the answer or a refusal, unless the read is cancelled. Must not call the replica. */
+  readonly reply: (outcome: CertifiedRead | ReadRefusal) => void;
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { START } from "../base/order-position.ts";
 import { BarrierFinder, PATIENCE_MILLIS_MAX, POLLING_MILLIS_MAX } from "./barrier-finder.ts";
-import { START } from "./order-position.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 

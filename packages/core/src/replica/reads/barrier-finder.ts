@@ -1,5 +1,5 @@
 import { OperationKind } from "../../service/operation.ts";
-import type { OrderPosition } from "./order-position.ts";
+import type { OrderPosition } from "../base/order-position.ts";
 import type { PollSource } from "./polls.ts";
 
 const BARRIER = Uint8Array.of(OperationKind.Barrier);

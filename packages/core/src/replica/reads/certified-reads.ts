@@ -4,18 +4,19 @@ import type { Parameters } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/client-reads.ts";
 import { ReadAsk, type ReadFollow, ReadShare } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
+import { TICK_MICROS } from "../base/read-budget.ts";
+import type { ClientRead } from "../base/read-source.ts";
 import { type ReadSource, ReadTopic } from "../base/read-source.ts";
 import { READ_TIMER } from "../base/root-timers.ts";
 import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
 import type { LiveFeeds } from "./live/live-feeds.ts";
 import { OwnShares } from "./own-shares.ts";
 import { PagesAhead, type PagesAheadOptions } from "./pages-ahead.ts";
-import { TICK_MICROS } from "./read-budget.ts";
 import { ReadCollector } from "./read-collector.ts";
 import { ReadSigner } from "./read-signer.ts";
 import { SharesAhead } from "./shares-ahead.ts";
 import type { UnanimousReads } from "./unanimous/unanimous-reads.ts";
-import { type ClientRead, WaitingReads } from "./waiting-reads.ts";
+import { WaitingReads } from "./waiting-reads.ts";
 
 export interface CertifiedReadsOptions extends PagesAheadOptions {
   readonly parameters: Pick<Parameters, "featureLevel">;

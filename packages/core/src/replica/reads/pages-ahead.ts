@@ -1,9 +1,9 @@
 import { type Digest, type Micros, peersOf } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
 import { ReadFollow } from "../../wire/read-messages.ts";
+import { ReadBudget, TICK_MICROS } from "../base/read-budget.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import { FOLLOW_LIMITS, FollowedRead, type PageRequest, pageRequestOf } from "./followed-read.ts";
-import { ReadBudget, TICK_MICROS } from "./read-budget.ts";
 import type { ReadCollector, ReadCollectorOptions } from "./read-collector.ts";
 
 /** Below this round trip to its peers a replica only asks, so that one certificate covers several entries. */

@@ -2,7 +2,7 @@ import type { Outbox, Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
 import { Poll, PollAnswer } from "../../wire/poll-messages.ts";
-import { isBefore, type OrderPosition } from "./order-position.ts";
+import { isBefore, type OrderPosition } from "../base/order-position.ts";
 
 /** Takes a position at or after every entry that a correct member had executed when the poll began. */
 export type OnPolled = (position: OrderPosition) => void;

@@ -1,5 +1,5 @@
+import type { OrderPosition } from "../base/order-position.ts";
 import { BarrierFinder, type BarrierFinderOptions, type OnOrdered } from "./barrier-finder.ts";
-import type { OrderPosition } from "./order-position.ts";
 
 export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
   /** Asks for one later call of {@link ReadBarriers.flush}. The delay lets more reads share the barrier. */

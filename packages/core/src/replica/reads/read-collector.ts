@@ -6,9 +6,9 @@ import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { ReadClaim } from "../../wire/claim.ts";
 import type { CertifiedRead } from "../../wire/client-reads.ts";
 import { ANSWER_BYTES_MAX, ReadAsk, type ReadShare, subjectOf } from "../../wire/read-messages.ts";
+import { costOf, measuredCostOf } from "../base/read-budget.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import type { OwnShares } from "./own-shares.ts";
-import { costOf, measuredCostOf } from "./read-budget.ts";
 import type { ReadSignerOptions } from "./read-signer.ts";
 
 /** The maximum size of the cache of certified answers, which other readers may ask for too: 16 MiB. */

@@ -5,9 +5,9 @@ import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { type ReadAsk, type ReadShare, subjectOf } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
+import { costOf, measuredCostOf, ReadBudget } from "../base/read-budget.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import type { OwnShares } from "./own-shares.ts";
-import { costOf, measuredCostOf, ReadBudget } from "./read-budget.ts";
 
 /**
  * The units of work that one peer may cause per tick: twice the budget of a correct peer for its own readers.

@@ -2,8 +2,8 @@ import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { ReadFollow } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
+import { ReadBudget } from "../base/read-budget.ts";
 import { FOLLOW_LIMITS, FollowedRead, pageRequestOf } from "./followed-read.ts";
-import { ReadBudget } from "./read-budget.ts";
 import type { ReadSigner, ReadSignerOptions } from "./read-signer.ts";
 
 /** Follows the readers of peers, and sends each peer the shares of their pages before it asks. */

@@ -14,9 +14,9 @@ import type { Service } from "../../service/service.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { Poll } from "../../wire/poll-messages.ts";
 import { OutcomeCode } from "../../wire/reply.ts";
+import { END_OF_SLOT, type OrderPosition, START } from "../base/order-position.ts";
 import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
 import { createExecutionState } from "../execution/execution-state.ts";
-import { END_OF_SLOT, type OrderPosition, START } from "./order-position.ts";
 import { type StateAnswer, StateQueries } from "./state-queries.ts";
 
 const CALLER = "g".repeat(32);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { isBefore, type OrderPosition, START } from "../base/order-position.ts";
 import type { OnOrdered } from "./barrier-finder.ts";
-import { isBefore, type OrderPosition, START } from "./order-position.ts";
 import type { PollSource } from "./polls.ts";
 import type { QuerySource, StateQuery } from "./state-queries.ts";
 import { LAG_MILLIS_MAX, OUTAGE_MILLIS_MAX, READ_TICK_MILLIS, StateReads } from "./state-reads.ts";

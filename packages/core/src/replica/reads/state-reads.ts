@@ -1,6 +1,6 @@
 import { Shares } from "../../kernel/fair-share.ts";
 import type { Digest } from "../../kernel/ids.ts";
-import { type OrderPosition, START } from "./order-position.ts";
+import { type OrderPosition, START } from "../base/order-position.ts";
 import { ReadBarriers, type ReadBarriersOptions } from "./read-barriers.ts";
 import type { QuerySource, StateAnswer, StateQuery } from "./state-queries.ts";
 

@@ -3,9 +3,9 @@ import { type CertifiedRead, ReadRefusal } from "../../wire/client-reads.ts";
 import { subjectOf } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
-import type { ReadSource } from "../base/read-source.ts";
+import { ReadBudget } from "../base/read-budget.ts";
+import type { ClientRead, ReadSource } from "../base/read-source.ts";
 import type { PagesAhead } from "./pages-ahead.ts";
-import { ReadBudget } from "./read-budget.ts";
 import type { ReadCollector } from "./read-collector.ts";
 
 /** The maximum number of reads that wait at one replica. */
@@ -23,15 +23,6 @@ const CLIENT_UNITS_PER_TICK = 64;
 const RESOLVED_PER_TICK_MAX = 1_024;
 /** A source may get new data without an execution, so all requests are also resolved at this interval. */
 const RESOLVE_ALL_TICKS = 4;
-
-/** One request of a client whose signature the driver has checked. */
-export interface ClientRead {
-  readonly client: Digest;
-  readonly topic: number;
-  readonly request: Uint8Array;
-  /** Called once with the answer or a refusal, unless the read is cancelled. Must not call the replica. */
-  readonly reply: (outcome: CertifiedRead | ReadRefusal) => void;
-}
 
 /** All waiting reads with the same request. They are resolved and answered together. */
 interface Group {

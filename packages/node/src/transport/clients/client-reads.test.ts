@@ -1,5 +1,5 @@
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import { decodeReadReply, ReadRefusal, type ReadRequest } from "@destiny/core/wire/client-reads";
 import { bytes, digest } from "@destiny/testkit/wire/vectors";
 import { expect, test, vi } from "vitest";

@@ -1,5 +1,5 @@
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import { identityOf } from "@destiny/core/wire/client-id";
 import {
   encodeReadReply,

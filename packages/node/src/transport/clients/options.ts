@@ -1,7 +1,7 @@
 import type { TLSSocket } from "node:tls";
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import type { Notice } from "@destiny/core/wire/client-link";
 import type { Inquiry } from "@destiny/core/wire/client-protocol";
 import type { ReadRequest } from "@destiny/core/wire/client-reads";

@@ -1,4 +1,4 @@
-import { digestOf as hash } from "@destiny/crypto/hash/sha256";
+import { hash } from "node:crypto";
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
 import { encodeJson, type Json } from "../../../service/canonical-json.ts";
@@ -9,11 +9,12 @@ import type { Service } from "../../../service/service.ts";
 import { ReadRefusal } from "../../../wire/client-reads.ts";
 import { decodeHints, encodeFeedRequest, type FeedChange } from "../../../wire/live-messages.ts";
 import { encodeOutcome } from "../../../wire/reply.ts";
+import type { ClientRead } from "../../base/read-source.ts";
 import { OperationRunner } from "../../execution/operation-runner.ts";
-import type { ClientRead } from "../waiting-reads.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import { LiveFeeds } from "./live-feeds.ts";
 
+const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 type Item = { n: number; secret?: number };
 type Write = { key: string; n: number };
 

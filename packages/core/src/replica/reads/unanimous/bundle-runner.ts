@@ -5,10 +5,10 @@ import { pooledBytes } from "../../../wire/pooled-bytes.ts";
 import { encodeOutcome } from "../../../wire/reply.ts";
 import { ResultForm, type StateName } from "../../../wire/unanimous-reads.ts";
 import type { Hash } from "../../../wire/value.ts";
+import { type OrderPosition, START } from "../../base/order-position.ts";
 import type { OperationRunner } from "../../execution/operation-runner.ts";
 import type { EventLog } from "../../state/events/event-log.ts";
 import { FILTER_BYTES_MAX } from "../../state/events/event-questions.ts";
-import { type OrderPosition, START } from "../order-position.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 
 const NO_RESULT = new Uint8Array(0);

@@ -1,5 +1,5 @@
 import type { StateName, Vouch } from "../../../wire/unanimous-reads.ts";
-import { isBefore } from "../order-position.ts";
+import { isBefore } from "../../base/order-position.ts";
 
 /** The latest state among one or more vouches, and the number of vouches that name exactly this state. */
 export function latestState(vouches: readonly Vouch[]): {

@@ -10,8 +10,8 @@ import {
   VouchAnswer,
   VouchAsk,
 } from "../../../wire/unanimous-reads.ts";
+import type { ClientRead } from "../../base/read-source.ts";
 import { VOUCH_TIMER } from "../../base/root-timers.ts";
-import type { ClientRead } from "../waiting-reads.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { VouchCollector, type VouchCollectorOptions } from "./vouch-collector.ts";
 import { type Asked, Voucher } from "./voucher.ts";

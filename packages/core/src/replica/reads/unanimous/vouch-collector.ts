@@ -9,8 +9,8 @@ import {
   type VouchAnswer,
   VouchAsk,
 } from "../../../wire/unanimous-reads.ts";
-import { isBefore, type OrderPosition, START } from "../order-position.ts";
-import type { ClientRead } from "../waiting-reads.ts";
+import { isBefore, type OrderPosition, START } from "../../base/order-position.ts";
+import type { ClientRead } from "../../base/read-source.ts";
 import { latestState } from "./latest-state.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { type Asked, needsConfirmation, type Voucher, type VoucherOptions } from "./voucher.ts";

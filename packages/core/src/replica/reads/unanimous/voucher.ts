@@ -12,8 +12,8 @@ import {
   vouchDigest,
 } from "../../../wire/unanimous-reads.ts";
 import type { Hash } from "../../../wire/value.ts";
-import { isBefore, type OrderPosition } from "../order-position.ts";
-import { ReadBudget } from "../read-budget.ts";
+import { isBefore, type OrderPosition } from "../../base/order-position.ts";
+import { ReadBudget } from "../../base/read-budget.ts";
 import type { BundleRunner, Findings } from "./bundle-runner.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { namesRun } from "./run-barrier.ts";

@@ -1,5 +1,5 @@
 import type { Micros } from "../../kernel/ids.ts";
-import type { ReadSource } from "../base/read-source.ts";
+import type { ReadSource } from "./read-source.ts";
 
 /**
  * The period of the timer that renews budgets and ends waits. The timer runs only while reads are under way.
