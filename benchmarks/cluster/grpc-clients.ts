@@ -1,7 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import { finished } from "node:stream/promises";
-import type { BenchCluster } from "./bench-cluster.ts";
 import { type Clients, VALUE_BYTES } from "./clients.ts";
 
 type Method = "Put" | "Range";
@@ -9,9 +8,9 @@ type Method = "Put" | "Range";
 /** The first call indexes the keys of earlier loads, which can outlast its deadline. A repeat continues. */
 const FIRST_CALL_REPEATS = 20;
 
-/** Callers of etcd's API at `destiny gateway`, on one connection. Each has its own key, so no two reads are equal. */
-export async function grpcClients(cluster: BenchCluster, count: number, method: Method): Promise<Clients> {
-  const session = connect((await cluster.standaloneGateway()).etcdUrl);
+/** Callers of etcd's API, on one connection. Each has its own key, so no two reads are equal. */
+export async function grpcClients(url: string, count: number, method: Method): Promise<Clients> {
+  const session = connect(url);
   const call = async (name: Method, key: string): Promise<void> => {
     const path = `/etcdserverpb.KV/${name}`;
     const stream = session.request({ ":method": "POST", ":path": path, "content-type": "application/grpc" });

@@ -34,7 +34,7 @@ export function parseLoad(name: string): Load {
       name,
       bundle: 1,
       rounds: roundsOf(count),
-      connect: (cluster) => grpcClients(cluster, count, method),
+      connect: async (cluster) => grpcClients((await cluster.standaloneGateway()).etcdUrl, count, method),
     };
   }
   if (!Object.hasOwn(HTTP_CALLS, call))

@@ -4,10 +4,20 @@ import type { Table } from "./record.ts";
 
 export const WATCHES = 1_000;
 export const PUTS_PER_SECOND = 200;
+export const READERS = 64;
 
-type Figure = "create" | "list" | "eventP50" | "eventP99" | "range" | "memory";
+type Figure =
+  | "create"
+  | "list"
+  | "eventP50"
+  | "eventP99"
+  | "eventCpu"
+  | "reads"
+  | "readCpu"
+  | "range"
+  | "memory";
 
-/** Times in milliseconds, and memory in MB. */
+/** Times in milliseconds, processor time in microseconds, reads per second, and memory in MB. */
 export type WorkloadFigures = Partial<Record<Figure, number>>;
 
 export interface WorkloadRecord {
@@ -26,6 +36,9 @@ export function workloadTable({ configMaps, megabytes, turns }: WorkloadRecord):
     ["list", "Kubernetes lists them, ms"],
     ["eventP50", `${numberText(WATCHES)} watches, ${PUTS_PER_SECOND} puts/s: put to event, median ms`],
     ["eventP99", "put to event, p99 ms"],
+    ["eventCpu", "servers' processor time for a put and its event, µs"],
+    ["reads", `${READERS} callers read different keys, reads/s`],
+    ["readCpu", "servers' processor time for a read, µs"],
     ["range", `range of ${megabytes} MB, ms`],
     ["memory", "gateway's peak memory, MB"],
   ];

@@ -6,16 +6,39 @@ import { connect } from "destiny";
 import { Etcd3 } from "etcd3";
 import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import { VALUE_BYTES } from "../cluster/clients.ts";
-import { peakMegabytesOf } from "../cluster/processes.ts";
+import { grpcClients } from "../cluster/grpc-clients.ts";
+import { cpuMillisOf, peakMegabytesOf } from "../cluster/processes.ts";
 import { median, sumOf } from "../cluster/statistics.ts";
 import type { ApiServer } from "./api-server.ts";
-import { PUTS_PER_SECOND, WATCHES, type WorkloadFigures } from "./workload-record.ts";
+import { PUTS_PER_SECOND, READERS, WATCHES, type WorkloadFigures } from "./workload-record.ts";
 
 const LISTS = 5;
 const WATCH_STREAMS = 10;
 const LATE_MILLIS = 30_000;
 const RANGE_VALUE_BYTES = 100_000;
 const RANGE_WRITERS = 16;
+
+/** An endpoint of etcd's API, and all processes that serve it. */
+export interface Endpoint {
+  readonly url: string;
+  readonly pids: readonly number[];
+}
+
+/** Each caller reads a key of its own, and reads again when it has the answer. */
+export async function readTurn({ url, pids }: Endpoint, seconds: number): Promise<WorkloadFigures> {
+  const clients = await grpcClients(url, READERS, "Range");
+  try {
+    const [cpuBefore, end] = [cpuMillisOf(pids), performance.now() + 1_000 * seconds];
+    let reads = 0;
+    const repeat = async (read: () => Promise<unknown>): Promise<void> => {
+      for (; performance.now() < end; reads += 1) await read();
+    };
+    const millis = await millisOf(() => Promise.all(clients.senders.map(repeat)));
+    return { reads: (1_000 * reads) / millis, readCpu: (1_000 * (cpuMillisOf(pids) - cpuBefore)) / reads };
+  } finally {
+    await clients.close();
+  }
+}
 
 /** Creates ConfigMaps in a new namespace, and lists them several times. */
 export async function kubernetesTurn(server: ApiServer, count: number): Promise<WorkloadFigures> {
@@ -31,8 +54,8 @@ export async function kubernetesTurn(server: ApiServer, count: number): Promise<
 }
 
 /** Each watch has a key of its own. Puts begin at a fixed rate, whether or not earlier puts are answered. */
-export async function watchTurn(hosts: string, seconds: number): Promise<WorkloadFigures> {
-  const client = new Etcd3({ hosts });
+export async function watchTurn({ url, pids }: Endpoint, seconds: number): Promise<WorkloadFigures> {
+  const client = new Etcd3({ hosts: url });
   const keys = Array.from({ length: WATCHES }, (_, index) => Buffer.from(`watched/${index}`));
   const [delays, failures]: [number[], unknown[]] = [[], []];
   const streams = await Promise.all(Array.from({ length: WATCH_STREAMS }, () => client.watchClient.watch()));
@@ -50,6 +73,7 @@ export async function watchTurn(hosts: string, seconds: number): Promise<Workloa
         }
       }),
     );
+    const cpuBefore = cpuMillisOf(pids);
     const puts: Promise<unknown>[] = [];
     for (const start = performance.now(); puts.length < seconds * PUTS_PER_SECOND; ) {
       const early = start + (1_000 * puts.length) / PUTS_PER_SECOND - performance.now();
@@ -64,7 +88,11 @@ export async function watchTurn(hosts: string, seconds: number): Promise<Workloa
     if (delays.length !== puts.length || failures.length > 0)
       throw new Error(`${puts.length} puts gave ${delays.length} events. ${failures[0] ?? ""}`);
     delays.sort((a, b) => a - b);
-    return { eventP50: median(delays), eventP99: delays[Math.ceil(0.99 * delays.length) - 1] ?? Number.NaN };
+    return {
+      eventP50: median(delays),
+      eventP99: delays[Math.ceil(0.99 * delays.length) - 1] ?? Number.NaN,
+      eventCpu: (1_000 * (cpuMillisOf(pids) - cpuBefore)) / puts.length,
+    };
   } finally {
     for (const stream of streams) stream.cancel();
     client.close();

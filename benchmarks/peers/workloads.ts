@@ -10,16 +10,17 @@ import { ApiServer, kubernetesVersion } from "./api-server.ts";
 import { EtcdCluster, etcdVersion } from "./etcd-cluster.ts";
 import { ARRANGEMENTS } from "./record.ts";
 import { type WorkloadFigures, type WorkloadRecord, workloadTable } from "./workload-record.ts";
-import { kubernetesTurn, rangeTurn, watchTurn } from "./workload-turns.ts";
+import { type Endpoint, kubernetesTurn, rangeTurn, readTurn, watchTurn } from "./workload-turns.ts";
 
 const ABOUT = `
 Needs etcd and kube-apiserver on the PATH. Each system's first turn warms it up, and is left out.
   kubernetes  32 clients create ConfigMaps of 1 kB, and one lists them in pages of 500. Use etcd 3.5.13 or newer: with an
               older one Kubernetes may not list from its cache, as it does with Destiny.
   watches     each watch has its own key; the delay runs from the start of a put to its event at the same endpoint
+  reads       64 callers on one connection of node:http2 read a key each, linearizably
   range       one call reads values of 100 kB from a new default cluster, once; the memory is the gateway's peak resident size`;
 
-const LOADS = ["kubernetes", "watches", "range"];
+const LOADS = ["kubernetes", "watches", "reads", "range"];
 
 interface Options extends Pick<WorkloadRecord, "configMaps" | "megabytes" | "seconds"> {
   readonly rounds: number;
@@ -28,8 +29,7 @@ interface Options extends Pick<WorkloadRecord, "configMaps" | "megabytes" | "sec
   readonly out?: string;
 }
 
-interface Store {
-  readonly url: string;
+interface Store extends Endpoint {
   readonly cluster: BenchCluster | EtcdCluster;
 }
 
@@ -40,10 +40,10 @@ export function workloadsCommand(): Command {
     "etcd",
   ]);
   return new Command("workloads")
-    .description("compare with etcd under Kubernetes and many watches, and measure a long range")
+    .description("compare with etcd under Kubernetes, many watches and reads, and measure a long range")
     .option("--rounds <n>", "turns of each system under each load", whole(1, 100), 3)
     .option("--config-maps <n>", "ConfigMaps of each turn of Kubernetes", whole(1, 100_000), 2_000)
-    .option("--seconds <n>", "time of each turn of the watches", decimal(0.1, 3_600), 5)
+    .option("--seconds <n>", "time of each turn of the watches and reads", decimal(0.1, 3_600), 5)
     .option("--megabytes <n>", "size of the range", whole(1, 2_000), 500)
     .addOption(new Option("--loads <names...>", "only these loads").choices(LOADS).default(LOADS, "all"))
     .addOption(systems.default(["default", "dqpbft", "etcd"]))
@@ -88,7 +88,8 @@ class WorkloadRun {
       await this.#takeTurns(servers, (server) => kubernetesTurn(server, configMaps));
       for (const server of servers.values()) server.stop();
     }
-    if (loads.includes("watches")) await this.#takeTurns(stores, ({ url }) => watchTurn(url, seconds));
+    if (loads.includes("watches")) await this.#takeTurns(stores, (store) => watchTurn(store, seconds));
+    if (loads.includes("reads")) await this.#takeTurns(stores, (store) => readTurn(store, seconds));
     for (const { cluster } of stores.values()) cluster.stop();
   }
 
@@ -112,7 +113,9 @@ class WorkloadRun {
 }
 
 async function startStore(name: Options["systems"][number]): Promise<Store> {
-  if (name === "etcd") return EtcdCluster.start().then((cluster) => ({ cluster, url: cluster.leader }));
+  if (name === "etcd")
+    return EtcdCluster.start().then((cluster) => ({ cluster, url: cluster.leader, pids: cluster.pids }));
   const cluster = await BenchCluster.start(ARRANGEMENTS[name]);
-  return { cluster, url: (await cluster.standaloneGateway()).etcdUrl };
+  const { etcdUrl, pid } = await cluster.standaloneGateway();
+  return { cluster, url: etcdUrl, pids: [...cluster.serverPids, pid] };
 }
