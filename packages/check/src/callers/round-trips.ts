@@ -28,19 +28,26 @@ class ClusterWithClocks extends LinkedCluster {
   }
 }
 
-/** Correct replicas of the store at sites that are a round trip of 100 ms apart. Bandwidth has no limit. */
+/** Correct replicas of the store at sites that are a round trip apart, 100 ms by default. Bandwidth has no limit. */
 export class Sites {
   readonly cluster: LinkedCluster;
   /** By network address. */
   readonly #sites: ReplicaId[];
+  readonly #roundTrip: Micros;
 
-  constructor(protocol: Protocol, n: number, createService?: LinkedCluster["createService"]) {
+  constructor(
+    protocol: Protocol,
+    n: number,
+    createService?: LinkedCluster["createService"],
+    roundTrip: Micros = ROUND_TRIP,
+  ) {
+    this.#roundTrip = roundTrip;
     const sites = Array.from({ length: n }, (_, self) => self);
     this.#sites = sites;
     this.cluster = new ClusterWithClocks({
       ...{ protocol, n, seed: 1, delays: DELAYS, mesh: { rates: [] } },
       parameters: newClusterParameters(n, { replies: "proven" }),
-      latency: () => ({ micros: (from, to) => roundTripOf(sites[from], sites[to]) / 2 }),
+      latency: () => ({ micros: (from, to) => this.#roundTripOf(sites[from], sites[to]) / 2 }),
     });
     if (createService !== undefined) this.cluster.createService = createService;
     this.cluster.world.start();
@@ -49,7 +56,7 @@ export class Sites {
   /** Connects a client at the site of a replica, which is its coordinator. */
   connect(site: ReplicaId): Client {
     this.#sites.push(site);
-    this.cluster.connect((replica) => roundTripOf(site, replica), site);
+    this.cluster.connect((replica) => this.#roundTripOf(site, replica), site);
     return present(this.cluster.clients.at(-1), "a client");
   }
 
@@ -69,10 +76,10 @@ export class Sites {
       await timing.run(SECOND);
     }
     await result;
-    return Math.round((10 * (ended - began)) / ROUND_TRIP) / 10;
+    return Math.round((10 * (ended - began)) / this.#roundTrip) / 10;
   }
-}
 
-function roundTripOf(site: ReplicaId | undefined, other: ReplicaId | undefined): Micros {
-  return site === other ? WITHIN_SITE : ROUND_TRIP;
+  #roundTripOf(site: ReplicaId | undefined, other: ReplicaId | undefined): Micros {
+    return site === other ? WITHIN_SITE : this.#roundTrip;
+  }
 }

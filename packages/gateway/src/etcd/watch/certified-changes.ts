@@ -1,4 +1,4 @@
-import type { Interval } from "@destiny/core/service/key-value/bytes";
+import { type Interval, intervalOfFilter } from "@destiny/core/service/key-value/bytes";
 import { decodeChanges, FULL_PAGE } from "@destiny/core/service/key-value/etcd/past-changes";
 import type { ChangePage } from "@destiny/core/service/traits/service-traits";
 import { pause } from "@destiny/system/time/waits";
@@ -9,7 +9,13 @@ import { RETRY_MILLIS } from "../repeat.ts";
 import type { NewChanges, NewPage, ReaderPosition } from "./new-changes.ts";
 import { filterOf, type Scope } from "./watch-scope.ts";
 
-/** Gets the new changes of one key or prefix as certified pages, which need no slot. */
+/** A coordinator that holds back the gateway's writes delays the changes of other writers by at most this time. */
+const BEHIND_WRITES_MILLIS = 500;
+
+/**
+ * Gets the new changes of one key or prefix without a slot of their own: as certified pages, or in the replies
+ * to the gateway's writes while those follow each other closely.
+ */
 export class CertifiedChanges implements NewChanges {
   readonly #store: EtcdStore;
   readonly #scope: Scope;
@@ -19,6 +25,7 @@ export class CertifiedChanges implements NewChanges {
   /** The revision that the newest request has asked for, or 0. */
   #asked = 0;
   #wasRefused = false;
+  #hadChanges = false;
   #isClosed = false;
 
   constructor(
@@ -33,6 +40,25 @@ export class CertifiedChanges implements NewChanges {
   }
 
   async next(): Promise<NewPage | null> {
+    const page = (this.#hadChanges ? await this.#pageBehindWrites() : null) ?? (await this.#certifiedPage());
+    this.#hadChanges = page !== null && page.changes.length > 0;
+    return page;
+  }
+
+  /** Null after any failure, whose cause a certified read then finds. */
+  async #pageBehindWrites(): Promise<NewPage | null> {
+    const { withValues } = this.#scope;
+    const [keys, after] = [intervalOfFilter(this.#scope), this.#position.examined];
+    const result = await this.#store
+      .queryBehindWrites({ type: "feed", keys, withValues, after }, BEHIND_WRITES_MILLIS)
+      .catch(() => null);
+    if (result?.answer.type !== "feed") return null;
+    const { changes, last, through } = result.answer;
+    if (withValues && changes.some(({ lacksValue }) => lacksValue)) return null;
+    return { changes, last, through, isFull: through < result.revision };
+  }
+
+  async #certifiedPage(): Promise<NewPage | null> {
     const page = await this.#awaitPage();
     // A lasting cause must not make a busy loop of queries.
     if (page === null && this.#wasRefused) await pause(this.#store.timing, RETRY_MILLIS);
