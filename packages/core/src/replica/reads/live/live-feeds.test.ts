@@ -1,4 +1,4 @@
-import { hash } from "node:crypto";
+import { hash as hashWith } from "node:crypto";
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
 import { encodeJson, type Json } from "../../../service/canonical-json.ts";
@@ -14,7 +14,7 @@ import { OperationRunner } from "../../execution/operation-runner.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import { LiveFeeds } from "./live-feeds.ts";
 
-const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
+const hash = (bytes: Uint8Array): string => hashWith("sha256", bytes, "binary");
 type Item = { n: number; secret?: number };
 type Write = { key: string; n: number };
 
