@@ -15,10 +15,8 @@ export function renewedPages(): [URL, string][] {
     links: partOf("links", linksPart),
     peers: partOf("peers", peersPart),
     gateway: partOf("gateway", (record: PeersRecord) => peersPart({ ...record, firstTurns: {} })),
-    workloads: partOf("workloads", (record: WorkloadRecord) => [
-      record.conditions,
-      markdownOf(workloadTable(record)),
-    ]),
+    workloads: partOf("workloads", workloadsPart),
+    reads: partOf("reads", workloadsPart),
     applications: partOf("applications", (record: Comparison[]) =>
       detailTables(record).flatMap(([caption, table]) => [caption, markdownOf(table)]),
     ),
@@ -61,6 +59,10 @@ function peersPart(record: PeersRecord): string[] {
     markdownOf(speedTable(record)),
     markdownOf(ratiosTable(record)),
   ];
+}
+
+function workloadsPart(record: WorkloadRecord): string[] {
+  return [record.conditions, markdownOf(workloadTable(record))];
 }
 
 function countsPart({ loads }: CountsRecord): string[] {
