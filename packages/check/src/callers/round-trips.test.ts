@@ -23,3 +23,13 @@ test.each([
     expect({ get, put, putToEvent }).toEqual(expected);
   },
 );
+
+test("a client beside its coordinator tries no distant coordinator", async () => {
+  const sites = new Sites(subjectOf({ protocol: "dqpbft", n: 4, slow: 0 }).protocol, 4);
+  const port = new EtcdPort(sites.connect(1), 30_000, (error) => expect.unreachable(String(error)));
+  const put = () => port.call("put", { key: Buffer.from("key"), value: Buffer.from("value") });
+  await sites.roundTrips(put);
+  const trips: number[] = [];
+  for (let call = 0; call < 50; call += 1) trips.push(await sites.roundTrips(put));
+  expect(Math.max(...trips)).toBeLessThanOrEqual(2.6);
+});

@@ -1,11 +1,11 @@
-import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientId } from "@destiny/core/wire/client-id";
 import { toDigest } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { type Countdown, REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
+import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { RefusedError, RemovedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
@@ -32,6 +32,7 @@ import type { SubmitOptions } from "./connect-options.ts";
 import { keepNearest, type Probe } from "./nearest.ts";
 import { Reachability } from "./reachability.ts";
 import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
+import { SessionTimer } from "./session-timer.ts";
 
 const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };
 
@@ -67,8 +68,7 @@ export class Client {
   /** The handovers from the genesis, which {@link withLineage} fetches once in each epoch. */
   #lineage: Promise<Lineage | undefined> | undefined;
   #reader: CertifiedReader | undefined;
-  #timer: Pick<Countdown, "stop"> | undefined;
-  #timerAt: Micros = Number.POSITIVE_INFINITY;
+  readonly #timer: SessionTimer;
   #closing: Promise<void> | undefined;
   readonly #lifetime = new AbortController();
 
@@ -76,6 +76,7 @@ export class Client {
   constructor(parts: ClientParts, probe?: Probe) {
     const { cluster, options, key, pool, timing = REAL_TIMING } = parts;
     this.timing = timing;
+    this.#timer = new SessionTimer(timing, (now) => this.#session.tick(now));
     this.calls = new Calls(parts.queue ?? new CallQueue(options.queueMax, timing), timing);
     this.id = toDigest(key.publicKey);
     this.#parts = parts;
@@ -223,8 +224,9 @@ export class Client {
 
   /** Opens the first links. Called by `openClient`, and at the start of each later epoch. */
   start(): void {
-    this.#session.start(this.#now());
-    if (this.#chosenCoordinator !== undefined) this.#session.prefer(this.#chosenCoordinator, this.#now());
+    this.#session.start(this.#timer.now());
+    if (this.#chosenCoordinator !== undefined)
+      this.#session.prefer(this.#chosenCoordinator, this.#timer.now());
   }
 
   /**
@@ -247,7 +249,7 @@ export class Client {
     if (this.#parts.options.coordinator !== "nearest") return;
     keepNearest(this, {
       key: this.#parts.key,
-      prefer: (replica) => this.#session.prefer(replica, this.#now()),
+      prefer: (replica) => this.#session.prefer(replica, this.#timer.now()),
       signal: this.#lifetime.signal,
       isPlaced: this.#parts.first !== undefined,
     });
@@ -309,7 +311,7 @@ export class Client {
     this.calls.unanimous?.reset();
     this.calls.unanimous = undefined;
     this.#session.close();
-    this.#timer?.stop();
+    this.#timer.stop();
     for (const link of this.#links.values()) link.close();
     await Promise.all([this.#parts.release(), this.#proofs.close()]);
   }
@@ -323,7 +325,7 @@ export class Client {
       verify: (job) => void this.#verify(job),
       addLineage: (reply) => this.#addLineage(reply),
       drained: () => queueMicrotask(() => this.#beginClientSession()),
-      wake: (at) => this.#setSessionTimer(at),
+      wake: (at) => this.#timer.wake(at),
       report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
     };
   }
@@ -345,23 +347,23 @@ export class Client {
 
   #createLinkEvents(): LinkEvents {
     return {
-      up: (replica, coordinator) => {
+      up: (replica, coordinator, roundTrip) => {
         this.#reachability.onUp(replica);
         this.#checkKeyRefused();
-        this.#session.linkUp(replica, coordinator, this.#now());
+        this.#session.linkUp(replica, coordinator, this.#timer.now(), roundTrip);
         this.#reachability.checkReached(this.#cluster, this.#links.values());
       },
       notice: (replica, notice) => {
         if (notice.moveTo !== undefined && replica === this.coordinator)
           this.listener?.advised(this.#parts.options.followsAdvice ? notice.moveTo : replica);
-        this.#session.notice(replica, notice, this.#now());
+        this.#session.notice(replica, notice, this.#timer.now());
       },
       down: (replica, reason) => {
         this.#reachability.onDown(replica, reason);
-        this.#session.linkDown(replica, this.#now());
+        this.#session.linkDown(replica, this.#timer.now());
         this.#checkKeyRefused();
       },
-      message: (replica, reply) => this.#session.receive(replica, reply, this.#now()),
+      message: (replica, reply) => this.#session.receive(replica, reply, this.#timer.now()),
     };
   }
 
@@ -385,28 +387,11 @@ export class Client {
     // If the epoch has changed, the sender's id may now belong to another replica, which must not be blamed
     // for the invalid proof.
     if (aggregate === null && session !== this.#session) return this.#session.verificationFailed(job);
-    this.#session.verified(job, aggregate, this.#now());
+    this.#session.verified(job, aggregate, this.#timer.now());
   }
 
   #addLineage(reply: VerifiedReply): VerifiedReply {
     const epochs = this.#pool.epochs && reply.proof && lineageOf(this.#pool.epochs.chain);
     return epochs ? { ...reply, epochs } : reply;
-  }
-
-  /** Sets the session's timer. A timer that is due earlier is kept, because early ticks are harmless. */
-  #setSessionTimer(at: Micros): void {
-    if (this.#timerAt <= at) return;
-    this.#timer?.stop();
-    this.#timerAt = at;
-    const millis = Math.max(0, Math.ceil((at - this.#now()) / 1000));
-    this.#timer = new this.timing.Countdown(millis, () => {
-      this.#timerAt = Number.POSITIVE_INFINITY;
-      this.#session.tick(this.#now());
-    });
-  }
-
-  /** The clock for deadlines and retries. It counts only the time in which this process runs. */
-  #now(): Micros {
-    return this.timing.runningMillis() * 1000;
   }
 }

@@ -154,10 +154,10 @@ export class CoordinatorChoice {
     if (coordinator === null || this.#comparison === null) return;
     const slowdown = this.#slowdown.answered(sentAt, bytes, now);
     this.#onSlowdownVerdict(slowdown, now);
-    if (this.#slowdown.isUnproven && this.#comparison.tried === null) this.#comparison.allowTrial();
+    if (this.#slowdown.isUnproven && !this.#comparison.hasCompared) this.#comparison.allowTrial();
     const verdict = this.#comparison.answered(coordinator, sentAt, now);
     if (this.#slowdown.isInTrial || slowdown === "return") return;
-    if (verdict === "another") this.#tryAnother(this.#comparison, now);
+    if (verdict === "another") this.#tryAnother(this.#comparison, coordinator, now);
     else if (verdict !== null) this.#aimAt(verdict);
   }
 
@@ -243,14 +243,20 @@ export class CoordinatorChoice {
     this.#aimAt(home);
   }
 
-  #tryAnother(comparison: LatencyComparison, now: Micros): void {
+  #tryAnother(comparison: LatencyComparison, coordinator: ReplicaId, now: Micros): void {
     if (this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return;
-    const next = this.#nextAfter(comparison.tried ?? this.#coordination.coordinator, this.#avoided);
+    const next = this.#nextAfter(comparison.tried ?? coordinator, this.#avoided);
     if (next === undefined) return;
+    const links = this.#links;
+    const others = links.up().filter((replica) => replica !== coordinator);
+    // Faulty replicas cannot raise the least of f + 1 round trips above that of a correct replica.
+    const nearest =
+      others.length > this.#options.faults.f ? Math.min(...others.map((it) => links.roundTrip(it))) : 0;
+    if (comparison.skipIfNearest(links.roundTrip(coordinator), nearest, now)) return;
     comparison.try(next);
     this.#slowdown.onComparing(now);
     // The client must not return to a coordinator that it leaves for being slow.
-    if (this.#home === this.#coordination.coordinator) this.#home = null;
+    if (this.#home === coordinator) this.#home = null;
     this.#aimAt(next);
   }
 }

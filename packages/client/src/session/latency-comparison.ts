@@ -22,6 +22,8 @@ const POSTPONED_MICROS: Micros = 120_000_000;
  * A new coordinator is kept only if its latency is below this fraction of the former coordinator's latency.
  */
 const FASTER_RATIO = 0.75;
+/** A call through a coordinator at another site takes about this many round trips to that site, or more. */
+const DISTANT_ROUND_TRIPS = 3;
 
 /**
  * The result of a comparison: the id of the former coordinator to return to, `"another"` to try a new
@@ -60,6 +62,23 @@ export class LatencyComparison {
   /** The replica that was tried last. The next trial takes the next replica in ring order. */
   get tried(): ReplicaId | null {
     return this.#lastTried;
+  }
+
+  /** Whether a trial has begun or was skipped. */
+  get hasCompared(): boolean {
+    return this.#lastTried !== null || this.#trialInterval > TRIAL_INTERVAL_MIN;
+  }
+
+  /**
+   * Skips a trial that distance would decide: the coordinator is much nearer than the nearest `other` replica,
+   * and its latency is normal for that distance. The arguments are round trips. Returns false if a trial is needed.
+   */
+  skipIfNearest(coordinator: Micros, other: Micros, now: Micros): boolean {
+    if (2 * coordinator >= other || DISTANT_ROUND_TRIPS * other < this.#medianLatency() * FASTER_RATIO)
+      return false;
+    this.#isTrialAllowed = false;
+    this.#scheduleTrial(false, now);
+    return true;
   }
 
   /** Starts a trial of `next`, and remembers the current coordinator's latency for the comparison. */
@@ -124,9 +143,15 @@ export class LatencyComparison {
       return (latency > SLOW_LATENCY || this.#isTrialAllowed) && now >= this.#nextTrialAt ? "another" : null;
     this.#formerCoordinator = null;
     const better = latency < former.latency * FASTER_RATIO;
-    this.#trialInterval = better ? TRIAL_INTERVAL_MIN : Math.min(this.#trialInterval * 2, TRIAL_INTERVAL_MAX);
-    this.#nextTrialAt = now + Math.ceil(this.#trialInterval * (0.5 + this.#random.below(1024) / 1024));
+    this.#scheduleTrial(better, now);
     return better ? null : former.replica;
+  }
+
+  #scheduleTrial(wasBetter: boolean, now: Micros): void {
+    this.#trialInterval = wasBetter
+      ? TRIAL_INTERVAL_MIN
+      : Math.min(this.#trialInterval * 2, TRIAL_INTERVAL_MAX);
+    this.#nextTrialAt = now + Math.ceil(this.#trialInterval * (0.5 + this.#random.below(1024) / 1024));
   }
 
   /** The median of the latency samples. */

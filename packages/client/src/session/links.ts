@@ -11,6 +11,7 @@ export class Links {
   readonly #replicaCount: number;
   readonly #port: Pick<SessionPort, "dial" | "hangUp">;
   readonly #states = new Map<ReplicaId, LinkState>();
+  readonly #roundTrips = new Map<ReplicaId, Micros>();
   #trimAt: Micros = Number.POSITIVE_INFINITY;
 
   constructor(n: number, port: Pick<SessionPort, "dial" | "hangUp">) {
@@ -40,6 +41,16 @@ export class Links {
 
   set(replica: ReplicaId, state: "up" | "down"): void {
     this.#states.set(replica, state);
+  }
+
+  /** Takes the time from a hello to the replica's welcome. */
+  onRoundTrip(replica: ReplicaId, micros: Micros): void {
+    this.#roundTrips.set(replica, Math.min(micros, this.#roundTrips.get(replica) ?? micros));
+  }
+
+  /** The shortest round trip that was measured to a replica; 0 if none was. */
+  roundTrip(replica: ReplicaId): Micros {
+    return this.#roundTrips.get(replica) ?? 0;
   }
 
   dial(replica: ReplicaId): void {

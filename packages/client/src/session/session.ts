@@ -2,16 +2,7 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { hasSession } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
-import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
-import {
-  isStamped,
-  type PlainReply,
-  type ProvenReply,
-  RefusalCode,
-  type Reply,
-  rootOfReply,
-} from "@destiny/core/wire/reply";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { type PlainReply, type ProvenReply, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { ClosedError, SupersededError } from "../client-errors.ts";
 import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
 import { Coordination } from "./coordination.ts";
@@ -20,6 +11,7 @@ import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
 import type { CallQueue } from "./queue/call-queue.ts";
 import { Refusals } from "./refusals.ts";
+import { countPlainReply, startVerification } from "./reply-checks.ts";
 import { RequestSender } from "./request-sender.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import { Retries } from "./retries.ts";
@@ -164,9 +156,10 @@ export class Session {
   }
 
   /** Called when a replica has proved its identity and has named this client's coordinator. */
-  linkUp(replica: ReplicaId, coordinator: ReplicaId, now: Micros): void {
+  linkUp(replica: ReplicaId, coordinator: ReplicaId, now: Micros, roundTrip: Micros = 0): void {
     if (this.#closed) return;
     this.#links.set(replica, "up");
+    this.#links.onRoundTrip(replica, roundTrip);
     this.#dialAllAt = Number.POSITIVE_INFINITY;
     const moved = this.#onHint(replica, coordinator, now);
     const serves = replica === this.coordinator && !moved;
@@ -268,24 +261,9 @@ export class Session {
         ? this.#retries.onDisputed(submission, now)
         : this.#port.report(replica, Misbehaviour.WrongResult);
     submission.hasReply = true;
-    if (reply.type === "proven") this.#onProvenReply(replica, reply, submission);
-    else this.#onPlainReply(replica, reply, submission, now);
-  }
-
-  #onProvenReply(from: ReplicaId, reply: ProvenReply, submission: Submission): void {
-    if (!submission.admitProof(from)) return;
-    const root = rootOfReply(reply, digestOf);
-    if (root === null) return this.#port.report(from, Misbehaviour.BadCertificate);
-    submission.proofsUnderWay += 1;
-    this.#port.verify({ submission, from, reply, root });
-  }
-
-  #onPlainReply(from: ReplicaId, reply: PlainReply, submission: Submission, now: Micros): void {
-    // A receipt needs a certificate. The replicas make one when the request is repeated.
-    if (!this.#options.plainReplies && reply.results.some(isStamped)) return;
-    if (this.#port.trusts?.(from) === true) return this.#acceptReply(submission, reply, null, now);
-    const equal = submission.reply(from, digestOf(encodeReplicaMessage(reply)));
-    if (equal >= this.#options.faults.oneCorrect) this.#acceptReply(submission, reply, null, now);
+    if (reply.type === "proven") startVerification({ from: replica, reply, submission }, this.#port);
+    else if (countPlainReply({ from: replica, reply, submission }, this.#port, this.#options))
+      this.#acceptReply(submission, reply, null, now);
   }
 
   /**

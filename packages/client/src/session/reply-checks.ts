@@ -1,0 +1,37 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
+import { isStamped, type PlainReply, type ProvenReply, rootOfReply } from "@destiny/core/wire/reply";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { SessionOptions, SessionPort } from "./session-port.ts";
+import type { Submission } from "./submission.ts";
+
+interface Received<R> {
+  readonly from: ReplicaId;
+  readonly reply: R;
+  readonly submission: Submission;
+}
+
+/** Passes a reply's certificate to the port, unless the submission admits no further one from that replica. */
+export function startVerification(
+  { from, reply, submission }: Received<ProvenReply>,
+  port: SessionPort,
+): void {
+  if (!submission.admitProof(from)) return;
+  const root = rootOfReply(reply, digestOf);
+  if (root === null) return port.report(from, Misbehaviour.BadCertificate);
+  submission.proofsUnderWay += 1;
+  port.verify({ submission, from, reply, root });
+}
+
+/** Counts a reply without a certificate, and returns whether the client can now accept that reply. */
+export function countPlainReply(
+  { from, reply, submission }: Received<PlainReply>,
+  port: SessionPort,
+  { plainReplies, faults }: SessionOptions,
+): boolean {
+  // A receipt needs a certificate. The replicas make one when the request is repeated.
+  if (!plainReplies && reply.results.some(isStamped)) return false;
+  if (port.trusts?.(from) === true) return true;
+  return submission.reply(from, digestOf(encodeReplicaMessage(reply))) >= faults.oneCorrect;
+}
