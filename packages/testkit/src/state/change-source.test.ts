@@ -74,6 +74,27 @@ test("later writes and a compaction change no answer, and a freed page gets none
   expect(followed.changedAnswers().length).toBeLessThan(40);
 });
 
+test("a reader passes freed changes of other keys, but none of its own", () => {
+  const followed = new Followed();
+  const { store } = followed;
+  for (let i = 0; i < 60; i += 1) followed.write(put(i === 3 ? "lost" : "other", `${i}`.repeat(200)));
+  followed.write(put("quiet", "1"));
+  followed.run({ type: "compact", revision: 60 });
+  const answers = (): unknown[] =>
+    ["quiet", "unchanged", "lost"].map((key) => {
+      const filter = { key: Buffer.from(key), isPrefix: false };
+      const bytes = store
+        .changeSource()
+        .resolve(encodeChangeRequest({ ...ALL, filter, after: 1, wanted: 62 }));
+      const question = decodeChangeQuestion(present(bytes, "a question"));
+      return [question.through, followed.ask(question)];
+    });
+  const [quiet, unchanged] = answers();
+  const draft = new StoreDraft(present(store.service.state.entries, "a tree"), 0, store);
+  draft.trimHistory({ bytesKept: 1e9, compactedBytesKept: 0 });
+  expect(answers()).toEqual([quiet, unchanged, [0, "unknown"]]);
+});
+
 test("the steps of a large deletion change no answer, and only the last completes its revision", () => {
   const followed = new Followed();
   const { store, pages } = followed;

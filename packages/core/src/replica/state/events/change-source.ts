@@ -1,6 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Service } from "../../../service/service.ts";
-import type { PastChanges } from "../../../service/traits/service-traits.ts";
+import type { ChangePage, ChangeSpan, PastChanges } from "../../../service/traits/service-traits.ts";
 import type { WorkMeter } from "../../../service/work.ts";
 import { sameBytes } from "../../../wire/reply.ts";
 import { type PagedLog, type ReadSource, ReadTopic } from "../../base/read-source.ts";
@@ -55,7 +55,7 @@ export class ChangeSource implements ReadSource {
     const request = decodeChangeRequest(bytes);
     const span = { ...request, last: this.#parts.events.count };
     if (span.after > span.last || !(this.#hasNews(request) || this.#hasReached(request))) return null;
-    const page = this.#parts.open(this.#work)?.read(span, WORK_MAX.choosing);
+    const page = this.#read(this.#parts.open(this.#work), span, WORK_MAX.choosing);
     const question = encodeChangeQuestion({ ...span, through: 0, ...page });
     this.#resolved = page && { question, answer: page.encoded };
     return question;
@@ -68,7 +68,7 @@ export class ChangeSource implements ReadSource {
     if (question.last > this.#parts.events.count) return "later";
     const changes = this.#parts.open(this.#work);
     if (changes !== null && question.through > changes.revision) return "later";
-    const page = changes?.read(question, WORK_MAX.answering);
+    const page = this.#read(changes, question, WORK_MAX.answering);
     return page?.last === question.last && question.through <= page.through ? page.encoded : "unknown";
   }
 
@@ -76,6 +76,23 @@ export class ChangeSource implements ReadSource {
     const units = Math.floor(this.#work.units / WORK_PER_UNIT);
     this.#work.units %= WORK_PER_UNIT;
     return units;
+  }
+
+  /** The history may have freed changes while a reader waited. The reader needs none that are of other keys. */
+  #read(changes: PastChanges | null, span: ChangeSpan, workMax: number): ChangePage | undefined {
+    const page = changes?.read(span, workMax);
+    if (page !== undefined) return page;
+    const after = this.#endOfOthers(span);
+    return after > span.after ? changes?.read({ ...span, after }, workMax) : undefined;
+  }
+
+  /** The number up to which the span's changes are known to be of other keys. */
+  #endOfOthers({ filter, after, last }: ChangeSpan): number {
+    for (let number = after; number < last; number += 1) {
+      const key = this.#parts.events.recentKey(number + 1);
+      if (key === undefined || passes(filter, key)) return number;
+    }
+    return last;
   }
 
   #hasReached({ wanted }: ChangeRequest): boolean {
