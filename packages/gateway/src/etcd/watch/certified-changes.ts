@@ -11,6 +11,8 @@ import { filterOf, type Scope } from "./watch-scope.ts";
 
 /** A coordinator that holds back the gateway's writes delays the changes of other writers by at most this time. */
 const BEHIND_WRITES_MILLIS = 500;
+/** A faulty replica can send true but short pages. After this time, a query reads up to a wanted revision. */
+const WANTED_MILLIS = 1_000;
 
 /**
  * Gets the new changes of one key or prefix without a slot of their own: as certified pages, or in the replies
@@ -24,6 +26,8 @@ export class CertifiedChanges implements NewChanges {
   #waiting = new AbortController();
   /** The revision that the newest request has asked for, or 0. */
   #asked = 0;
+  /** The oldest wanted revision that the reader has not reached, and the time by which it should. */
+  #due: { readonly revision: number; readonly at: number } | undefined;
   #wasRefused = false;
   #hadChanges = false;
   #isClosed = false;
@@ -40,9 +44,19 @@ export class CertifiedChanges implements NewChanges {
   }
 
   async next(): Promise<NewPage | null> {
+    if (this.#isOverdue()) return null;
     const page = (this.#hadChanges ? await this.#pageBehindWrites() : null) ?? (await this.#certifiedPage());
     this.#hadChanges = page !== null && page.changes.length > 0;
     return page;
+  }
+
+  /** True at most once in each period, because a query may not reach the revision either. */
+  #isOverdue(): boolean {
+    const [{ through, wanted }, now] = [this.#position, this.#store.timing.runningMillis()];
+    const due = this.#due !== undefined && through < this.#due.revision ? this.#due : undefined;
+    if (due !== undefined && now < due.at) return false;
+    this.#due = wanted > through ? { revision: wanted, at: now + WANTED_MILLIS } : undefined;
+    return due !== undefined;
   }
 
   /** Null after any failure, whose cause a certified read then finds. */

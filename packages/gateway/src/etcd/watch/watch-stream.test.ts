@@ -261,6 +261,20 @@ test("a page that names too low a revision does not hold its change back", async
   await expect.poll(() => client.revisionsOf(0)).toEqual([[2]]);
 });
 
+test("a replica that keeps sending true but short pages delays a report of progress by at most two seconds", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  bed.readChanges = async ({ after }) => {
+    await new Promise((resolve) => setTimeout(resolve, 400));
+    return { last: after + 1, through: 0, encoded: new Uint8Array(0) };
+  };
+  const [client, reported] = [new Client(), vi.fn()];
+  await client.watch("a");
+  await put([...Array(20).fill("b"), "a"]);
+  void client.progress().then(reported);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect([reported.mock.calls, client.revisionsOf(0)]).toEqual([[[22]], [[22]]]);
+});
+
 test("a query reads the changes that the replicas cannot certify", async () => {
   bed.readChanges = async () => null;
   const client = new Client();
