@@ -66,6 +66,19 @@ test("a forged handover leads to no keys", async () => {
   expect(await verifyReply({ ...replyBy(forger, 150), epochs: lineage }, first)).toBe(false);
 });
 
+test("retired keys cannot give a known epoch other host keys", async () => {
+  const next = describeEpoch(1, second);
+  const withHosts = (digit: string) => ({ ...next, hostKeys: next.replicas.map(() => digit.repeat(64)) });
+  const follow = (named: typeof next, trusted: typeof next) =>
+    new EpochChain(first, { ...trusted, slotsBefore: 100 }).extend({
+      identity: IDENTITY,
+      handovers: [scriptedHandover({ next: named, slot: 100, certifiers: FIRST_KEYS })],
+    });
+  await follow(withHosts("a"), withHosts("a"));
+  await follow(withHosts("a"), next);
+  await expect(follow(withHosts("b"), withHosts("a"))).rejects.toThrow("contradicts client.json");
+});
+
 test("retired keys vouch up to the end of their epoch, and for no later slot", async () => {
   expect(await checkReceipt(receiptOf(replyBy(FIRST_KEYS, 100)), newest)).toMatchObject({ seq: 100 });
   expect(await verifyReply(replyBy(FIRST_KEYS, 101), newest)).toBe(false);

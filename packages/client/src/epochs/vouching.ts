@@ -67,6 +67,8 @@ export function contradicts(trusted: ClusterDescription, next: ClusterDescriptio
   const known = vouchersOf(trusted).find((voucher) => voucher.epoch === epoch);
   if (known === undefined) return !mayVouch(trusted, epoch - 1, slotsBefore);
   if (!isSameJson(proofKeysOf(known), proofKeysOf(next))) return true;
+  // A `client.json` that a library before 0.6.0 has saved has no host keys.
+  if (known.hostKeys !== undefined && !isSameJson(known.hostKeys, next.hostKeys ?? null)) return true;
   return epoch === trusted.epoch && !isSameJson(otherKeysOf(trusted), otherKeysOf(next));
 }
 
