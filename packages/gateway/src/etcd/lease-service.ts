@@ -4,6 +4,7 @@ import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
 import type { LeaseKeys } from "@destiny/core/service/key-value/leases";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import type { LeaseResult } from "@destiny/core/service/key-value/results";
+import { pause } from "@destiny/system/time/waits";
 import { AddressShares } from "../http/address-shares.ts";
 import { ofType } from "../store/ask-store.ts";
 import type { Call } from "./call.ts";
@@ -18,11 +19,14 @@ const TTL_SECONDS_MIN = 2;
 const RENEWALS_MAX = 128;
 /** The most lists of several pages that one address reads at a time. */
 const LONG_LISTS_MAX = 4;
+/** How long the first renewal of the newest lease lets other calls go first. */
+const FIRST_RENEWAL_MILLIS = 10;
 
 /** The methods of etcd's service `Lease`. */
 export class LeaseService {
   readonly #store: EtcdStore;
   readonly #longLists = new AddressShares(LONG_LISTS_MAX);
+  #newestLease: ReturnType<typeof leaseIdOf> | undefined;
 
   constructor(store: EtcdStore) {
     this.#store = store;
@@ -34,6 +38,7 @@ export class LeaseService {
     const grant = { type: "lease", request: { type: "grant", ttlMillis: ttl * 1_000 } } as const;
     const chosen = leaseIdOf(request.id);
     const { header, lease } = await this.#ask(chosen === 0 ? grant : { ...grant, chosen });
+    this.#newestLease = chosen || lease.lease;
     return { header, id: chosen === 0 ? lease.lease : request.id, ttl };
   }
 
@@ -68,7 +73,7 @@ export class LeaseService {
   async keepAlive({ call, requests, send }: CallStream<LeaseRequest>): Promise<void> {
     const underWay: Promise<void>[] = [];
     for await (const { id } of requests) {
-      const renewal = Promise.all([this.#askUnlessEnded("keepAlive", id), underWay.at(-1)]);
+      const renewal = Promise.all([this.#renew(id), underWay.at(-1)]);
       const answered = renewal.then(([{ header, lease }]) =>
         send({ header, id, ttl: seconds(lease?.ttlMillis ?? 0) }),
       );
@@ -78,6 +83,18 @@ export class LeaseService {
       await call.drained();
     }
     await underWay.at(-1);
+  }
+
+  /**
+   * Clients renew a new lease at the moment when they take a lock with it. With f > 1 a renewal waits a round
+   * trip for the agreed time, and so would a transaction behind that renewal.
+   */
+  async #renew(id: Int64): Promise<{ header: Header; lease: LeaseResult | null }> {
+    if (leaseIdOf(id) === this.#newestLease) {
+      this.#newestLease = undefined;
+      await pause(this.#store.timing, FIRST_RENEWAL_MILLIS);
+    }
+    return this.#askUnlessEnded("keepAlive", id);
   }
 
   async #pagedLeases(call: Call): Promise<object> {

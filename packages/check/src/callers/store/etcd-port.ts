@@ -108,7 +108,7 @@ export function keysWith(prefix: string): { readonly key: Uint8Array; readonly r
 }
 
 /** A request as the server gives it to a method. */
-function decoded(name: string, fields: object): never {
+export function decoded(name: string, fields: object): never {
   const type = messageType(name);
   return type.decode(type.encode(fields).finish()) as never;
 }

@@ -1,5 +1,6 @@
 import type { Rules } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
+import { unlessMalformed } from "../../wire/reader.ts";
 import { isUtf8 } from "../../wire/utf8.ts";
 import { KeyValue } from "../key-value.ts";
 import { PagedMap } from "../paged-map.ts";
@@ -8,10 +9,11 @@ import type { CommandSteps, KeptHistory, ServiceTraits } from "../traits/service
 import { RESERVED } from "./bytes.ts";
 import { earlyCheckOf } from "./early-check.ts";
 import { pastChangesOf } from "./etcd/past-changes.ts";
-import { ETCD_TAG } from "./etcd/requests.ts";
+import { decodeEtcdRequest, ETCD_TAG, etcdTypeOf } from "./etcd/requests.ts";
 import { DELETION_LIMITS, LEASE_LIMITS } from "./limits.ts";
 import { DELETION_KEY, DELETION_STEP_TAG } from "./pending-deletion.ts";
 import { storeRevisions } from "./read-revisions.ts";
+import { encodeRequest } from "./requests.ts";
 import { StoreDraft } from "./store-draft.ts";
 
 /** The traits in which the store differs from other services. */
@@ -27,7 +29,7 @@ export function storeTraits(service: Service, rules: Rules): Partial<ServiceTrai
   const isImporting = (): boolean => service instanceof KeyValue && service.isImporting;
   return {
     clock: clockOf(rules),
-    kindOf: (call) => (call[0] === ETCD_TAG ? 256 + (call[1] ?? 0) : (call[0] ?? 0)),
+    kindOf,
     largeBytesMax: rules.largeValues ? LIMITS.largeBytesMax : undefined,
     suitsOldLibrary: rules.oldLibraryReads ? isUtf8 : undefined,
     // Each lease has one check. The store's own limit must be reached first, also beside checks that a
@@ -66,4 +68,11 @@ function historyOf(draft: StoreDraft): KeptHistory | null {
 function clockOf(rules: Rules): ServiceTraits["clock"] {
   if (rules.leaseTime) return "lease";
   return rules.elapsedTime ? "elapsed" : "agreed";
+}
+
+/** etcd's requests about leases share a tag, although a grant reads the time and a revocation does not. */
+function kindOf(call: Uint8Array): number {
+  if (call[0] !== ETCD_TAG) return call[0] ?? 0;
+  const outer = etcdTypeOf(call) === "lease" ? unlessMalformed(() => decodeEtcdRequest(call)) : null;
+  return outer?.type === "lease" ? kindOf(encodeRequest(outer.request)) : 256 + (call[1] ?? 0);
 }
