@@ -20,6 +20,7 @@ import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
 import { connect, verifyProof, verifyReceipt } from "destiny";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { destiny } from "./support/command.ts";
+import { lateProof } from "./support/late-proof.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const PUT = encodeOperation(OperationKind.Command, encodePut("other", Uint8Array.of(1)));
@@ -165,6 +166,12 @@ test("an answered read keeps its value in withProof and withSlot, after a write 
     clusterDescriptionToJson(withEarlier({ ...next, slotsBefore }, description));
   expect(await verifyProof(proof, endedAt(slot))).toBe(true);
   expect(await verifyProof(proof, endedAt(slot - 1))).toBe(false);
+});
+
+test("without fastReads, a late proof is a certificate", async () => {
+  const db = await connect(cluster.local.directory, { fastReads: false });
+  onTestFinished(() => db.close());
+  for (let read = 0; read < 3; read += 1) expect(await lateProof(db)).toHaveProperty("proof.aggregate");
 });
 
 test("a changed proof of vouches is refused, also if its caller has signed the change", async () => {

@@ -83,16 +83,23 @@ test("a query takes no slot under the newest rules, and under others sees that a
 
   const other = await startCluster({ program: new URL("./support/cached-service.ts", import.meta.url) });
   onTestFinished(() => other.stop());
+  const readLocally = async (more = "") =>
+    (await fetch(`${other.gateways[0]}/call/count?consistency=local${more}`, { method: "POST" })).json();
+  let token: string | null = null;
   for (let count = 1; count <= 10; count += 1) {
     await cached(other.db).add();
     expect(await cached(other.db).count()).toBe(count);
     const answer = await fetch(`${other.gateways[0]}/call/count`, { method: "POST" });
     expect(await answer.json()).toBe(count);
+    token = answer.headers.get("Destiny-Token");
+    expect([await readLocally(`&token=${token}`), await readLocally()]).toEqual([count, count]);
   }
   for await (const count of other.db.live(cached).count()) {
     if (count === 12) break;
     await cached(other.db).add();
   }
+  await Promise.all([other.kill(1), other.kill(2)]);
+  expect(await readLocally(`&token=${token}`)).toBeGreaterThanOrEqual(10);
 });
 
 test("both kinds of gateway stream results, also after a replica has stopped", async () => {

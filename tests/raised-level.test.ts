@@ -4,6 +4,7 @@ import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "./support/audited.ts";
 import { destiny } from "./support/command.ts";
+import { lateProof } from "./support/late-proof.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 /** From feature level 4, a batch with such a value has another digest than before. */
@@ -36,6 +37,10 @@ test("a cluster with long batches is raised from feature level 3, restarted, exp
   await write();
   await succeeds("upgrade");
   await write();
+  const [fast, later] = [await connect(local.directory, { fastReads: true }), await connect(local.directory)];
+  onTestFinished(async () => void (await Promise.all([fast.close(), later.close()])));
+  await expect.poll(() => lateProof(fast), { timeout: 20_000 }).toHaveProperty("vouches");
+  for (const each of [db, later, db, later]) expect(await lateProof(each)).toHaveProperty("proof.aggregate");
   await Promise.all([0, 1, 2].map((id) => local.kill(id)));
   await Promise.all([0, 1, 2].map((id) => local.startReplica(id)));
   const exported = join(local.directory, "..", "raised.export");

@@ -1,6 +1,19 @@
 import { defineService } from "destiny";
 
-let cached: number | undefined;
+function createCache() {
+  let kept: number | undefined;
+  return {
+    remember(value: number): number {
+      kept ??= value;
+      return kept;
+    },
+    forget(): void {
+      kept = undefined;
+    },
+  };
+}
+
+const cache = createCache();
 
 /** A counter as written for 0.5.0: it names no rules, and its command clears the cache of its query. */
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
@@ -10,13 +23,12 @@ export default defineService({
   commands: {
     add(state) {
       state.count += 1;
-      cached = undefined;
+      cache.forget();
     },
   },
   queries: {
     count(state) {
-      cached ??= state.count;
-      return cached;
+      return cache.remember(state.count);
     },
   },
 });

@@ -11,6 +11,11 @@ export interface CommonOptions {
    * replicas are the limit.
    */
   readonly ordered?: boolean;
+  /**
+   * Whether queries may be answered without a slot. `withProof()` after such an answer can give a proof that
+   * needs a verifier of 0.6.0 or later. True by default only in a cluster founded at feature level 6 or higher.
+   */
+  readonly fastReads?: boolean;
   /** How long a call may take: 30,000. */
   readonly timeoutMillis?: number;
   /** How long to try to reach the cluster at first: 10,000. */

@@ -3,6 +3,7 @@ import { openClient } from "@destiny/client/calls/open-client";
 import { spreadWhenAdvised } from "@destiny/client/calls/session-group";
 import { spareSessionsOf } from "@destiny/client/calls/spare-sessions";
 import { RefusedError } from "@destiny/client/client-errors";
+import { hasAlwaysVouched } from "@destiny/client/epochs/vouching";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { HeldCalls } from "@destiny/client/events/held-calls";
 import { readNewestEvent } from "@destiny/client/events/read-log";
@@ -29,6 +30,7 @@ export const CONNECT_OPTIONS: OptionNames<
   key: true,
   gateways: true,
   token: true,
+  fastReads: true,
 };
 
 /** What an environment adds: how it reaches the replicas, and the key. */
@@ -79,7 +81,7 @@ export async function openConnection(
           signal,
           receipt,
           sequencing,
-          mayBeUnanimous: !sequencing,
+          mayBeUnanimous: !sequencing && (options.fastReads ?? hasAlwaysVouched(client.cluster)),
         };
         const executed = held.run(given, (limited) => sessions.execute(bytes, limited));
         return surroundings.links === undefined ? executed : executed.catch(rethrowDoubted);
@@ -105,8 +107,9 @@ export function checkConnectOptions<Options extends CommonOptions>(
 ): void {
   const errorOf = (message: string): Error => new DestinyError("BAD_CONFIGURATION", message);
   checkOptionNames(options, known, errorOf);
-  if (options?.ordered !== undefined && typeof options.ordered !== "boolean")
-    throw errorOf("ordered must be true or false");
+  for (const name of ["ordered", "fastReads"] as const)
+    if (options?.[name] !== undefined && typeof options[name] !== "boolean")
+      throw errorOf(`${name} must be true or false`);
   if (options?.onWarning !== undefined && typeof options.onWarning !== "function")
     throw errorOf("onWarning must be a function, which is called with the text of a warning");
 }

@@ -18,6 +18,11 @@ export function withEarlier(next: ClusterDescription, previous: ClusterDescripti
   return { ...next, earlier: [...earlier, ended] };
 }
 
+/** Whether members have vouched for reads since the founding. Otherwise verifiers may know only certificates. */
+export function hasAlwaysVouched({ epoch = 0, earlier = [], hostKeys }: ClusterDescription): boolean {
+  return earlier.length === epoch && (epoch === 0 ? hostKeys : earlier[0]?.hostKeys) !== undefined;
+}
+
 /** The keys of one epoch. */
 export interface Voucher extends EarlierEpoch {
   readonly epoch: number;

@@ -29,7 +29,7 @@ export interface Service {
   readonly rules?: RulesName | undefined;
   /**
    * Set by the replica's host if queries may rely on running among the commands. Then verified reads are
-   * ordered, or all reads that must be current.
+   * ordered, or all linearizable reads.
    */
   readonly orderedReads?: "verified" | "current" | undefined;
   /**

@@ -28,6 +28,8 @@ export interface StateQuery {
   readonly operation: Uint8Array;
   /** The query waits until the replica has executed this position. */
   readonly after: OrderPosition;
+  /** A local read needs no quorum, so a cache in the service does not make it ordered. */
+  readonly isLocal?: boolean;
   /** Gets null if the query needs what only a slot gives: the agreed time, an id or random numbers. */
   reply(answer: StateAnswer | null): void;
 }
@@ -167,7 +169,7 @@ export class StateQueries {
     const finished = this.#finishedSlot;
     const { seq, entry } =
       this.#lastEntry.seq < finished ? { seq: finished, entry: END_OF_SLOT } : this.#lastEntry;
-    const needsSlot = this.#options.service.orderedReads === "current" && query.after !== START;
+    const needsSlot = this.#options.service.orderedReads === "current" && query.isLocal !== true;
     const outcome = needsSlot ? null : this.#runner.runUnordered(query.operation, query.caller);
     // The state may rest on an own vote that is not durable yet, so the answer waits like a reply.
     this.#options.outbox.push({

@@ -99,6 +99,7 @@ export class StateReads {
       caller,
       operation,
       after: localAfter ?? START,
+      isLocal: localAfter !== null,
       ageMillis: 0,
       askedAtMillis: null,
       source: null,

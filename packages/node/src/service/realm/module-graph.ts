@@ -6,8 +6,9 @@ import { present } from "@destiny/core/kernel/invariant";
 import { IS_OWN_MODULE } from "../guard/call-sites.ts";
 import { isEsModule, sourceOf } from "../loading/import-copy.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
-import { changesVariables } from "./changed-variables.ts";
 import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
+import { ProgramText, type Use } from "./program-text.ts";
+import { hasStatelessQueries } from "./stateless-queries.ts";
 
 /** A module whose script gives a function that runs the module. `es` is absent for CommonJS and JSON. */
 export interface CompiledModule {
@@ -52,11 +53,18 @@ export class ModuleGraph {
       for (const file of [path, pathToFileURL(path).href]) IS_OWN_MODULE.set(file, own.has(path));
   }
 
-  /** Whether a function in one of the program's own modules changes a module's variable. */
-  changesVariables(): boolean {
-    return [...this.#modules.values()]
-      .filter(({ path }) => IS_OWN_MODULE.get(path) === true && !path.endsWith(".json"))
-      .some((module) => changesVariables(sourceOf(module), module.es !== undefined));
+  /** False also if CommonJS, a namespace or a package could hide a definition or the use of a variable. */
+  hasStatelessQueries(): boolean {
+    const code = [...this.#modules.values()].filter(({ path }) => !path.endsWith(".json"));
+    const isOpaque = ({ path, es, content }: (typeof code)[number]): boolean =>
+      IS_OWN_MODULE.get(path) ? es?.stars.length !== 0 : /["']@?destiny["'/]/.test(content);
+    if (code.some(isOpaque)) return false;
+    const own = code.filter(({ path }) => IS_OWN_MODULE.get(path));
+    const texts = new Map(own.map((module) => [module.path, sourceOf(module)]));
+    const text = new ProgramText(texts, (importer, name) => this.resolve(importer, "import", name));
+    const isNamespace = ({ origin }: Use): boolean =>
+      origin?.name === "*" && "from" in origin && (DESTINY.test(origin.from) || text.has(origin.from));
+    return ![...text.uses.values()].some(isNamespace) && hasStatelessQueries(text);
   }
 
   /** Undefined for a module of Node or Destiny. */

@@ -31,8 +31,8 @@ export class RealmProgram {
   readonly realm: Realm;
   /** Whether the program imports a module of Node that reaches the machine. */
   readonly hasMachineModule: boolean;
-  /** Whether commands may clear a cache in a module. Only ordered queries would notice that. */
-  readonly changesVariables: boolean;
+  /** If false, queries may have a cache, which commands clear only in their own evaluation. */
+  readonly hasStatelessQueries: boolean;
   readonly #graph: ModuleGraph;
   readonly #wanted: ServiceId | undefined;
   readonly #readings = new Map<string, unknown>();
@@ -41,7 +41,7 @@ export class RealmProgram {
   constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
     this.#wanted = wanted;
     this.#graph = new ModuleGraph(modules);
-    this.changesVariables = this.#graph.changesVariables();
+    this.hasStatelessQueries = this.#graph.hasStatelessQueries();
     // Outside strict mode, a change to a frozen built-in would be lost without an error.
     const trial = new Realm(true);
     withOwnPromises(trial, () => this.#evaluateIn(trial, LENIENT));

@@ -17,7 +17,7 @@ const BUILT_INS = [Date, Math.random, Array.prototype.sort, setTimeout, process.
 function serviceOf(top: string, result = "0", rules = LENIENT, library = "", founding?: number) {
   const content = `import { defineService, serve } from "destiny"; import library from "library"; ${top}
     const run = (state) => ${result};
-    const service = defineService({ name: "s", initial: () => ({}), ...globalThis.members, commands: { write: run }, queries: { read: run } });
+    const service = defineService({ name: "s", initial: () => ({}), commands: { write: run }, ...globalThis.members, queries: { read: run } });
     ${top.includes("serves") ? "await serve(service)" : "export default service"}`;
   const program = new RealmProgram([
     { path: "/app/service.mjs", content, exports: null, imports: { "import library": LIBRARY } },
@@ -74,6 +74,17 @@ test.each([
     const top = 'let rate; globalThis.members = { initial: (given) => (rate = given, ["x".repeat(given)]) };';
     const { write, checkpoint } = serviceOf(top, "rate", LENIENT, "", founding);
     expect([write(), checkpoint(), write()]).toEqual([expected, undefined, expected]);
+  },
+);
+
+test.each([LENIENT, STRICT])(
+  "a package's cache does not outlast a command in reads outside the order: %j",
+  (rules) => {
+    const library = "let kept; module.exports = (value) => kept ??= value";
+    const top =
+      "globalThis.members = { commands: { write(state) { state.count = (state.count ?? 0) + 1; } } };";
+    const { write, read } = serviceOf(top, "library(state.count ?? 0)", rules, library);
+    expect([read(false), write(), read(false), write(), read(false)]).toEqual([0, null, 1, null, 2]);
   },
 );
 

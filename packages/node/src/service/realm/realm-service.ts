@@ -68,15 +68,15 @@ export class RealmService implements Service {
     return this.#version;
   }
 
-  /** Under released rules, verified reads do not rely on the estimate from the program's text. */
+  /** Under released rules, verified reads are ordered, as in the released versions. */
   get orderedReads(): Service["orderedReads"] {
     const { program, rules } = this.#version;
-    if (program.changesVariables) return "current";
+    if (!program.hasStatelessQueries) return "current";
     return rules.isStrict ? undefined : "verified";
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
-    return this.#run("ordered", () => this.#inner.apply(operation, invocation));
+    return this.#change(() => this.#inner.apply(operation, invocation));
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
@@ -86,6 +86,12 @@ export class RealmService implements Service {
 
   describe(): ServiceDescription {
     return this.#run("local", () => present(this.#inner.describe?.(), "a description"));
+  }
+
+  /** A cache of the local evaluation must not outlast the state from which it was filled. */
+  #change<Result>(run: () => Result): Result {
+    if (!this.#version.program.hasStatelessQueries) delete this.#evaluations.local;
+    return this.#run("ordered", run);
   }
 
   #run<Result>(role: Role, run: () => Result): Result {
@@ -160,7 +166,7 @@ export class RealmService implements Service {
   #wrapBackground(background: BackgroundWork): BackgroundWork {
     return {
       ...background,
-      step: (onError) => this.#run("ordered", () => background.step(onError)),
+      step: (onError) => this.#change(() => background.step(onError)),
       checkIndexes: this.#local((check) => background.checkIndexes?.(check) ?? []),
     };
   }
