@@ -2,8 +2,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { whole } from "@destiny/cli/commands/options";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
-import { VERSION } from "@destiny/cli/version";
 import { Command, Option } from "commander";
+import { measuredCommit } from "../cluster/commit.ts";
 import { rounded } from "../cluster/statistics.ts";
 import { ARRANGEMENTS } from "../peers/record.ts";
 import { startDestiny } from "./destiny-system.ts";
@@ -76,7 +76,7 @@ function conditionsOf({ systems, rounds, seconds, warmup }: Options): string {
   const postgres = systems.includes("postgres") ? `, PostgreSQL ${postgresVersion()}` : "";
   const turns = rounds === 1 ? "One turn" : `Medians of ${rounds} turns`;
   return (
-    `Destiny ${VERSION}, Node ${process.version}${postgres} on ${availableParallelism()} cores (${cpus()[0]?.model}). ` +
+    `Destiny ${measuredCommit()}, Node ${process.version}${postgres} on ${availableParallelism()} cores (${cpus()[0]?.model}). ` +
     `${turns} of ${seconds} s, after ${warmup} s of warm-up.`
   );
 }

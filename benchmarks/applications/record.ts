@@ -1,5 +1,5 @@
 // The record of `bench:peers applications`, and its tables.
-import { largest, median, numberText } from "../cluster/statistics.ts";
+import { largest, median, numberText, ratioText } from "../cluster/statistics.ts";
 import type { Table } from "../peers/record.ts";
 import { type Figures, LOAD_NAMES, type LoadName } from "./loads.ts";
 
@@ -40,35 +40,16 @@ export function detailTables(record: readonly Comparison[]): [string, Table][] {
   ]);
 }
 
-/** The README's table: `pay` in each state. */
-export function paymentsTable(record: readonly Comparison[]): Table {
-  const rows = record
-    .filter(({ load }) => load === "pay")
-    .map((comparison) => [
-      numberText(comparison.accounts),
-      ...SYSTEMS.map((system) => {
-        const textOf = (figure: keyof Figures) => numberText(median(valuesOf(comparison, system, figure)));
-        return textOf("perSecond") && `${textOf("perSecond")}/s, ${textOf("loneMillis")} ms alone`;
-      }),
-    ]);
-  return [["Accounts", "`dqpbft`", "`destiny`", "PostgreSQL"], rows];
-}
-
 function rowsOf(comparison: Comparison): string[][] {
   const postgres = valuesOf(comparison, "postgres", "perSecond");
   return SYSTEMS.filter((system) => comparison.turns.some((turn) => turn.system === system)).map((system) => {
     const of = (figure: keyof Figures): number[] => valuesOf(comparison, system, figure);
-    const ratio = median(of("perSecond").map((rate, round) => rate / Number(postgres[round])));
+    const rate = [numberText(median(of("perSecond"))), ratioText(of("perSecond"), postgres)];
     const figures = [
-      ...[
-        median(of("perSecond")),
-        Number(ratio.toFixed(2)),
-        median(of("callsUnderWay")),
-        median(of("loneMillis")),
-      ],
+      ...[median(of("callsUnderWay")), median(of("loneMillis"))],
       ...[largest(of("longestMillis")), median(of("cpuMicros")), largest(of("peakMegabytes"))],
     ];
-    return [comparison.load, system, ...figures.map(numberText)];
+    return [comparison.load, system, ...rate, ...figures.map(numberText)];
   });
 }
 

@@ -23,3 +23,9 @@ export function numberText(value: number): string {
 export function largest(values: readonly number[]): number {
   return values.reduce((most, value) => Math.max(most, value), values[0] ?? Number.NaN);
 }
+
+/** The quotient of two medians as a table shows them, so that a reader gets the same; empty if one is missing. */
+export function ratioText(values: readonly number[], others: readonly number[]): string {
+  const ratio = rounded(median(values)) / rounded(median(others));
+  return Number.isFinite(ratio) ? ratio.toFixed(2) : "";
+}

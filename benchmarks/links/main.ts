@@ -1,5 +1,6 @@
 // Measures real clusters on links that the kernel limits. Usage: npm run bench:links -- --help
-import { spawn, spawnSync } from "node:child_process";
+
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { decimal, whole } from "@destiny/cli/commands/options";
 import { printLine } from "@destiny/cli/output/print";
 import { Argument, Command } from "commander";
+import { measuredCommit } from "../cluster/commit.ts";
 import { renewedPages } from "../page/speed-page.ts";
 import { etcdVersion } from "../peers/etcd-cluster.ts";
 import { type Choice, plansOf } from "./plans.ts";
@@ -71,7 +73,7 @@ if (out === RECORD) for (const [page, text] of renewedPages()) writeFileSync(pag
 
 /** Runs a plan in new namespaces, which have no route to the machine's networks. The kernel removes all of it when the run ends. */
 async function runAlone(plan: Plan): Promise<Run> {
-  const version = plan.system === "etcd" ? etcdVersion() : commit();
+  const version = plan.system === "etcd" ? etcdVersion() : measuredCommit();
   const machine = `${cpus().length} cores (${cpus()[0]?.model})`;
   const folder = mkdtempSync(join(tmpdir(), "destiny-links-"));
   const namespaces = [
@@ -98,8 +100,4 @@ async function runAlone(plan: Plan): Promise<Run> {
   } finally {
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
   }
-}
-
-function commit(): string {
-  return spawnSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).stdout?.trim() || "unknown";
 }

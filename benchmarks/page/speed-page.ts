@@ -1,6 +1,8 @@
 // The parts of docs/performance.md and the README that follow from the records in benchmarks/results.
+
 import { existsSync, readFileSync } from "node:fs";
-import { type Comparison, detailTables, paymentsTable } from "../applications/record.ts";
+import { present } from "@destiny/core/kernel/invariant";
+import { type Comparison, detailTables } from "../applications/record.ts";
 import { numberText } from "../cluster/statistics.ts";
 import type { CountsRecord } from "../counts/counted-cluster.ts";
 import { stepsTable } from "../counts/steps.ts";
@@ -8,6 +10,7 @@ import type { Run } from "../links/record.ts";
 import { conditionsOf, scenarioTexts, throughputTable } from "../links/report.ts";
 import { type PeersRecord, ratiosTable, speedTable, type Table } from "../peers/record.ts";
 import { type WorkloadRecord, workloadTable } from "../peers/workload-record.ts";
+import { readmeTable } from "./readme-table.ts";
 
 /** Each page with its generated parts written anew. Each part stands between `<!-- NAME -->` and `<!-- /NAME -->`. */
 export function renewedPages(): [URL, string][] {
@@ -23,8 +26,14 @@ export function renewedPages(): [URL, string][] {
     counts: partOf("counts", countsPart),
     "pay-counts": partOf("pay-counts", ({ loads }: CountsRecord) => [markdownOf(stepsTable(loads))]),
   };
-  const payments = partOf("applications", (record: Comparison[]) => [markdownOf(paymentsTable(record))]);
-  return [renewed("docs/performance.md", parts), renewed("README.md", { payments })];
+  const speed = markdownOf(
+    readmeTable(
+      recordOf("links") ?? [],
+      present(recordOf<PeersRecord>("peers"), "the record peers.json"),
+      recordOf("applications") ?? [],
+    ),
+  );
+  return [renewed("docs/performance.md", parts), renewed("README.md", { speed })];
 }
 
 function renewed(path: string, parts: Readonly<Record<string, string>>): [URL, string] {
@@ -38,10 +47,14 @@ function renewed(path: string, parts: Readonly<Record<string, string>>): [URL, s
   return [file, page];
 }
 
-function partOf<T>(name: string, describe: (record: T) => string[]): string {
+function recordOf<T>(name: string): T | undefined {
   const file = new URL(`../results/${name}.json`, import.meta.url);
-  if (!existsSync(file)) return "No run is recorded for this version.";
-  return describe(JSON.parse(readFileSync(file, "utf8")) as T).join("\n\n");
+  return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as T) : undefined;
+}
+
+function partOf<T>(name: string, describe: (record: T) => string[]): string {
+  const record = recordOf<T>(name);
+  return record === undefined ? "No run is recorded for this version." : describe(record).join("\n\n");
 }
 
 function linksPart(runs: readonly Run[]): string[] {

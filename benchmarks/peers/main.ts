@@ -3,11 +3,11 @@ import { writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { decimal, whole } from "@destiny/cli/commands/options";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
-import { VERSION } from "@destiny/cli/version";
 import { Command, Option } from "commander";
 import { applicationsCommand } from "../applications/command.ts";
 import type { ClusterPlan } from "../cluster/bench-cluster.ts";
 import { HTTP_CALLS } from "../cluster/clients.ts";
+import { measuredCommit } from "../cluster/commit.ts";
 import { startDestiny } from "./destiny-system.ts";
 import { etcdVersion } from "./etcd-cluster.ts";
 import { startEtcd } from "./etcd-system.ts";
@@ -26,7 +26,7 @@ Servers and clients run on this machine (Linux), with values of 512 bytes. The w
 Each cluster starts once and is warmed up once, half of the time by one client, because V8 optimises the code of a slot
 only after thousands of slots. Under each load the systems take turns, so that all see the same machine.
 The loads gateway-* and grpc-* go through destiny gateway, whose processor time counts among the servers'.
-The native client h2load calls etcd and the gateways. Figures are medians over the rounds, and a ratio is the median of the rounds' ratios.
+The native client h2load calls etcd and the gateways. Figures are medians over the rounds, and a ratio is the quotient of two medians.
 A turn that fails is reported and left out, and the exit status is then 1.`;
 
 interface Options {
@@ -81,7 +81,7 @@ async function run(options: Options): Promise<void> {
 
 function newRecord({ systems, rounds, seconds, warmup }: Options): PeersRecord {
   return {
-    version: VERSION,
+    version: measuredCommit(),
     node: process.version,
     etcd: systems.includes("etcd") ? etcdVersion() : null,
     processor: cpus()[0]?.model ?? "unknown",

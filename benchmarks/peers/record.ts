@@ -1,5 +1,5 @@
 // The record of a run, and the tables that follow from it.
-import { median, numberText } from "../cluster/statistics.ts";
+import { median, numberText, ratioText } from "../cluster/statistics.ts";
 import { LOADS, LONE, type Load } from "./loads.ts";
 import type { Figures } from "./turn.ts";
 
@@ -93,12 +93,12 @@ function speedText(figures: Pick<Figures, "throughput" | "p50"> | undefined): st
   return figures === undefined ? "" : `${numberText(figures.throughput)}/s, ${numberText(figures.p50)} ms`;
 }
 
-/** Each arrangement's figures over those of its yardsticks: the median of the rounds' ratios. */
+/** Each arrangement's medians over those of its yardsticks. */
 export function ratiosTable({ turns }: PeersRecord): Table {
   const arrangements = arrangementsIn(turns);
   const rows = comparisons().map((comparison) => [
     `${comparison.load.title}: ${FIGURE_TITLES[comparison.figure]} over ${comparison.overTitle}`,
-    ...arrangements.map((arrangement) => ratioText(turns, comparison, arrangement)),
+    ...arrangements.map((arrangement) => compared(turns, comparison, arrangement)),
   ]);
   const slots = LOADS.filter(({ way }) => way === "local-get").map((load) => [
     `${load.title}: slots written`,
@@ -125,14 +125,9 @@ function comparisons(): Comparison[] {
   ];
 }
 
-function ratioText(turns: readonly Turn[], { load, figure, over }: Comparison, arrangement: string): string {
-  const yardsticks = turnsOf(turns, load, over(arrangement));
-  const ratios = turnsOf(turns, load, arrangement)
-    .map(
-      (turn) => Number(turn[figure]) / Number(yardsticks.find(({ round }) => round === turn.round)?.[figure]),
-    )
-    .filter(Number.isFinite);
-  return ratios.length === 0 ? "" : median(ratios).toFixed(2);
+function compared(turns: readonly Turn[], { load, figure, over }: Comparison, arrangement: string): string {
+  const of = (system: string): number[] => turnsOf(turns, load, system).flatMap((turn) => turn[figure] ?? []);
+  return ratioText(of(arrangement), of(over(arrangement)));
 }
 
 function systemsIn(turns: readonly Turn[]): string[] {

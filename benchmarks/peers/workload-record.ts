@@ -1,5 +1,5 @@
 // The record of `bench:peers workloads`, and its table.
-import { median, numberText } from "../cluster/statistics.ts";
+import { median, numberText, ratioText } from "../cluster/statistics.ts";
 import type { Table } from "./record.ts";
 
 export const WATCHES = 1_000;
@@ -29,7 +29,7 @@ export interface WorkloadRecord {
   readonly turns: (WorkloadFigures & { readonly system: string; readonly round: number })[];
 }
 
-/** The medians, each with the median of the rounds' ratios over etcd's figure. */
+/** The medians, each with its ratio to etcd's. */
 export function workloadTable({ configMaps, megabytes, turns }: WorkloadRecord): Table {
   const titles: readonly [Figure, string][] = [
     ["create", `Kubernetes creates ${numberText(configMaps)} ConfigMaps, ms`],
@@ -47,10 +47,8 @@ export function workloadTable({ configMaps, megabytes, turns }: WorkloadRecord):
     turns.filter((turn) => turn.system === system).flatMap((turn) => turn[figure] ?? []);
   const cellOf = (figure: Figure, system: string): string => {
     const [own, etcd] = [valuesOf(figure, system), valuesOf(figure, "etcd")];
-    const ratio = median(own.map((value, round) => value / Number(etcd[round])));
-    return (
-      numberText(median(own)) + (system === "etcd" || Number.isNaN(ratio) ? "" : ` (${ratio.toFixed(2)})`)
-    );
+    const ratio = system === "etcd" ? "" : ratioText(own, etcd);
+    return numberText(median(own)) + (ratio && ` (${ratio})`);
   };
   const rows = titles
     .filter(([figure]) => turns.some((turn) => figure in turn))

@@ -2,9 +2,9 @@ import { writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { decimal, whole } from "@destiny/cli/commands/options";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
-import { VERSION } from "@destiny/cli/version";
 import { Command, Option } from "commander";
 import { BenchCluster } from "../cluster/bench-cluster.ts";
+import { measuredCommit } from "../cluster/commit.ts";
 import { rounded } from "../cluster/statistics.ts";
 import { ApiServer, kubernetesVersion } from "./api-server.ts";
 import { EtcdCluster, etcdVersion } from "./etcd-cluster.ts";
@@ -58,7 +58,7 @@ class WorkloadRun {
 
   constructor(options: Options) {
     const { configMaps, megabytes, seconds, loads, systems } = options;
-    const programs = [`Destiny ${VERSION}`, `Node ${process.version}`];
+    const programs = [`Destiny ${measuredCommit()}`, `Node ${process.version}`];
     if (systems.includes("etcd")) programs.push(`etcd ${etcdVersion()}`);
     if (loads.includes("kubernetes")) programs.push(`Kubernetes ${kubernetesVersion()}`);
     const conditions = `${programs.join(", ")} on ${availableParallelism()} cores (${cpus()[0]?.model}).`;
