@@ -308,3 +308,21 @@ test("a call of gRPC gets the window for its whole request, if its address has r
   expect(peer.codes(FrameType.WindowUpdate).slice(1)).toEqual([1_000_000]);
   expect(peer.codes(FrameType.Reset)).toEqual([]);
 });
+
+test("the connection's window doubles when half of it arrives in a round trip, up to 128 MiB", async () => {
+  const peer = await new Peer().send(open(1), CANCEL);
+  const mebibyte = Buffer.concat(Array(64).fill(data(16_384)));
+  const answer = frame(FrameType.Ping, Flag.Ack, 0, Buffer.alloc(8));
+  const windows: number[] = [];
+  let sent = 0;
+  for (const round of [0, 8, 16, 16, 32, 64, 128]) {
+    for (const end = sent + round; sent < end; sent += 1) await peer.send(mebibyte);
+    await peer.send(answer, answer);
+    await turn();
+    windows.push(
+      peer.codes(FrameType.WindowUpdate).reduce((sum, each) => sum + each, 65_535) / 2 ** 20 - sent,
+    );
+  }
+  expect(windows).toEqual([16, 16, 32, 32, 64, 128, 128]);
+  expect(peer.got(FrameType.Ping)).toHaveLength(5);
+});

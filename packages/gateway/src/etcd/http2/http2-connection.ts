@@ -12,7 +12,6 @@ import {
   frameAt,
   HEAD_BYTES,
   Http2Error,
-  INITIAL_WINDOW_BYTES,
   missingBytesOf,
   Setting,
   settingsOf,
@@ -22,12 +21,11 @@ import {
 import { type DecodedHeaders, encodeHeaders, HeaderDecoder } from "./header-codec.ts";
 import { areTrailers, isRequest } from "./header-rules.ts";
 import { Http2Stream, type StreamHost } from "./http2-stream.ts";
+import { ReceiveWindow } from "./receive-window.ts";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const NO_BYTES: Buffer = Buffer.alloc(0);
 const HEADERS_TOO_LARGE = encodeHeaders({ ":status": "431" });
-/** The window of a connection, 16 MiB, fills 1 Gbit/s at a round trip of 100 ms. */
-const WINDOW_BYTES = 16_777_216;
 /** A connection is not read while its client leaves this much unread, because even a ping has an answer. */
 const UNSENT_BYTES_MAX = 1_048_576;
 /** After this many frames, a connection lets the others have a turn of the event loop. */
@@ -82,8 +80,7 @@ export class Http2Connection {
   #lastId = 0;
   /** The highest stream that we have reset. Up to it, frames of closed streams may still be on their way. */
   #lastResetId = 0;
-  /** The part of the connection's window that the client has used. */
-  #receivedBytes = 0;
+  readonly #window: ReceiveWindow;
 
   constructor(socket: Socket, options: Http2Options) {
     this.#socket = socket;
@@ -100,7 +97,7 @@ export class Http2Connection {
       ...[0, Setting.HeaderListMax, ...uint32(GRPC_LIMITS.headerBytesMax)],
     );
     this.#writer.frame(FrameType.Settings, 0, 0, settings);
-    this.#writer.frame(FrameType.WindowUpdate, 0, 0, uint32(WINDOW_BYTES - INITIAL_WINDOW_BYTES));
+    this.#window = new ReceiveWindow(this.#writer);
     socket.on("data", (chunk: Buffer) => {
       // Only the frame that spans two chunks is copied.
       const missing = this.#input.length === 0 ? 0 : missingBytesOf(this.#input);
@@ -225,6 +222,7 @@ export class Http2Connection {
         return this.#onSettings(frame);
       case FrameType.Ping:
         if ((frame.flags & Flag.Ack) === 0) this.#writer.frame(FrameType.Ping, Flag.Ack, 0, frame.payload);
+        else this.#window.onPingAnswered();
         return;
       case FrameType.WindowUpdate:
         return this.#onWindowUpdate(frame);
@@ -239,14 +237,9 @@ export class Http2Connection {
     return this.#streams.get(id);
   }
 
-  /** The windows of the streams limit the memory, so the connection's window is renewed at once. */
   #onData(frame: Frame): void {
     const stream = this.#streamOf(frame.id);
-    this.#receivedBytes += frame.payload.length;
-    if (this.#receivedBytes >= WINDOW_BYTES / 4) {
-      this.#writer.frame(FrameType.WindowUpdate, 0, 0, uint32(this.#receivedBytes));
-      this.#receivedBytes = 0;
-    }
+    this.#window.onData(frame.payload.length);
     const data = contentOf(frame);
     if (stream === undefined && frame.id > this.#lastResetId)
       this.#sendReset(frame.id, ErrorCode.StreamClosed);
