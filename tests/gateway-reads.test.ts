@@ -216,12 +216,17 @@ test("the library and destiny gateway read without slots, and order a read for a
   const { reads } = (await openStandalone(cluster.local.description)).context.backend;
   const db = await connect(cluster.local.directory);
   onTestFinished(() => db.close());
+  await Promise.all([1, 2, 3].map((number) => db.put(`vouched/${number}`, "more")));
   const { seq } = await db.put("vouched", "one").withSlot();
   const page = await db.range({ prefix: "vouched" });
   const readAll = async (): Promise<number> => {
     const start = await cluster.converged();
     expect(await db.get("vouched")).toBe("one");
     expect(await db.range({ prefix: "vouched" })).toEqual(page);
+    const entries = [];
+    for await (const entry of db.entries({ prefix: "vouched", limit: 1, readAhead: true }))
+      entries.push(entry);
+    expect(entries).toEqual(page.entries);
     expect((await reads.read(GET, 30_000, null)).seq).toBeGreaterThanOrEqual(seq);
     return (await cluster.converged()).commands - start.commands;
   };

@@ -8,6 +8,7 @@ export type {
   Lock,
   LockOptions,
   Page,
+  PagesOptions,
   PutOptions,
   RangeDeletion,
   RangeOptions,

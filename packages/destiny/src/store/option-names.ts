@@ -4,6 +4,7 @@ import type { OptionNames } from "@destiny/core/kernel/options";
 import type { CallOptions } from "../transport.ts";
 import type {
   LockOptions,
+  PagesOptions,
   PutOptions,
   RangeDeletion,
   RangeOptions,
@@ -30,3 +31,4 @@ export const DELETE_RANGE_NAMES: OptionNames<RangeDeletion & CallOptions> = {
   ...CALL_NAMES,
 };
 export const RANGE_NAMES: OptionNames<RangeOptions> = { ...DELETION_NAMES, ...PAGE_NAMES, ...READ_NAMES };
+export const PAGES_NAMES: OptionNames<PagesOptions> = { ...RANGE_NAMES, readAhead: true };

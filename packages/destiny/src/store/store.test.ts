@@ -216,3 +216,35 @@ test("ranges and the keys of a lease leave out the binary keys of etcd's API, an
   expect((await db.timeToLive(lease)).keys).toEqual(["a", "c"]);
   expect(await db.deleteRange({ prefix: "b" })).toMatchObject({ deleted: 300 });
 });
+
+test.each([false, true])("readAhead gives each key once beside writes, with reverse: %s", async (reverse) => {
+  const { db } = open();
+  const keys = (await fill(db, 1300)).slice(3, 1290);
+  if (reverse) keys.reverse();
+  const range = vi.spyOn(db, "range");
+  const seen: string[] = [];
+  const options = { from: "k/0003", to: "k/1290", limit: 20, reverse, readAhead: true };
+  for await (const { entries, more, next } of db.pages(options)) {
+    seen.push(...entries.map(({ key }) => key));
+    expect([more, next]).toEqual(seen.at(-1) === keys.at(-1) ? [false, undefined] : [true, seen.at(-1)]);
+    if (seen.length !== 40) continue;
+    expect(range, "the first page, a list of keys and eight pages").toHaveBeenCalledTimes(10);
+    // Some sections become empty, and one gets three pages.
+    for (const key of keys.splice(400, 50)) await db.delete(key);
+    keys.push(...(await fill(db, 30, "k/0650/")));
+    keys.sort();
+    if (reverse) keys.reverse();
+  }
+  expect(seen).toEqual(keys);
+});
+
+test("a page that fails ahead of its turn fails the loop in its turn", async () => {
+  const { db } = open();
+  await fill(db, 9);
+  await db.put("k/0003", Uint8Array.of(0xff));
+  const entries = db.entries({ limit: 1, readAhead: true });
+  for (const key of ["k/0000", "k/0001", "k/0002"])
+    expect((await entries.next()).value).toMatchObject({ key });
+  await expect(entries.next()).rejects.toMatchObject({ code: "NOT_TEXT" });
+  await expect(db.pages({ readAhead: 8 as never }).next()).rejects.toThrow("true or false");
+});

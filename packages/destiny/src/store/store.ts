@@ -20,11 +20,13 @@ import { acquireLock } from "./lock.ts";
 import {
   CALL_NAMES,
   DELETE_RANGE_NAMES,
+  PAGES_NAMES,
   PUT_NAMES,
   RANGE_NAMES,
   READ_NAMES,
   TRANSACTION_NAMES,
 } from "./option-names.ts";
+import { PagesAhead } from "./pages-ahead.ts";
 import { expected, leaseOf, transactionResultOf } from "./results.ts";
 import type {
   Changes,
@@ -34,6 +36,7 @@ import type {
   Lock,
   LockOptions,
   Page,
+  PagesOptions,
   PutOptions,
   RangeDeletion,
   RangeOptions,
@@ -107,17 +110,23 @@ export abstract class Store {
   }
 
   /** All pages of a range. Each page is read at a revision of its own. */
-  async *pages<const O extends RangeOptions = RangeOptions>(options?: O): AsyncGenerator<Page<ValueOf<O>>> {
-    let page = await this.#page(options);
+  async *pages<const O extends PagesOptions = RangeOptions>(options?: O): AsyncGenerator<Page<ValueOf<O>>> {
+    checkNames("range", options, PAGES_NAMES);
+    const { readAhead = false, ...rest }: PagesOptions = options ?? {};
+    if (typeof readAhead !== "boolean") throw badArgument('range: the option "readAhead" is true or false');
+    const read = (each: RangeOptions | undefined) => this.#page(each as O | undefined);
+    // A copy lacks inherited options.
+    let page = await read("readAhead" in (options ?? {}) ? rest : options);
     yield page;
+    if (readAhead && page.more) return yield* new PagesAhead(read, rest).after(page);
     while (page.more) {
-      page = await this.#page({ ...options, after: page.next } as O);
+      page = await read({ ...rest, after: page.next });
       yield page;
     }
   }
 
   /** All entries of a range, page by page. `limit` is the size of a page. */
-  async *entries<const O extends RangeOptions = RangeOptions>(
+  async *entries<const O extends PagesOptions = RangeOptions>(
     options?: O,
   ): AsyncGenerator<Entry<ValueOf<O>>> {
     for await (const page of this.pages(options)) yield* page.entries;

@@ -53,8 +53,14 @@ export interface RangeQuery extends KeyRange {
   readonly keysOnly?: boolean | undefined;
 }
 
-/** The options of `range`, `pages` and `entries`. */
+/** The options of `range`. */
 export interface RangeOptions extends RangeQuery, ReadOptions {}
+
+/** The options of `pages` and `entries`. */
+export interface PagesOptions extends RangeOptions {
+  /** Reads up to eight pages before the loop asks for them, so a page may lack what the loop has written. */
+  readonly readAhead?: boolean | undefined;
+}
 
 /** Which keys to delete. To delete all keys, pass the prefix `""`. */
 export interface RangeDeletion extends KeyRange {
