@@ -171,6 +171,8 @@ export interface Superior {
    * The replica must then fetch that checkpoint's state.
    */
   outrun(anchor: Anchor): void;
+  /** A replica that waits for this value's decision. Votes that go to one collector may go to it too. */
+  secondCollector?(value: Value): ReplicaId | undefined;
 }
 
 export interface AgreementParameters {

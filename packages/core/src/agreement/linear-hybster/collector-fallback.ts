@@ -1,4 +1,4 @@
-import type { ReplicaId, View } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import { type Certificate, MessageKind, Pull, Vote } from "../../wire/messages.ts";
 import { type AgreementContext, primaryOf } from "../agreement.ts";
@@ -17,6 +17,8 @@ export class CollectorFallback implements CatchUpRules<Slot> {
    * is the r-th replica after the primary.
    */
   #preferredRank = 0;
+  /** The last slot whose share also went to a second collector. */
+  #copied: { readonly to: ReplicaId; readonly seq: SequenceNumber } | null = null;
 
   constructor(context: AgreementContext, position: { readonly baseView: View }) {
     this.#context = context;
@@ -29,23 +31,35 @@ export class CollectorFallback implements CatchUpRules<Slot> {
    */
   rebase(): void {
     this.#preferredRank = 0;
+    this.#copied = null;
   }
 
   /**
    * Updates the preferred collector when a certificate arrives. If several collectors send one, the lowest
    * rank wins, so that all replicas converge on the same collector.
    */
-  onServed(from: ReplicaId, { view }: Certificate, first: boolean): void {
+  onServed(from: ReplicaId, { view, seq }: Certificate, first: boolean): void {
     const { n, f, pairDecides } = this.#context.faults;
     // If two shares are a quorum, only the primary needs the share: backups build their own certificates.
     if (pairDecides || view !== this.#viewPosition.baseView) return;
+    // A second collector may be the faster one although the preferred one works.
+    if (from === this.#copied?.to && seq <= this.#copied.seq) return;
     const rank = (from - primaryOf(this.#context, view) + n) % n;
     if (rank < this.#preferredRank || (first && rank <= f)) this.#preferredRank = rank;
   }
 
-  /** Sends this replica's share to the preferred collector. */
+  /** Sends this replica's share to the preferred collector, and to a second one if the layer above names it. */
   sendShare(slot: Slot): void {
     this.#sendShare(slot, this.#preferredRank);
+    const { self, faults, superior, port } = this.#context;
+    const value = slot.proposal?.value;
+    // The Prepare has the primary's share.
+    if (faults.pairDecides || !value || self === this.#collectorOfRank(0)) return;
+    const to = superior.secondCollector?.(value) ?? self;
+    if (to === self || to === this.#collectorOfRank(0) || to === this.#collectorOfRank(this.#preferredRank))
+      return;
+    this.#copied = { to, seq: slot.seq };
+    port.send(to, ownVote(slot));
   }
 
   /** Sends the share to the collector of this rank, unless this replica is that collector. */

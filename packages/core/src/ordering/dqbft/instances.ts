@@ -17,6 +17,7 @@ import type { Value } from "../../wire/value.ts";
 import { judgeBatch } from "../batch-gate.ts";
 import type { OrdererContext } from "../orderer.ts";
 import type { Authenticator, DqbftRecipe } from "./authenticator.ts";
+import { needsSecondCollector } from "./delays/long-batches.ts";
 import { isPessimistic, judgeOrder, mayDisseminate } from "./gate.ts";
 import { type OrderLimits, type OrderList, orderListOf, type Reference } from "./order-value.ts";
 
@@ -128,6 +129,8 @@ export class Instances {
       left: () => this.#onLeft(home),
       outrun: (anchor) => this.#onOutrun(anchor),
       judge: (proposal) => this.#judgeBatch(proposal),
+      secondCollector: ({ bytes }) =>
+        needsSecondCollector(bytes.length, this.#options.context.transit) ? this.order.primary : undefined,
       proposed: (proposal) => {
         // A fresh proposal that correct backups reject is not reported. It is never disseminated, so ordering
         // it by its header would block execution forever. Proposals that a new view repeats are never

@@ -1,5 +1,5 @@
 import type { Port } from "../../../effects/port.ts";
-import type { Micros, ReplicaId, SequenceNumber } from "../../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber } from "../../../kernel/ids.ts";
 import type { Transit } from "../../../kernel/transit.ts";
 import type { OrdererContext } from "../../orderer.ts";
 import type { FailureDetector } from "../failure-detector.ts";
@@ -10,10 +10,8 @@ import type { DqbftState } from "../state.ts";
 import { Timer } from "../timers.ts";
 import { BlockedExecution } from "./blocked-execution.ts";
 import { EarlyPulls } from "./early-pulls.ts";
+import { areLong } from "./long-batches.ts";
 import { OrderDelays } from "./order-delays.ts";
-
-/** Undecided batches are ordered only if links carry their bytes within two round trips and this time. */
-const UNDECIDED_MICROS: Micros = 100_000;
 
 interface DelaysParts {
   readonly context: OrdererContext;
@@ -71,7 +69,7 @@ export class Delays {
     for (let each = agreement.decided + 1; each <= seq; each += 1)
       if (agreement.isHeldByAll?.(each) !== true)
         bytes += isOwn ? state.submissions.bytesOf(each) : state.headers.bytesOf(instance, each);
-    const isLong = transit.timeFor(bytes) > UNDECIDED_MICROS + 2 * transit.roundTrip;
+    const isLong = areLong(bytes, transit);
     if (isLong) this.awaitingVotes.add(instance);
     return isLong;
   }
