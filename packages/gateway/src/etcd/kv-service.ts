@@ -3,6 +3,7 @@ import type { BranchResult, KeysResult } from "@destiny/core/service/key-value/e
 import { AddressShares } from "../http/address-shares.ts";
 import type { Call } from "./call.ts";
 import type { EtcdStore } from "./etcd-store.ts";
+import { KnownCuts } from "./known-cuts.ts";
 import { requestAbout } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import {
@@ -32,6 +33,7 @@ export class KvService {
   readonly #memory = {
     keptBytes: new AddressShares(GRPC_LIMITS.keptBytesMax),
     pagesAhead: new AddressShares(GRPC_LIMITS.pagesAheadMax),
+    known: new KnownCuts(),
   };
 
   constructor(store: EtcdStore) {

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import { setImmediate as turn } from "node:timers/promises";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
@@ -15,6 +16,7 @@ import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { AddressShares } from "../http/address-shares.ts";
 import type { EtcdStore } from "./etcd-store.ts";
+import { KnownCuts } from "./known-cuts.ts";
 import { RangePages } from "./range-pages.ts";
 import { ReadAhead } from "./read-ahead.ts";
 
@@ -28,18 +30,24 @@ class Rounds {
   roundMillis = 100;
   edit = (page: KeysResult): KeysResult => page;
   readonly #store = new StoreInMemory();
+  readonly #known = new KnownCuts();
   readonly #waiting: (() => void)[] = [];
+  readonly #valueBytes: number;
+  readonly #start: Uint8Array;
 
-  constructor(places = 8) {
+  constructor(places = 8, keys = KEYS, valueBytes = 100_000) {
+    this.#valueBytes = valueBytes;
+    this.#start = keys === KEYS ? NO_BYTES : Buffer.from("k/");
     this.places = new AddressShares(places);
-    for (const key of KEYS) this.#put(key, 100_000);
+    const batch = keys === KEYS ? 1 : 128;
+    for (let at = 0; at < keys.length; at += batch) this.#put(keys.slice(at, at + batch), valueBytes);
   }
 
   /** Lists the keys that have their first value. Keys are added and changed in each round. */
   async list(take = NUMBER_MAX, valuesWanted = take): Promise<{ keys: string[]; count: number }> {
     const step = {
       type: "range",
-      keys: intervalOfPrefix(NO_BYTES),
+      keys: intervalOfPrefix(this.#start),
       revision: 0,
       take,
       withValues: true,
@@ -48,33 +56,30 @@ class Rounds {
       await new Promise<void>((resolve) => this.#waiting.unshift(resolve));
       return { answer: { results: [this.edit(this.#query(request))] } };
     };
-    const store = { rules: rulesOf({ featureLevel: 5 }), ask } as unknown as EtcdStore;
-    const ahead = new ReadAhead(
-      { runningMillis: () => this.pages.length * this.roundMillis },
-      this.places,
-      "",
-    );
+    const timing = { runningMillis: () => this.pages.length * this.roundMillis };
+    const store = { timing, rules: rulesOf({ featureLevel: 5 }), ask } as unknown as EtcdStore;
+    const ahead = new ReadAhead(timing, this.places, "");
     const first = this.#query({ type: "transaction", compare: [], success: [step], failure: [] });
-    const range = new RangePages({ store, call: { isOver: false }, ahead }, step, first);
+    const range = new RangePages({ store, call: { isOver: false }, ahead, known: this.#known }, step, first);
     const keys: string[] = [];
     const visit = ({ entries }: KeysResult): void => {
       for (const { key, value } of entries)
-        keys.push(value.length === 100_000 ? `${Buffer.from(key)}` : "later");
+        keys.push(value.length === this.#valueBytes ? `${Buffer.from(key)}` : "later");
     };
     await Promise.all([range.all(visit, () => keys.length >= valuesWanted), this.#answer()]);
     return { keys, count: range.count };
   }
 
   async #answer(): Promise<void> {
-    for (; this.#waiting.length > 0; await turn()) {
+    for (await turn(); this.#waiting.length > 0; await turn()) {
       this.pages.push(this.#waiting.length);
-      for (const key of [`${190 - this.pages.length}`, `150-${this.pages.length}`]) this.#put(key, 1);
+      for (const key of [`${190 - this.pages.length}`, `150-${this.pages.length}`]) this.#put([key], 1);
       for (const resolve of this.#waiting.splice(0)) resolve();
     }
   }
 
-  #put(key: string, bytes: number): void {
-    const puts = [{ key: Buffer.from(key), value: new Uint8Array(bytes), lease: 0 }];
+  #put(keys: readonly string[], bytes: number): void {
+    const puts = keys.map((key) => ({ key: Buffer.from(key), value: new Uint8Array(bytes), lease: 0 }));
     this.#store.apply(encodeEtcdRequest({ type: "puts", puts }));
   }
 
@@ -124,4 +129,35 @@ test.each([1, 2])("pages that fail in round %i fail the range, and free their pl
   await expect(rounds.list()).rejects.toThrow("lost");
   await turn();
   expect(rounds.places.hasRoom("", 16)).toBe(true);
+});
+
+const counter = (i: number): string => `k/${String(i).padStart(8, "0")}`;
+test.each([
+  { name: "counters", keyOf: counter, pages: [1, 5] },
+  { name: "random ids", keyOf: (i: number) => `k/${hash("md5", `${i}`)}`, pages: [1, 4] },
+  {
+    name: "keys that become denser",
+    keyOf: (i: number) => counter(i < 5_000 ? 9 * i : 40_000 + i),
+    pages: [1, 5, 1, 1],
+  },
+])("small entries with $name are read in rounds of $pages pages", async ({ keyOf, pages }) => {
+  const keys = Array.from({ length: 14_000 }, (_, i) => keyOf(i)).sort();
+  const rounds = new Rounds(8, keys, 420);
+  rounds.roundMillis = 250;
+  expect(await rounds.list()).toEqual({ keys, count: keys.length });
+  expect(rounds.pages).toEqual(pages);
+  expect(await rounds.list(9_000)).toEqual({ keys: keys.slice(0, 9_000), count: keys.length });
+});
+
+test.each([
+  { roundMillis: 100, pages: [7] },
+  { roundMillis: 9_000, pages: [2, 1, 1, 1, 1, 1] },
+])("a changed range is read again in rounds of $pages pages", async ({ roundMillis, pages }) => {
+  const rounds = new Rounds();
+  rounds.roundMillis = roundMillis;
+  await rounds.list();
+  const [before, { keys, count }] = [rounds.pages.length, await rounds.list()];
+  expect(keys.filter((key) => key !== "later")).toEqual(KEYS.toSpliced(90 - before, before));
+  expect([keys.length, count]).toEqual([100 + before, 100 + before]);
+  expect(rounds.pages.slice(before)).toEqual(pages);
 });

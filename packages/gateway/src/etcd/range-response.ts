@@ -8,6 +8,7 @@ import type { Call } from "./call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { encodedBytesOf } from "./grpc/long-encoding.ts";
+import type { KnownCuts } from "./known-cuts.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { LongList, LongResponse } from "./long-response.ts";
 import {
@@ -56,11 +57,17 @@ export class RangeResponses {
   readonly #call: Call;
   readonly #keptBytes: AddressShares;
   readonly #ahead: ReadAhead;
+  readonly #known: KnownCuts;
   #sortedBytes = 0;
   #encodedBytes = 0;
   #isLong = false;
 
-  constructor(store: EtcdStore, call: Call, memory: Record<"keptBytes" | "pagesAhead", AddressShares>) {
+  constructor(
+    store: EtcdStore,
+    call: Call,
+    memory: Record<"keptBytes" | "pagesAhead", AddressShares> & { readonly known: KnownCuts },
+  ) {
+    this.#known = memory.known;
     this.#store = store;
     this.#call = call;
     this.#keptBytes = memory.keptBytes;
@@ -112,7 +119,11 @@ export class RangeResponses {
   }
 
   #pagesOf(step: EtcdRange, first: KeysResult): RangePages {
-    return new RangePages({ store: this.#store, call: this.#call, ahead: this.#ahead }, step, first);
+    return new RangePages(
+      { store: this.#store, call: this.#call, ahead: this.#ahead, known: this.#known },
+      step,
+      first,
+    );
   }
 
   get #partsAhead(): number {

@@ -4,7 +4,7 @@ import { CHOSEN_ID_BYTES } from "@destiny/core/service/key-value/lease-id";
 import { LISTED_BYTES, type Listed } from "@destiny/core/service/key-value/results";
 
 /** The keys and values of a section fit into one page: 1.5 MiB, or one larger entry. */
-const SECTION_BYTES = 1_572_864;
+export const SECTION_BYTES = 1_572_864;
 /** With smaller entries, a page of sizes covers fewer than three pages of values, and saves no round trip. */
 const ENTRY_BYTES_MIN = 512;
 
@@ -38,6 +38,17 @@ export function sectionsOf(range: EtcdRange, sized: readonly Listed[]): EtcdRang
   return [...sections, rest];
 }
 
-function bytesOf({ key, value }: Listed): number {
+/** Divides a range at those of the ascending `cuts` that are within it. Each section may take all wanted keys. */
+export function sectionsAt(range: EtcdRange, cuts: readonly Uint8Array[]): EtcdRange[] {
+  const { start, end } = range.keys;
+  const inner = cuts.filter((cut) => compareBytes(start, cut) < 0 && compareBytes(cut, end) < 0);
+  return [start, ...inner].map((from, index) => ({
+    ...range,
+    keys: { start: from, end: inner[index] ?? end },
+  }));
+}
+
+/** The most that an entry takes in a page. */
+export function bytesOf({ key, value }: Listed): number {
   return LISTED_BYTES + CHOSEN_ID_BYTES + key.length + value.length;
 }

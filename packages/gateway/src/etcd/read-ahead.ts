@@ -6,7 +6,7 @@ import type { AddressShares } from "../http/address-shares.ts";
  * only delay other calls and miss their deadlines.
  */
 const AHEAD_MILLIS = 1_500;
-const TIMED_BYTES_MIN = 524_288;
+const TIMED_BYTES_MIN = 393_216;
 
 /** A read that has begun. */
 interface Begun<T> {
@@ -31,12 +31,24 @@ export class ReadAhead {
     this.#address = address;
   }
 
-  /** Measures the read of a page of values. A short page says little about the link. */
+  /** Measures the read of a page. A short page says little about the link. */
   async timed<T>(page: Promise<T>, bytesOf: (page: T) => number): Promise<T> {
     const began = this.#timing.runningMillis();
     const result = await page;
     if (bytesOf(result) >= TIMED_BYTES_MIN) this.#pageMillis = this.#timing.runningMillis() - began;
     return result;
+  }
+
+  /** Takes the time for a page from an earlier call, until this call has measured one. */
+  assume(pageMillis: number): void {
+    if (this.#pageMillis === Number.POSITIVE_INFINITY) this.#pageMillis = pageMillis;
+  }
+
+  /** How many of these further pages may be read ahead now. */
+  roomFor(pages: number): number {
+    let room = Math.min(pages, Math.floor(AHEAD_MILLIS / this.#pageMillis));
+    while (room > 0 && !this.#places.hasRoom(this.#address, room)) room -= 1;
+    return room;
   }
 
   /** Begins a read if a place is free. */
