@@ -10,6 +10,7 @@ import { exportChoiceOf } from "../founding/export-choice.ts";
 import { shellWord } from "../output/command-name.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { clientsOption, namedOption, withOption } from "./founding-options.ts";
+import { auditorOption, historyOption } from "./history-options.ts";
 import { accessOption, jsonOption, programOption, repliesOption, slowOption, whole } from "./options.ts";
 import { quotaOption, shareOption } from "./quota-options.ts";
 import {
@@ -64,6 +65,8 @@ export function assembleCommand(): Command {
     .addOption(clientsOption("the gateways"))
     .addOption(namedOption())
     .addOption(accessOption())
+    .addOption(historyOption())
+    .addOption(auditorOption())
     .addOption(slowOption())
     .addOption(repliesOption())
     .addOption(keepEventsOption())

@@ -2,15 +2,17 @@ import { encodeJson } from "@destiny/core/service/canonical-json";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { readFoundingFile } from "@destiny/node/genesis/founding-data";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { historyOf } from "@destiny/node/genesis/history-readers";
 import { readClientsFile, readNamedClients } from "@destiny/node/operator/init/clients-file";
 import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { describeFirstProgram } from "@destiny/node/operator/local/describe-program";
 import { Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
+import { type HistoryOptions, historyChoiceOf } from "./history-options.ts";
 
 /** The options of `init` and `up` that name a new cluster's service, founding data and clients. */
-export interface FoundingOptions {
+export interface FoundingOptions extends HistoryOptions {
   readonly program?: string;
   readonly with?: string;
   readonly clients?: string;
@@ -63,7 +65,9 @@ export function clientsPlan({
  */
 export async function foundingPlan(
   options: FoundingOptions,
-): Promise<Pick<ClusterPlan, "service" | "isOutsideRealm" | "founding" | "admission" | "clientNames">> {
+): Promise<
+  Pick<ClusterPlan, "service" | "isOutsideRealm" | "founding" | "admission" | "clientNames" | "history">
+> {
   const { program, with: file } = options;
   if (file !== undefined && program === undefined) {
     throw new UsageError("--with passes data to a service of your own: name the service with --program FILE");
@@ -71,7 +75,7 @@ export async function foundingPlan(
   const founding = file === undefined ? undefined : readFoundingFile(file);
   const clients = clientsPlan(options);
   const described = program === undefined ? undefined : await describeFirstProgram(program, founding);
-  return { ...described, founding, ...clients };
+  return { ...described, founding, ...clients, history: historyChoiceOf(options) };
 }
 
 /** Throws if the options ask for other founding data or other clients than an existing cluster has. */
@@ -87,6 +91,7 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
     if (founding === undefined) refuse("--with", "without founding data");
     else if (!sameBytes(given, encodeJson(founding))) refuse("--with", "with other founding data");
   }
+  checkSameHistory(genesis, options, directory);
   const { program: _, ...listOptions } = options;
   const { admission: ids, clientNames = {} } = clientsPlan(listOptions);
   if (ids === undefined) return;
@@ -101,4 +106,18 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
       `the cluster in ${directory} does not have the names of ${options.clients}: leave --named out, and change the names with destiny clients add --named`,
     );
   }
+}
+
+function checkSameHistory(genesis: Genesis, options: HistoryOptions, directory: string): void {
+  const present = historyOf(genesis);
+  const { readers = present.readers, auditors = [] } = historyChoiceOf(options);
+  const missing = auditors.find((key) => !present.auditors.includes(key));
+  if (readers !== present.readers)
+    throw new UsageError(
+      `the history of the cluster in ${directory} is for ${present.readers}: leave --history out, and change that with destiny history --readers ${readers}`,
+    );
+  if (missing !== undefined)
+    throw new UsageError(
+      `the cluster in ${directory} has no auditor ${missing}: leave --auditor out, and add the key with destiny history --add-auditor`,
+    );
 }

@@ -12,6 +12,7 @@ import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { httpOption, statusOption } from "./exposure-options.ts";
 import { clientsOption, namedOption, withOption } from "./founding-options.ts";
+import { auditorOption, historyOption } from "./history-options.ts";
 import {
   accessOption,
   type Certificates,
@@ -96,6 +97,8 @@ export function initCommand(): Command {
     .addOption(clientsOption())
     .addOption(namedOption())
     .addOption(accessOption())
+    .addOption(historyOption())
+    .addOption(auditorOption())
     .option(
       "--admins <ids...>",
       "administrators' ids, or files that list them (default: a new key, admin.key)",

@@ -7,6 +7,7 @@ import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 import { clientsPlan, type FoundingOptions, foundingPlan } from "./founding-options.ts";
+import { historyChoiceOf } from "./history-options.ts";
 import { decimal, orSize, whole } from "./options.ts";
 
 const MIB = 1_048_576;
@@ -36,7 +37,7 @@ export function nameOption(): Option {
 export function fromOption(): Option {
   return new Option(
     "--from <file>",
-    "begin with the state, service, clients and access rules of this export",
+    "begin with the state, service, clients, access rules and history's readers of this export",
   ).conflicts(["with", "keepEvents", "keepEventsMib"]);
 }
 
@@ -104,5 +105,6 @@ export async function termsOf(options: TermsOptions, command: Command): Promise<
     ...{ program, pinProgram, access, parameters },
     name: command.getOptionValueSource("name") === "cli" ? name : undefined,
     ...clientsPlan(options),
+    history: historyChoiceOf(options),
   };
 }

@@ -48,6 +48,7 @@ import {
   namedOption,
   withOption,
 } from "./founding-options.ts";
+import { auditorOption, historyOption } from "./history-options.ts";
 import {
   acceptChangedResultsOption,
   accessOption,
@@ -115,6 +116,8 @@ export function upCommand(): Command {
     .addOption(clientsOption())
     .addOption(namedOption())
     .addOption(accessOption())
+    .addOption(historyOption())
+    .addOption(auditorOption())
     .addOption(
       portOption(
         "--http <port>",

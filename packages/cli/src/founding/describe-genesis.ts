@@ -7,6 +7,7 @@ import { describeService, isSameService } from "@destiny/node/configuration/prog
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
 import { keyWithName, mistakeInNames } from "@destiny/node/genesis/client-names";
 import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
+import { describeReaders, historyOf } from "@destiny/node/genesis/history-readers";
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { seatsOf } from "@destiny/node/operator/changes/seats";
 import type { ExportHead } from "@destiny/node/operator/export/header-check";
@@ -47,6 +48,7 @@ export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): 
   return {
     ...{ identity: toHex(clusterOf(genesis)), name, protocol, certificates: genesis.schemes.commits.kind },
     ...{ members: membersOf(genesis), administrators, service, admission, access, start },
+    history: historyOf(genesis),
     programDigest: genesis.programDigest ?? null,
     founding: genesis.founding ?? null,
     foundingDigest: genesis.founding === undefined ? null : digestOf(genesis.founding),
@@ -88,6 +90,7 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
     ...under("clients", clientLines(genesis)),
     ...(genesis.admission.names ? under("names", nameLines(genesis)) : []),
     ...under("access rules", accessLines(genesis)),
+    ...historyRows(genesis),
     ...under("parameters", parameters.length === 0 ? ["the defaults"] : parameters),
     ...under("first state", stateLines(genesis, named)),
     ["identity", toHex(clusterOf(genesis))],
@@ -108,6 +111,7 @@ export function describeGrants(
     ...(given.clients ? under("clients", clientLines(genesis)) : []),
     ...(genesis.admission.names ? under("names", nameLines(genesis)) : []),
     ...(given.access ? under("access rules", accessLines(genesis)) : []),
+    ...(genesis.history ? historyRows(genesis) : []),
     ...(given.quota ? under("quota", [formatBytes(quotaBytes)]) : []),
     ...(given.share ? under("share", [formatBytes(shareBytes)]) : []),
   ];
@@ -152,6 +156,12 @@ function administratorLines(genesis: Genesis): string[] {
     `${administrators.threshold} of these ${administrators.keys.length} must approve a change`,
     ...administrators.keys,
   ];
+}
+
+/** Who reads the history, with the id of every auditor. */
+export function historyRows(genesis: Genesis): Row[] {
+  const history = historyOf(genesis);
+  return [["history", describeReaders(history)], ...under("auditors", history.auditors)];
 }
 
 function foundingLines({ founding }: Genesis): string[] {

@@ -261,6 +261,8 @@ const FIRST_LEVEL = {
    * change to a collection's value after its command fails.
    */
   listableValues: 6,
+  /** An epoch may close its history and name auditors. Earlier versions cannot read such a description. */
+  historyReaders: 6,
 } as const;
 
 /**

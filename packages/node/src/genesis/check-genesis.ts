@@ -16,6 +16,7 @@ import { checkRemovedClients } from "./admission.ts";
 import { checkClientNames } from "./client-names.ts";
 import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
+import { checkHistory } from "./history-readers.ts";
 import { checkProtocolFile, ownProtocolOf } from "./own-protocol.ts";
 import { checkQuota } from "./quota.ts";
 import { checkServiceLevel } from "./service-level.ts";
@@ -46,6 +47,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkExternalSigners(genesis);
   checkFounding(genesis);
   checkAccessRules(genesis);
+  checkHistory(genesis);
   checkQuota(genesis);
   checkServiceLevel(genesis);
 }

@@ -79,6 +79,16 @@ export interface GenesisAccessRule {
   readonly write: readonly string[];
 }
 
+/** Who can read the history beside administrators: clients and auditors, or only auditors. */
+export const HISTORY_READERS = ["clients", "auditors"] as const;
+
+/** Who can read the commands of all clients. */
+export interface HistorySetting {
+  readonly readers: (typeof HISTORY_READERS)[number];
+  /** Ed25519 public keys that read the history and export the state. They need not be admitted clients. */
+  readonly auditors: readonly string[];
+}
+
 /** Where an epoch begins. */
 export interface EpochStart {
   /** The number of earlier slots. */
@@ -159,6 +169,8 @@ export interface Genesis {
     readonly fast?: SchemeKeys | undefined;
   };
   readonly admission: GenesisClientPolicy;
+  /** If absent, clients read the history, and there are no auditors. */
+  readonly history?: HistorySetting | undefined;
   /**
    * If present, clients may read and write only those keys of the key-value store that these rules grant
    * them.

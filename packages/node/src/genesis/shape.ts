@@ -17,7 +17,13 @@ import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { ANYONE, accessShape } from "./access-rules.ts";
-import { GENESIS_FORMAT, type Genesis, type GenesisReplica, type HostPort } from "./genesis.ts";
+import {
+  GENESIS_FORMAT,
+  type Genesis,
+  type GenesisReplica,
+  HISTORY_READERS,
+  type HostPort,
+} from "./genesis.ts";
 
 const COUNTER_MAX = 2 ** 48 - 1;
 const EPOCH_NUMBER_MAX = 2 ** 32 - 1;
@@ -218,6 +224,9 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
       names: z.record(ed25519KeyShape, z.string()).optional(),
     }),
   ]),
+  history: z
+    .strictObject({ readers: z.enum(HISTORY_READERS), auditors: z.array(ed25519KeyShape) })
+    .optional(),
   access: accessShape(
     z.union([z.literal(ANYONE), ed25519KeyShape], `must be a public key or "${ANYONE}"`),
   ).optional(),

@@ -15,6 +15,7 @@ import {
   type GenesisAccessRule,
   parametersOf,
 } from "../../genesis/genesis.ts";
+import { chooseHistory } from "../../genesis/history-readers.ts";
 import { quotaOf } from "../../genesis/quota.ts";
 import { ExportError } from "../../host/export/format.ts";
 import { portableAccessRules } from "../init/access-file.ts";
@@ -143,6 +144,7 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     name: plan.name ?? old.name,
     admission: plan.admission ?? admissionOf(old, access),
     clientNames: mergeNames(old.admission.names, plan.clientNames),
+    history: chooseHistory(plan.history, old.history),
     removedClients: excludedAfter(old),
     parameters: {
       ...quotaOf(old.parameters),

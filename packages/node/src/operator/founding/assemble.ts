@@ -8,6 +8,7 @@ import { anyoneExcept } from "../../genesis/admission.ts";
 import { faultsOf } from "../../genesis/check-genesis.ts";
 import { withNames } from "../../genesis/client-names.ts";
 import { type EpochStart, GENESIS_FORMAT, type Genesis } from "../../genesis/genesis.ts";
+import { chooseHistory } from "../../genesis/history-readers.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { fitsList, withSeats } from "../changes/seats.ts";
 import type { ExportHead } from "../export/header-check.ts";
@@ -86,6 +87,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     programDigest: plan.pinProgram && plan.program ? pinnedDigestOf(plan.program, parameters) : undefined,
     administrators: administratorsFor(founders, faults, plan.threshold),
     schemes: emptySchemes(founders[0], faults),
+    history: chooseHistory(plan.history),
     admission: withNames(
       admission === "anyone"
         ? anyoneExcept(plan.removedClients)

@@ -34,6 +34,7 @@ import {
   instanceCountOf,
   preambleOf,
 } from "../../genesis/genesis.ts";
+import { chooseHistory, type HistoryChoice } from "../../genesis/history-readers.ts";
 import { protocolFileOf } from "../../genesis/own-protocol.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { withAccessRules } from "./access-file.ts";
@@ -85,6 +86,8 @@ export interface ClusterPlan {
    * absent.
    */
   readonly admission?: "anyone" | readonly string[] | undefined;
+  /** Who reads the history; the clients if absent. */
+  readonly history?: HistoryChoice | undefined;
   /** The names under which the service knows keys. */
   readonly clientNames?: ClientNames | undefined;
   /** The keys, in hex, that a cluster which admits anyone excludes. */
@@ -125,6 +128,7 @@ export type ClusterTerms = Pick<
   | "founding"
   | "admission"
   | "clientNames"
+  | "history"
   | "removedClients"
   | "access"
   | "parameters"
@@ -195,9 +199,11 @@ async function dealKeysAndAddresses(
   );
   const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
   const programDigest = plan.pinProgram && plan.program && pinnedDigestOf(plan.program, parameters);
+  const history = chooseHistory(plan.history);
   const genesis = {
     ...cluster.genesis,
     admission: withNames(cluster.genesis.admission, plan.clientNames),
+    ...(history && { history }),
     ...(protocolFile && { protocolFile }),
     ...(programDigest && { programDigest }),
     ...(plan.start && { start: plan.start.at }),
