@@ -5,7 +5,7 @@ import { MessageKind } from "@destiny/core/wire/messages";
 import { CheckpointProof } from "@destiny/core/wire/progress";
 import { matrixLatency } from "@destiny/simulator/network/latency";
 import { describe, expect, test } from "vitest";
-import { Cluster } from "./cluster.ts";
+import { Cluster, commandOf } from "./cluster.ts";
 
 const SECOND = 1_000_000;
 const { SbftFast, SbftSlow, SbftPrepare } = MessageKind;
@@ -93,6 +93,27 @@ test("single-sbft: distant collectors learn to wait for the farthest replica if 
   for (const replica of cluster.replicas) expect(cluster.executed(replica)).toHaveLength(30);
   expect([cluster.count(SbftPrepare), cluster.count(SbftSlow)]).toEqual([0, 0]);
   expect(cluster.count(SbftFast)).toBe(27);
+});
+
+test("single-sbft: overlapping slots that take less than two pull delays stay on the fast path", () => {
+  // A backup has the proof 300 ms after the proposal. The primary is near all others.
+  const rows = [0, 1, 2, 3].map((from) => [0, 1, 2, 3].map((to) => (from * to === 0 ? 50_000 : 150_000)));
+  const parameters = { statusPeriod: 60 * SECOND };
+  const cluster = Cluster.of("single-sbft", {
+    n: 4,
+    seed: 1,
+    parameters,
+    latency: () => matrixLatency(rows),
+  });
+  for (let i = 0; i < 60; i += 1) {
+    cluster.addClient(0).submit([commandOf(`command ${i}`)]);
+    cluster.run(SECOND / 20);
+  }
+  cluster.run(SECOND);
+  expect(cluster.executed(1)).toHaveLength(60);
+  // A primary that retries a slot sends its header as a further PrePrepare.
+  expect(cluster.counts()).toMatchObject({ PrePrepare: 3 * 60 });
+  expect(cluster.count(SbftPrepare)).toBe(0);
 });
 
 test.each(["single-sbft", "dqsbft"])("%s: nobody waits for a collector that has sent no status", (name) => {

@@ -28,6 +28,11 @@ import { Voting } from "./voting.ts";
 export class NormalCase implements Phase<Slot, SbftViewChange> {
   readonly changes: SbftChanges;
   readonly votesAreLogged: boolean = true;
+  /**
+   * A retry marks the collector as late, which takes other slots off the fast path. So a slot of a busy
+   * instance waits two whole ticks for its first retry, as a single slot does.
+   */
+  readonly countsWholeTicks: boolean = true;
   /** The enclosing agreement instance, which tracks the slots in use and catches up with peers. */
   readonly #enclosing: Around<Slot>;
   readonly #instance: Instance<Slot>;

@@ -58,6 +58,8 @@ export interface CatchUpRules<Slot extends WaitingSlot> {
   answer(to: ReplicaId, slot: Slot, values: boolean): number;
   /** Retransmits or requests messages for a slot that has been stalled for `age` ticks, at least one. */
   help(slot: Slot, age: number): void;
+  /** Whether a slot's age leaves out the tick during which the replica first heard of the slot. */
+  readonly countsWholeTicks?: boolean;
   /** Whether the protocol needs the timer to keep running even if no slot is stalled. */
   readonly waiting?: boolean;
   /** Called on each tick, to retry the work for which `waiting` is true. */
@@ -319,7 +321,8 @@ export class CatchUp<Slot extends WaitingSlot> {
 
   #retryStalledSlots(): void {
     const { decided, known, slots } = this.#progress;
-    const last = Math.min(known, slots.high);
+    const atTimerStart = Math.max(this.#claimedAtTimerStart, this.#knownAtTimerStart);
+    const last = Math.min(known, slots.high, this.#rules.countsWholeTicks ? atTimerStart : known);
     const asksSeveral = this.#asksSeveral;
     let helped = 0;
     for (let seq = decided + 1; seq <= last && helped < SLOTS_PER_TICK; seq += 1) {

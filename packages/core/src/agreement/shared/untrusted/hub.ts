@@ -86,6 +86,10 @@ export class Hub<Slot extends UntrustedSlot, C extends Change>
     this.phase.help(slot, age);
   }
 
+  get countsWholeTicks(): boolean {
+    return this.phase.countsWholeTicks === true;
+  }
+
   get waiting(): boolean {
     return this.phase.waiting === true;
   }
