@@ -202,6 +202,8 @@ test("a changed proof of vouches is refused, also if its caller has signed the c
     expect(await holds(change), JSON.stringify(change)).toBe(false);
 
   const [answer, { evidence, index }] = present(spy.mock.calls[0], "a proof of vouches");
+  const neighbour = (spy.mock.contexts[0] as Client).withVouches(answer, { evidence, index: index - 1 });
+  expect(Object(toProof(neighbour, 0, "store").reply).vouches.signature).not.toBe(vouches.signature);
   const all = evidence.vouches;
   for (const list of [all, all.slice(0, 2), all.with(2, present(all[0], "a vouch"))]) {
     const signed = (spy.mock.contexts[0] as Client).withVouches(answer, {

@@ -1,4 +1,3 @@
-import type { Digest } from "@destiny/core/kernel/ids";
 import { setRevision } from "@destiny/core/service/key-value/result-revisions";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
@@ -10,6 +9,7 @@ import {
   ResultForm,
   resultsDigest,
 } from "@destiny/core/wire/unanimous-reads";
+import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
@@ -25,7 +25,7 @@ export function withVouches(
   const { bundle, digests, forms, reached } = evidence;
   const vouches = evidence.vouches.map((vouch) => (vouch.digests.length > 0 ? vouch : { ...vouch, digests }));
   const members = encodeBundleAnswer({ newRuns: [], vouches, results: [] });
-  const signature = key.sign(callerStatement(cluster, bundle, members));
+  const signature = key.sign(callerStatement(cluster, { bundle, index, members }));
   const form = forms[index] as number;
   return {
     ...reply,
@@ -42,7 +42,7 @@ export function vouchesHold(reply: VerifiedReply, proof: ReplyVouches, cluster: 
   if (cluster.hostKeys === undefined || outcome?.ok !== true || others.length > 0) return false;
   if (reply.timestamp !== 0 || reply.request !== undefined || reply.proof !== null) return false;
   const { verify } = openEd25519();
-  const message = callerStatement(cluster, bundle, members);
+  const message = callerStatement(cluster, proof);
   if (!verify({ publicKey: fromHex(toHex(reply.client)), message, signature })) return false;
 
   const keys = cluster.hostKeys.map((key) => fromHex(key));
@@ -64,8 +64,12 @@ export function vouchesHold(reply: VerifiedReply, proof: ReplyVouches, cluster: 
  * The caller signs too, because a faulty collector can get vouches in any caller's name. This is no member's
  * vouch even under a host key, since `vouchDigest` hashes more than two digests.
  */
-function callerStatement(cluster: ClusterDescription, bundle: Digest, members: Uint8Array): Uint8Array {
-  return vouchStatement(cluster, resultsDigest([bundle, digestOf(members)], digestOf));
+function callerStatement(
+  cluster: ClusterDescription,
+  { bundle, index, members }: Pick<ReplyVouches, "bundle" | "index" | "members">,
+): Uint8Array {
+  const signed = new Writer().u32(index).raw(members).finish();
+  return vouchStatement(cluster, resultsDigest([bundle, digestOf(signed)], digestOf));
 }
 
 function asSigned(result: Uint8Array, form: number): Uint8Array {
