@@ -18,8 +18,9 @@ const commands = (...names) => names.map((name) => `cli/src/commands/${name}.ts`
 const PROGRAMS = {
   signer: ["crypto/src/trusted/external-main.ts"],
   loader: ["destiny/src/typescript.ts"],
-  client: ["destiny/src/index.ts"],
+  child: ["node/src/service/loading/trace-main.ts", "cli/src/wan/relay-main.ts"],
   launcher: ["cli/src/program.ts"],
+  client: ["destiny/src/index.ts"],
   command: commands("get"),
   replica: ["node/src/process/main.ts"],
   checker: ["check/src/campaign/worker-main.ts"],
@@ -27,14 +28,17 @@ const PROGRAMS = {
 };
 
 /**
- * These programs need few of the replica's modules. Those are merged apart, as `common`, so that the programs
+ * These programs need few of the replica's modules. Those are merged apart, in these groups, so that the programs
  * start without the rest of the replica and without its libraries.
  */
-const WITHOUT_REPLICA = [
-  ...PROGRAMS.operator,
-  ...commands("up", "start", "init", "upgrade", "call", "verify", "follow"),
-  "node/src/operator/local/local-cluster.ts",
-];
+const WITHOUT_REPLICA = {
+  common: [
+    ...PROGRAMS.operator,
+    ...commands("start", "upgrade", "call", "verify", "follow", "keys", "data"),
+    "node/src/operator/local/local-cluster.ts",
+  ],
+  gateway: commands("gateway"),
+};
 
 /** Dependencies with many modules are merged too: the packages in each file, whose licences it begins with. */
 const LIBRARIES = {
@@ -70,13 +74,21 @@ function importsOf(paths, graph) {
   return ids;
 }
 
+function importsWithoutStore(paths, graph) {
+  const wrong = paths.find((path) => importsOf([path], graph).has("lmdb"));
+  if (wrong)
+    throw new Error(`${wrong} imports the store, so the other programs of WITHOUT_REPLICA would load it`);
+  return importsOf(paths, graph);
+}
+
 /** The first program that imports each module, by the module's id. */
 function programsOfModules(graph) {
   const programs = new Map();
   for (const [program, paths] of Object.entries(PROGRAMS))
     for (const id of importsOf(paths, graph)) if (!programs.has(id)) programs.set(id, program);
-  for (const id of importsOf(WITHOUT_REPLICA, graph))
-    if (programs.get(id) === "replica") programs.set(id, "common");
+  for (const [group, paths] of Object.entries(WITHOUT_REPLICA))
+    for (const id of importsWithoutStore(paths, graph))
+      if (programs.get(id) === "replica") programs.set(id, group);
   return programs;
 }
 
