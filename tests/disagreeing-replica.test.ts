@@ -1,5 +1,4 @@
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { destiny } from "./support/command.ts";
 import { EditableService } from "./support/editable-service.ts";
@@ -12,9 +11,7 @@ test.for([
     body: "return ++state.calls + 5;",
     reason: /result of the call "edited" in slot \d+ .* replicas 0 and 1/,
   },
-  ...(IS_FULL_RUN
-    ? [{ kind: "state", body: "state.value = 5; return ++state.calls;", reason: /state after slot \d+/ }]
-    : []),
+  { kind: "state", body: "state.value = 5; return ++state.calls;", reason: /state after slot \d+/ },
 ])(
   "a replica with another $kind says so, and answers no calls until it is mended",
   async ({ kind, body, reason }) => {

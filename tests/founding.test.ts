@@ -141,22 +141,25 @@ test("a founder whose program differs can neither accept the genesis nor start, 
   expect(await destiny("accept", at("open/genesis.json"), ...second)).toMatchObject({ code: 0 });
 });
 
-test("init --pin-program needs a program, and keeps a replica from starting with another", async () => {
-  const init = ["init", "--replicas", "3", "--dir", at("pinned"), "--pin-program"];
-  expect(await destiny(...init)).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining("needs a program"),
-  });
-  const { stdout } = await destiny(...init, "--program", at("ledger.ts"), "--with", at("balances.json"));
-  const digest = digestOfProgram(at("ledger.ts"));
-  expect(stdout).toContain(`only with the program that has the digest ${digest}`);
-  expect(
-    await destiny("start", "--config", at("pinned/replica-0"), "--program", at("edited.ts")),
-  ).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining(`the program with the digest ${digest}`),
-  });
-});
+test.runIf(IS_FULL_RUN)(
+  "init --pin-program needs a program, and keeps a replica from starting with another",
+  async () => {
+    const init = ["init", "--replicas", "3", "--dir", at("pinned"), "--pin-program"];
+    expect(await destiny(...init)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("needs a program"),
+    });
+    const { stdout } = await destiny(...init, "--program", at("ledger.ts"), "--with", at("balances.json"));
+    const digest = digestOfProgram(at("ledger.ts"));
+    expect(stdout).toContain(`only with the program that has the digest ${digest}`);
+    expect(
+      await destiny("start", "--config", at("pinned/replica-0"), "--program", at("edited.ts")),
+    ).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(`the program with the digest ${digest}`),
+    });
+  },
+);
 
 test.runIf(IS_FULL_RUN)("a pinned program in CommonJS starts although it holds a lock file", async () => {
   writeFileSync(

@@ -1,11 +1,16 @@
-import { IS_FULL_RUN, isAlwaysTested, isTested, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN, isAlwaysTested, isTested, MAIN_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { Command } from "../support/command.ts";
 import { SIMULATION_OPTIONS } from "../support/simulation-options.ts";
 
 /** In CI a campaign has the lowest priority, and may wait for all tests of clusters. */
 const HANG_MILLIS = 3_000_000;
-const LARGER_SEEDS = IS_FULL_RUN ? 10 : 2;
+const LARGER_SEEDS = IS_FULL_RUN ? 10 : 1;
+
+function linkSeedsOf(protocol: string): number {
+  if (!IS_FULL_RUN) return 1;
+  return isAlwaysTested(protocol) ? 30 : 3;
+}
 
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
 async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
@@ -19,39 +24,39 @@ async function expectNoViolation(protocol: string, seeds: number, ...options: st
   expect(JSON.parse(stdout)).toMatchObject({ protocol, seeds, violations: 0 });
 }
 
-test.concurrent.each(TESTED_PROTOCOLS)(
+test.concurrent.each(MAIN_PROTOCOLS)(
   "$name: random simulations with faults show no violation",
-  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 100 : 8),
+  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 100 : 3),
   HANG_MILLIS,
 );
 
-test.concurrent.each(TESTED_PROTOCOLS)(
+test.concurrent.each(MAIN_PROTOCOLS)(
   "$name: simulations with five replicas show no violation",
   ({ name }) => expectNoViolation(name, LARGER_SEEDS, "--replicas", "5"),
   HANG_MILLIS,
 );
 
 // Other runs have the small campaign of packages/check/src/campaign/applications.test.ts.
-test.runIf(IS_FULL_RUN).concurrent.each(TESTED_PROTOCOLS)(
+test.runIf(IS_FULL_RUN).concurrent.each(MAIN_PROTOCOLS)(
   "$name: simulations with clocks, readers of events, transactions and leases show no violation",
   ({ name }) => expectNoViolation(name, isAlwaysTested(name) ? 100 : 20, "--applications"),
   HANG_MILLIS,
 );
 
-test.concurrent.each(TESTED_PROTOCOLS)(
+test.concurrent.each(MAIN_PROTOCOLS)(
   "$name: simulations with changes of members, keys and versions show no violation",
-  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 20 : 2, "--changes"),
+  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 20 : 1, "--changes"),
   HANG_MILLIS,
 );
 
-test.concurrent.each(TESTED_PROTOCOLS.filter(({ name }) => IS_FULL_RUN || name === "destiny"))(
+test.concurrent.each(MAIN_PROTOCOLS.filter(({ name }) => IS_FULL_RUN || name === "destiny"))(
   "$name: simulations with thin links and a burst show no violation",
-  ({ name }) => expectNoViolation(name, IS_FULL_RUN && isAlwaysTested(name) ? 30 : 3, "--links"),
+  ({ name }) => expectNoViolation(name, linkSeedsOf(name), "--links"),
   HANG_MILLIS,
 );
 
 // Other runs have the small campaign of packages/check/src/campaign/connections.test.ts.
-test.runIf(IS_FULL_RUN).concurrent.each(TESTED_PROTOCOLS)(
+test.runIf(IS_FULL_RUN).concurrent.each(MAIN_PROTOCOLS)(
   "$name: simulations with reconnections, shared keys and lies to clients show no violation",
   async ({ name }) => {
     await expectNoViolation(name, isAlwaysTested(name) ? 100 : 10, "--connections");

@@ -1,7 +1,6 @@
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { KeyValueClient } from "@destiny/client/key-value-client";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { runUntilItEnds } from "../support/run-replica.ts";
 import { TestCluster } from "../support/test-cluster.ts";
@@ -35,16 +34,13 @@ async function refusal(): Promise<string> {
   return lines.at(-1) ?? "";
 }
 
-test.each(sampleOf([0, 0.1, 0.5, 0.9], 4))(
-  "a data file that is cut to %f of what it holds is refused",
-  async (share) => {
-    writeFileSync(file, intact);
-    // Its end is reserved space, in zeroes: to lose some of that is to lose nothing.
-    const used = intact.findLastIndex((byte) => byte !== 0);
-    truncateSync(file, Math.floor(used * share));
-    expect(await refusal()).toMatch(/data/);
-  },
-);
+test.each([0, 0.1, 0.5, 0.9])("a data file that is cut to %f of what it holds is refused", async (share) => {
+  writeFileSync(file, intact);
+  // Its end is reserved space, in zeroes: to lose some of that is to lose nothing.
+  const used = intact.findLastIndex((byte) => byte !== 0);
+  truncateSync(file, Math.floor(used * share));
+  expect(await refusal()).toMatch(/data/);
+});
 
 test("a flipped bit in every copy of a value in the log is refused, never executed", async () => {
   writeFileSync(file, intact);

@@ -1,5 +1,5 @@
 import type { Protocol } from "@destiny/core/catalogue";
-import { IS_FULL_RUN, isSampled, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN, isSampled, MAIN_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { afterEach, describe, test } from "vitest";
 import { FaultScene } from "../support/fault-scene.ts";
 import { whileUndisseminated } from "../support/undisseminated.ts";
@@ -14,7 +14,7 @@ function clusterOf({ name, faults }: Protocol): { protocol: string; replicas: nu
 }
 
 /** Protocols in which references to batches are ordered apart from the batches. */
-const COMPOSED = TESTED_PROTOCOLS.map(clusterOf).filter(({ protocol }) => /^(destiny|dq)/.test(protocol));
+const COMPOSED = MAIN_PROTOCOLS.map(clusterOf).filter(({ protocol }) => /^(destiny|dq)/.test(protocol));
 
 let scene: FaultScene | undefined;
 
@@ -29,7 +29,7 @@ async function start(...cluster: Parameters<typeof FaultScene.start>): Promise<F
 }
 
 // One cluster for what can follow one another: the second fault meets instances that are in later views.
-test.each(TESTED_PROTOCOLS)(
+test.each(MAIN_PROTOCOLS)(
   "$name: SIGKILL of the primary that orders, of f at once, of all, and restarts",
   async (entry) => {
     const { protocol, replicas, f } = clusterOf(entry);

@@ -23,20 +23,23 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.close());
 
-test("SIGKILL of one replica and its restart under load loses no acknowledged write", async () => {
-  const load = await Load.start(cluster);
-  await load.more(300);
-  await cluster.local.kill(2);
-  await load.more(100);
-  await cluster.local.startReplica(2);
-  await load.more(100);
-  await load.sealed();
-  await load.stop();
-  expect(load.failures).toEqual([]);
-  const { checkpoint } = await cluster.converged();
-  expect(checkpoint.seq).toBeGreaterThan(0);
-  expect(await load.verify()).toBeGreaterThan(500);
-});
+test.runIf(IS_FULL_RUN)(
+  "SIGKILL of one replica and its restart under load loses no acknowledged write",
+  async () => {
+    const load = await Load.start(cluster);
+    await load.more(300);
+    await cluster.local.kill(2);
+    await load.more(100);
+    await cluster.local.startReplica(2);
+    await load.more(100);
+    await load.sealed();
+    await load.stop();
+    expect(load.failures).toEqual([]);
+    const { checkpoint } = await cluster.converged();
+    expect(checkpoint.seq).toBeGreaterThan(0);
+    expect(await load.verify()).toBeGreaterThan(500);
+  },
+);
 
 test(
   "SIGKILL of all replicas, torn last writes and full disks lose no acknowledged write, and no counter value is certified twice",

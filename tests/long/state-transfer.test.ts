@@ -1,7 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Load } from "../support/load.ts";
 import { LAST, OTHERS, TestCluster } from "../support/test-cluster.ts";
@@ -56,19 +55,16 @@ async function expectRejoined(load: Load): Promise<void> {
   await load.verify();
 }
 
-test.runIf(IS_FULL_RUN)(
-  "a replica whose data directory was deleted fetches the state from its peers under load",
-  async () => {
-    const load = await Load.start(cluster, { homes: OTHERS, valueBytes: 400 });
-    await leaveBehind(load);
-    rmSync(join(cluster.local.replicaDirectory(LATE), "data"), { recursive: true });
-    await expectRejoined(load);
-    // It executed what came after the state, and not what the state holds.
-    const [late, other] = await Promise.all([LATE, 0].map((id) => cluster.local.status(id)));
-    expect(late?.commands).toBeLessThan((other?.commands ?? 0) - 500);
-    expect(await cluster.refusals(LATE)).not.toHaveProperty("wrong-state");
-  },
-);
+test("a replica whose data directory was deleted fetches the state from its peers under load", async () => {
+  const load = await Load.start(cluster, { homes: OTHERS, valueBytes: 400 });
+  await leaveBehind(load);
+  rmSync(join(cluster.local.replicaDirectory(LATE), "data"), { recursive: true });
+  await expectRejoined(load);
+  // It executed what came after the state, and not what the state holds.
+  const [late, other] = await Promise.all([LATE, 0].map((id) => cluster.local.status(id)));
+  expect(late?.commands).toBeLessThan((other?.commands ?? 0) - 500);
+  expect(await cluster.refusals(LATE)).not.toHaveProperty("wrong-state");
+});
 
 test("a replica that was away for longer than the histories reach fetches the state, and restarts from it", async () => {
   const load = await Load.start(cluster, { homes: OTHERS, valueBytes: 400 });

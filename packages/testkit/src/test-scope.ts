@@ -24,6 +24,11 @@ if (!(Number.isSafeInteger(SAMPLE) && SAMPLE >= 0))
 /** The protocols that the slow tests cover in this run. */
 export const TESTED_PROTOCOLS: readonly Protocol[] = IS_FULL_RUN ? CATALOGUE : protocolsOfSample(SAMPLE);
 
+/** The protocols that the slowest tests cover in this run: those of every run, or all in a full run. */
+export const MAIN_PROTOCOLS: readonly Protocol[] = CATALOGUE.filter(
+  ({ name }) => IS_FULL_RUN || isAlwaysTested(name),
+);
+
 /** Whether the slow tests cover the protocol with this name in this run. */
 export function isTested(name: string): boolean {
   return TESTED_PROTOCOLS.some((protocol) => protocol.name === name);

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -86,14 +87,14 @@ test("a replica that was away fetches large values with the state, and has them 
   await cluster.converged();
 });
 
-test("a history with large values passes the audit", async () => {
+test.runIf(IS_FULL_RUN)("a history with large values passes the audit", async () => {
   const { directory } = cluster.local;
   const [out, file] = [join(directory, "..", "history"), join(directory, "client.json")];
   await succeeds("follow", "--connect", file, "--out", out, "--once");
   await succeeds("audit", out, "--connect", file);
 });
 
-test("a cluster that is made from an export has the large values", async () => {
+test.runIf(IS_FULL_RUN)("a cluster that is made from an export has the large values", async () => {
   const { directory } = cluster.local;
   const [file, next] = [join(directory, "..", "export"), join(directory, "..", "restored")];
   await succeeds("export", "--dir", directory, "--out", file);
