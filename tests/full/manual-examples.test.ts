@@ -10,7 +10,7 @@ vi.setConfig({ testTimeout: 600_000 });
 /** Pages that continue each other. */
 const OF_THE_LEDGER = ["docs/quick-start.md", "docs/clients.md", "docs/browsers.md"];
 /** Pages that start their own clusters. */
-const INDEPENDENT = ["docs/services.md", "docs/development.md", "docs/versions.md"];
+const INDEPENDENT = ["docs/services.md", "docs/development.md", "docs/versions.md", "docs/security.md"];
 
 test.each(INDEPENDENT)("%s prints what it shows", (page) => new ManualProject().follow(page));
 

@@ -31,6 +31,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   move: async () => (await import("./commands/members.ts")).moveCommand(),
   admins: async () => (await import("./commands/admins.ts")).adminsCommand(),
   clients: async () => (await import("./commands/clients.ts")).clientsCommand(),
+  history: async () => (await import("./commands/history.ts")).historyCommand(),
   access: async () => (await import("./commands/access.ts")).accessCommand(),
   quota: async () => (await import("./commands/quota.ts")).quotaCommand(),
   upgrade: async () => (await import("./commands/upgrade.ts")).upgradeCommand(),

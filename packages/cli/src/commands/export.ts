@@ -64,7 +64,7 @@ export function exportCommand(): Command {
   return withClusterOptions(command)
     .option(
       "--key <file>",
-      `an administrator's key, or a replica.key if the cluster has no administrators (default: ${CLUSTER_FILES.adminKey} beside the description)`,
+      `an administrator's or an auditor's key, or a replica.key if the cluster has no administrators (default: ${CLUSTER_FILES.adminKey} beside the description)`,
     )
     .option(
       "--client-key <file>",
@@ -148,10 +148,13 @@ function fromCluster(options: ExportOptions): Promise<ExportFacts> {
       const facts = await exportAs(seed).catch((error) => (isUnlisted(error) ? null : Promise.reject(error)));
       if (facts !== null) return facts;
     }
-    throw unlistedSubmitterError(
+    const error = unlistedSubmitterError(
       "the queries with which an export reaches a checkpoint",
       clientKey !== undefined,
     );
+    if (clientKey === undefined)
+      error.message = `the key is not an auditor's (see destiny history); ${error.message}`;
+    throw error;
   });
 }
 
@@ -172,7 +175,9 @@ function keyBeside(description: string): string {
   const names = [CLUSTER_FILES.adminKey, ...replicas.map((name) => join(name, FILES.key))];
   const found = names.map((name) => join(folder, name)).find((path) => isThere(path));
   if (found !== undefined) return found;
-  throw new UsageError("only an administrator may export the state: give the key with --key FILE");
+  throw new UsageError(
+    "only an administrator or an auditor may export the state: give the key with --key FILE",
+  );
 }
 
 function fromReplica(folder: string, { out, program, certified }: ExportOptions): Promise<ExportFacts> {

@@ -3,12 +3,19 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { toHex } from "@destiny/core/wire/hex";
+import { isHistoryClosed } from "@destiny/node/genesis/history-readers";
 import { readExportFile } from "@destiny/node/operator/export/export-file";
 import { type FollowProgress, followHistory } from "@destiny/node/operator/history/follow";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, Option } from "commander";
-import { type ClientOptions, findCluster, seedOf, withClusterOptions } from "../cluster/find-cluster.ts";
+import {
+  type ClientOptions,
+  descriptionPath,
+  findCluster,
+  seedOf,
+  withClusterOptions,
+} from "../cluster/find-cluster.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
@@ -42,7 +49,10 @@ export function followCommand(): Command {
     .description("write the cluster's certified history into a folder, continuously")
     .requiredOption("--out <folder>", "where the history is written; created if it does not exist");
   return withClusterOptions(command)
-    .option("--key <file>", "key of the client (default: client.key beside client.json, or a new key)")
+    .option(
+      "--key <file>",
+      "key of an auditor, an administrator or a client (default: client.key beside client.json, or a new key)",
+    )
     .option("--from <export or slot>", "begin a new folder after the state of an export, or with a slot")
     .option("--once", "stop at the slot that the cluster has executed now")
     .addOption(
@@ -74,7 +84,7 @@ async function follow(options: FollowOptions): Promise<void> {
     },
     onObstacle: (obstacle) => progress.line(obstacle === null ? "following again" : `waiting: ${obstacle}`),
   })
-    .catch(explainRefusal)
+    .catch((error) => explainRefusal(error, options))
     .finally(() => progress.clear());
   if (json) printJson(done);
   else printLine(describe(out, done));
@@ -106,12 +116,18 @@ function describe(out: string, { slot, pages, bytes }: FollowProgress): string {
   return `${out} has the history up to slot ${slot} (${added})`;
 }
 
-function explainRefusal(error: unknown): never {
+async function explainRefusal(error: unknown, options: FollowOptions): Promise<never> {
   if (!(error instanceof ReadRefusedError)) throw error;
   if (error.code === ReadRefusal.Forbidden) {
+    const { remoteEpoch } = await import("../cluster/remote-epoch.ts");
+    const present = await remoteEpoch(descriptionPath(options)).catch(() => null);
+    if (present !== null && isHistoryClosed(present.genesis))
+      throw new Failure(
+        "this key may not read the history, which is closed: give --key the key of an auditor or an administrator. destiny history lists the auditors",
+      );
     throw new Failure(
       "this key may not read the history: give --key the key of a client that the cluster admits, and that may read " +
-        "every key if the store has access rules. Once an event has named its readers, the key must also be an administrator's",
+        "every key if the store has access rules. Once an event has named its readers, the key must also be an administrator's. An auditor's key always reads: see destiny history",
     );
   }
   if (error.code !== ReadRefusal.Unsupported) throw error;

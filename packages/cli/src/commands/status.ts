@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { memberOf } from "@destiny/node/genesis/epoch";
+import { historyOf } from "@destiny/node/genesis/history-readers";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { clientWarningsOf } from "@destiny/node/live/client-warnings";
 import { failuresOf } from "@destiny/node/live/cluster-view";
@@ -22,6 +23,7 @@ import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { engineText, epochText, servicesText } from "../cluster/epoch-text.ts";
 import { type ClientOptions, descriptionPath, withClusterOptions } from "../cluster/find-cluster.ts";
+import { historyText } from "../cluster/history-text.ts";
 import { instanceTable } from "../cluster/instance-table.ts";
 import { linkTable } from "../cluster/link-table.ts";
 import { type PresentEpoch, presentEpoch } from "../cluster/present-epoch.ts";
@@ -82,7 +84,7 @@ With external signers, a further table has a line for each signer:
   tier        T0 is embedded, T1 a child process of a version before 0.4.0, T2 external,
               T3 has its keys in memory only. The signer reports its own tier, which is no proof
 
-Below the tables are what the cluster survives, who approves a new signer, the epoch, a
+Below the tables are what the cluster survives, who approves a new signer, who can read the history, the epoch, a
 pending change with who is not ready and why, the machines that join or leave, the
 progress of conversions and indexes with their failed entries, and warnings about clocks, the agreed time, the quota and the disks.
 
@@ -131,11 +133,22 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
         ? { replica, member: epoch.members[replica], answers: false }
         : { answers: true, ...report },
     );
-    printJson({ answering, divergences: differences, failures, replicas, epoch, change, guests, ...trust });
+    const settings = { ...trust, history: historyOf(genesis) };
+    printJson({
+      answering,
+      divergences: differences,
+      failures,
+      replicas,
+      epoch,
+      change,
+      guests,
+      ...settings,
+    });
   } else {
     const isKnown = failuresOf(view).length === 0 && !found.answeredAt?.includes("client");
     const verdict = isKnown ? `\n${view.remarks[0]?.text}` : "";
-    printLine(`${tableOf(found, options)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
+    printLine(`${tableOf(found, options)}\n\n${trustText(genesis, trust)}\n${historyText(genesis)}`);
+    printLine(`\n${epochText(found)}${verdict}`);
     const reports = statuses.filter((each) => each !== null);
     for (const line of [
       ...realmRemarksOf(genesis, reports),

@@ -47,7 +47,7 @@ export async function initFrom(
   if ((cluster?.epoch ?? 0) > made.from.epoch)
     note(
       `warning: the export has the clients and access rules of epoch ${made.from.epoch}, and the cluster has changed since. ` +
-        "Remove again any key that was removed after the export: see destiny clients list.",
+        "Remove again any key that was removed after the export: see destiny clients list. Check the auditors and readers with destiny history.",
     );
   const { from, ...initial } = made;
   const { featureLevel } = parametersOf(made.genesis);

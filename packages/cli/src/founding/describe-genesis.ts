@@ -7,7 +7,7 @@ import { describeService, isSameService } from "@destiny/node/configuration/prog
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
 import { keyWithName, mistakeInNames } from "@destiny/node/genesis/client-names";
 import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
-import { describeReaders, historyOf } from "@destiny/node/genesis/history-readers";
+import { describeReaders, historyOf, isHistoryClosed } from "@destiny/node/genesis/history-readers";
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { seatsOf } from "@destiny/node/operator/changes/seats";
 import type { ExportHead } from "@destiny/node/operator/export/header-check";
@@ -128,6 +128,9 @@ function allWarnings(genesis: Genesis, from: ExportHead | undefined): string[] {
   const hasLost = from !== undefined && hasExternal(from.genesis) && !hasExternal(genesis);
   return [
     ...warningsOf(genesis),
+    ...(from && isHistoryClosed(from.genesis) && !isHistoryClosed(genesis)
+      ? ["The exported cluster had a closed history, and this one has an open history."]
+      : []),
     ...(hasLost ? ["The exported cluster had external signers, and this one has none."] : []),
   ];
 }
@@ -159,9 +162,9 @@ function administratorLines(genesis: Genesis): string[] {
 }
 
 /** Who reads the history, with the id of every auditor. */
-export function historyRows(genesis: Genesis): Row[] {
+function historyRows(genesis: Genesis): Row[] {
   const history = historyOf(genesis);
-  return [["history", describeReaders(history)], ...under("auditors", history.auditors)];
+  return [["history", describeReaders(genesis)], ...under("auditors", history.auditors)];
 }
 
 function foundingLines({ founding }: Genesis): string[] {

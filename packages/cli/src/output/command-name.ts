@@ -26,6 +26,7 @@ export const COMMAND_GROUPS = {
     "admins",
     "clients",
     "access",
+    "history",
     "quota",
     "upgrade",
     "approve",

@@ -41,7 +41,7 @@ export function checkRemovedClients(genesis: Genesis): void {
 }
 
 /**
- * Whether the change to `next` alters clients, access rules or the quota, and keeps the members and their
+ * Whether the change to `next` alters clients, access rules, readers or the quota, and keeps the members and their
  * program, in a cluster where such a change needs no particular member. Results depend on this function. It
  * ignores addresses, which may differ among the copies of a genesis.
  */
@@ -58,9 +58,10 @@ export function isClientChange(current: Genesis, next: Genesis): boolean {
   );
 }
 
-/** A text that is equal for equal lists, names, rules and quotas, however their objects were made. */
-function clientsOf({ admission, access, parameters }: Genesis): string {
+/** A text that is equal for equal lists, names, rules, readers and quotas, however their objects were made. */
+function clientsOf({ admission, access, parameters, history }: Genesis): string {
   const rules = access?.map(({ clients, read, write }) => [clients, read, write]);
   const names = Object.entries(admission.names ?? {}).sort(([one], [other]) => (one < other ? -1 : 1));
-  return JSON.stringify([admission.type, namedKeysOf(admission), names, rules, quotaOf(parameters)]);
+  const readers = [history?.readers, history?.auditors];
+  return JSON.stringify([admission.type, namedKeysOf(admission), names, rules, readers, quotaOf(parameters)]);
 }

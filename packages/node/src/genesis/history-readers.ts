@@ -1,9 +1,10 @@
+import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Genesis, type HistorySetting, parametersOf } from "./genesis.ts";
 
 /** The most auditors of one epoch. */
-export const AUDITORS_MAX = 256;
+const AUDITORS_MAX = 256;
 
 /** The parts of the setting that an operator has named. */
 export type HistoryChoice = { readonly [Part in keyof HistorySetting]?: HistorySetting[Part] | undefined };
@@ -21,13 +22,28 @@ export function chooseHistory(choice: HistoryChoice = {}, before?: HistorySettin
   return { readers, auditors: [...new Set(auditors)].sort() };
 }
 
+/** Whether clients are refused the history and the proofs of entries. */
+export function isHistoryClosed({ history }: Genesis): boolean {
+  return history?.readers === "auditors";
+}
+
+/** The keys that may read everything: the auditors, and the administrators or else the hosts. */
+export function trustedReadersOf(genesis: Genesis): string[] {
+  const approvers = genesis.administrators?.keys ?? genesis.replicas.map(({ hostKey }) => hostKey);
+  return [...approvers, ...historyOf(genesis).auditors];
+}
+
 /** Who may read the history, in words. */
-export function describeReaders({ readers, auditors }: HistorySetting): string {
-  const count = auditors.length === 1 ? "1 auditor" : `${auditors.length} auditors`;
-  if (readers === "auditors")
-    return `closed: only administrators${auditors.length === 0 ? "" : ` and ${count}`} can read it`;
-  const open = "open: clients can read all commands, unless access rules or a private event prevent it";
-  return auditors.length === 0 ? open : `${open}; administrators and ${count} always can`;
+export function describeReaders(genesis: Genesis): string {
+  const { length } = historyOf(genesis).auditors;
+  const trusted = `administrators${length === 0 ? "" : ` and ${length} auditor${length === 1 ? "" : "s"}`}`;
+  if (isHistoryClosed(genesis)) return `closed: only ${trusted} can read it`;
+  const who = genesis.admission.type === "anyone" ? "anyone" : "every admitted client";
+  const open =
+    genesis.access === undefined
+      ? `open: ${who} can read all commands, unless a private event has occurred`
+      : "open: clients that may read all keys can read all commands";
+  return length === 0 ? open : `${open}; ${trusted} always can`;
 }
 
 /** Throws {@link ConfigurationError} if the replicas could not enforce the setting. */
@@ -43,6 +59,11 @@ export function checkHistory(genesis: Genesis): void {
   if (history.auditors.length > AUDITORS_MAX)
     throw new ConfigurationError(
       `${history.auditors.length} auditors are named, and a cluster can have ${AUDITORS_MAX}`,
+    );
+  // Each setting has one form, so that a description cannot change without a line for its approvers.
+  if (!isDeepStrictEqual(chooseHistory(history), history))
+    throw new ConfigurationError(
+      '"history" must list each auditor once, in ascending order, and be absent if it is open without auditors',
     );
   const auditors = new Set(history.auditors);
   const owner = replicas.find(({ gatewayKey, hostKey }) => auditors.has(gatewayKey) || auditors.has(hostKey));

@@ -194,7 +194,9 @@ function readSourcesOf(
   quotaOf: () => StateQuota | undefined,
 ): ReadSource[] {
   const { parameters, service, epoch, clientPolicy: policy, readSources = [] } = options;
-  const ofDriver = readSources.map((source) => restrictHistory(source, events, epoch?.administrators?.keys));
+  const ofDriver = readSources.map((source) =>
+    restrictHistory(source, events, policy, epoch?.administrators?.keys),
+  );
   // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
   if (parameters.treeFrom !== 0) return ofDriver;
   const rules = rulesOf(parameters);

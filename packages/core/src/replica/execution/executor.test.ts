@@ -189,6 +189,17 @@ test("a request of a client that is not admitted has no effect", () => {
   expect(stage.asked).toEqual(["apply 2"]);
 });
 
+test("of an auditor that is no client, only the requests of an export execute", () => {
+  const history = { isClosed: true, trustedReaders: new Set([a]) };
+  const stage = new Stage({ featureLevel: 6, clientPolicy: { type: "list", clients: new Set(), history } });
+  const [checkpoint, barrier] = [[254], [255]];
+  for (const operations of [[[COMMAND, 1]], [[QUERY]], [barrier, [COMMAND, 1]], [[...barrier, 1]]])
+    expect(stage.run(0, request(a, 1, ...operations))).toBeNull();
+  expect(stage.run(0, request(client("b"), 1, checkpoint))).toBeNull();
+  expect(stage.run(0, request(a, 1, checkpoint), request(a, 2, barrier))?.answered).toHaveLength(2);
+  expect([stage.asked, stage.executor.checkpointRequests]).toEqual([[], 1]);
+});
+
 test("where anyone may submit, newcomers have none while the client table is full", () => {
   const stage = new Stage({ clientPolicy: { type: "anyone", clientsMax: 1 } });
   stage.run(0, request(a, 1, [COMMAND, 1]));

@@ -14,7 +14,12 @@ import { encodeOutcome, OutcomeCode, requestLeaf, sameBytes } from "../../wire/r
 import { isSupported, type Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { isTooFarAhead } from "../state/clients/client-eviction.ts";
-import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
+import {
+  type ClientPolicy,
+  isAdmitted,
+  isExportRequest,
+  isTrustedReader,
+} from "../state/clients/client-policy.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import type { Membership } from "../state/members/membership.ts";
@@ -213,7 +218,8 @@ export class Executor {
     if (hasSession(client) && !rulesOf(this.#options.parameters).clientSessions) return false;
     if (client.endsWith(EVICTED_SESSIONS)) return false;
     const isNew = nonce > this.#options.clients.nonce(client);
-    return isNew && this.maySubmit(client) && !this.isTooFarAhead(client, nonce);
+    const isKnown = this.maySubmit(client) || isTrustedReader(this.#options.clientPolicy, client);
+    return isNew && isKnown && !this.isTooFarAhead(client, nonce);
   }
 
   /**
@@ -224,9 +230,10 @@ export class Executor {
     return isTooFarAhead(timestamp, this.#options.clients.latest(client));
   }
 
-  /** Whether the client policy lets this client submit requests in the current state. */
-  maySubmit(client: Digest): boolean {
+  /** Whether the client policy lets this client submit any request in the current state, or at least this one. */
+  maySubmit(client: Digest, request?: Request): boolean {
     const { clientPolicy, clients } = this.#options;
+    if (clientPolicy.history && request && isExportRequest(clientPolicy, request)) return true;
     if (clientPolicy.type === "list") return clientPolicy.clients.has(identityOf(client));
     if (clientPolicy.removed?.has(identityOf(client)) === true) return false;
     return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
@@ -323,7 +330,7 @@ export class Executor {
     if (this.isTooFarAhead(request.client, request.timestamp)) return false;
     if (request.valid !== true) return false;
     if (request.mayBeControl && this.isAdmission(request)) return true;
-    if (!this.maySubmit(request.client)) return false;
+    if (!this.maySubmit(request.client, request)) return false;
     return !partitioned || clients.coordinator(request.client) === coordinator;
   }
 

@@ -75,7 +75,7 @@ export class RequestHandler {
     if (!isSupported(request, this.#rules)) return this.responder.refuse(request, RefusalCode.Malformed);
     if (this.#policy.isHostRequest(request)) return this.responder.refuse(request, RefusalCode.NotAdmitted);
     if (!this.#policy.isNew(request)) return this.responder.answerAgain(request);
-    const refusal = this.#policy.refusalOf(client);
+    const refusal = this.#policy.refusalOf(client, request);
     if (refusal !== null) return this.responder.refuse(request, refusal);
     if (request.mayBeControl && this.#options.executor.isAdmission(request))
       return this.responder.refuse(request, RefusalCode.NotAdmitted);
@@ -130,7 +130,7 @@ export class RequestHandler {
       this.#predecessors.isMissing(request)
     )
       return;
-    if (this.#policy.refusalOf(client) === null) this.#queue.add(request, true);
+    if (this.#policy.refusalOf(client, request) === null) this.#queue.add(request, true);
   }
 
   /** Resets the peers' forwarding quotas and the budget of late proofs at the start of a status period. */
@@ -192,7 +192,7 @@ export class RequestHandler {
     const may = (request: Request): boolean =>
       this.#policy.isHostRequest(request)
         ? this.#policy.mayPropose(request)
-        : this.#policy.coordinates(request.client) && executor.maySubmit(request.client);
+        : this.#policy.coordinates(request.client) && executor.maySubmit(request.client, request);
     for (const request of requests)
       if (this.#predecessors.isMissing(request)) this.#predecessors.prune(request.client);
     for (const request of this.#queue.giveBack(requests, may)) {
@@ -216,7 +216,7 @@ export class RequestHandler {
     const hasHostRequest = waiting.some(
       (request) => executor.isAdmission(request) || this.#policy.isHostRequest(request),
     );
-    if (this.#policy.refusalOf(client) !== null && !hasHostRequest) return false;
+    if (this.#policy.refusalOf(client, waiting[0]) !== null && !hasHostRequest) return false;
     for (const request of waiting) this.#forward(request);
     return waiting.length > 0;
   }

@@ -87,10 +87,10 @@ export class RequestPolicy {
     return this.coordinatorOf(client) === this.#options.self;
   }
 
-  /** Why the client may not submit requests; null if it may. */
-  refusalOf(client: Digest): RefusalCode | null {
+  /** Why the client may not submit requests, or this request; null if it may. */
+  refusalOf(client: Digest, request?: Request): RefusalCode | null {
     const { executor } = this.#options;
-    if (executor.maySubmit(client)) return null;
+    if (executor.maySubmit(client, request)) return null;
     return executor.admits(client) ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
   }
 }

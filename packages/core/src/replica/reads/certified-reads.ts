@@ -8,7 +8,7 @@ import { TICK_MICROS } from "../base/read-budget.ts";
 import type { ClientRead } from "../base/read-source.ts";
 import { type ReadSource, ReadTopic } from "../base/read-source.ts";
 import { READ_TIMER } from "../base/root-timers.ts";
-import { type ClientPolicy, isAdmitted } from "../state/clients/client-policy.ts";
+import { type ClientPolicy, isAdmitted, isTrustedReader } from "../state/clients/client-policy.ts";
 import type { LiveFeeds } from "./live/live-feeds.ts";
 import { OwnShares } from "./own-shares.ts";
 import { PagesAhead, type PagesAheadOptions } from "./pages-ahead.ts";
@@ -65,8 +65,9 @@ export class CertifiedReads {
     if (read.topic === ReadTopic.Live && live !== undefined) return live.open(read);
     const source = this.#sources.get(read.topic);
     if (source === undefined) return read.reply(ReadRefusal.Unsupported);
+    const isTrusted = read.topic === ReadTopic.History && isTrustedReader(clientPolicy, read.client);
     const isAllowed =
-      isAdmitted(clientPolicy, read.client) &&
+      (isTrusted || isAdmitted(clientPolicy, read.client)) &&
       unlessMalformed(() => source.allows(read.client, read.request));
     if (isAllowed !== true)
       return read.reply(isAllowed === null ? ReadRefusal.Malformed : ReadRefusal.Forbidden);

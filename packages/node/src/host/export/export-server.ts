@@ -7,8 +7,9 @@ import type { Anchor } from "@destiny/core/wire/anchor";
 import { toHex } from "@destiny/core/wire/hex";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
-import { administratorsOf, epochOf } from "../../genesis/epoch.ts";
+import { epochOf } from "../../genesis/epoch.ts";
 import { clusterOf } from "../../genesis/genesis.ts";
+import { trustedReadersOf } from "../../genesis/history-readers.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import type { Store } from "../../store/store.ts";
 import { Answer, openRequest, REQUEST_BYTES } from "./export-protocol.ts";
@@ -38,8 +39,8 @@ interface PinnedCheckpoint {
 }
 
 /**
- * Sends the state of a stable checkpoint to administrators, one chunk in each turn of the event loop and as
- * fast as they read, within the share of background traffic.
+ * Sends the state of a stable checkpoint to administrators and auditors, one chunk in each turn of the event
+ * loop and as fast as they read, within the share of background traffic.
  */
 export class ExportServer {
   readonly #options: ExportServerOptions;
@@ -52,7 +53,7 @@ export class ExportServer {
   }
 
   /**
-   * Takes a connection that has chosen the export protocol. Calls `admitted` once an administrator is known
+   * Takes a connection that has chosen the export protocol. Calls `admitted` once such a reader is known
    * to be at the other end.
    */
   accept(socket: TLSSocket, admitted: () => void): void {
@@ -81,7 +82,10 @@ export class ExportServer {
     const { configuration, log } = this.#options;
     const { genesis } = configuration;
     const request = await withSocketTimeout(REQUEST_TIMEOUT_MILLIS, socket, readRequest(socket, signal));
-    const slot = openRequest(request, socket, { cluster: clusterOf(genesis), ...administratorsOf(genesis) });
+    const slot = openRequest(request, socket, {
+      cluster: clusterOf(genesis),
+      keys: trustedReadersOf(genesis),
+    });
     if (slot === null) return refuse(socket, Answer.NotAdministrator, signal);
     if (this.#exportCount >= EXPORTS_MAX) return refuse(socket, Answer.Busy, signal);
     admitted();
@@ -89,8 +93,9 @@ export class ExportServer {
     try {
       const held = await this.#pinStableCheckpoint(slot - epochOf(genesis).slotsBefore, socket);
       if (typeof held === "number") return await refuse(socket, held, signal);
-      const administrator = toHex(request.subarray(0, 32));
-      log("info", "exporting the state", { administrator, to: socket.remoteAddress ?? "" });
+      const key = toHex(request.subarray(0, 32));
+      const role = genesis.history?.auditors.includes(key) ? "auditor" : "administrator";
+      log("info", "exporting the state", { [role]: key, to: socket.remoteAddress ?? "" });
       await this.#send(held, socket, signal).finally(held.release);
     } finally {
       this.#exportCount -= 1;

@@ -15,6 +15,7 @@ import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { epochOf } from "../../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../../genesis/genesis.ts";
+import { isHistoryClosed, trustedReadersOf } from "../../genesis/history-readers.ts";
 import { canReadmit, openSchemes } from "../../genesis/open-schemes.ts";
 import { KeyTables } from "../driver/key-tables.ts";
 import { ShareCertificates } from "../driver/share-certificates.ts";
@@ -59,9 +60,13 @@ export function clientPolicyOf(genesis: Genesis): ClientPolicy {
   const names =
     admission.names &&
     new Map(Object.entries(admission.names).map(([key, name]) => [toDigest(fromHex(key)), name]));
-  if (admission.type === "list") return { type: "list", clients: setOf(admission.clients), names };
+  const history = genesis.history && {
+    isClosed: isHistoryClosed(genesis),
+    trustedReaders: setOf(trustedReadersOf(genesis)),
+  };
+  if (admission.type === "list") return { type: "list", clients: setOf(admission.clients), names, history };
   const removed = admission.removed && setOf(admission.removed);
-  return { type: "anyone", clientsMax: parameters.clientsMax, removed, names };
+  return { type: "anyone", clientsMax: parameters.clientsMax, removed, names, history };
 }
 
 /** A cluster's public keys, and the verifier that uses them. */

@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Replica } from "@destiny/core/replica/replica";
-import { isAdmitted } from "@destiny/core/replica/state/clients/client-policy";
+import { isAdmitted, isTrustedReader } from "@destiny/core/replica/state/clients/client-policy";
 import { toHex } from "@destiny/core/wire/hex";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { andThen } from "@destiny/system/time/maybe-promise";
@@ -66,7 +66,8 @@ export function openClientServer(
         crowded: replica.assigns && overload.crowded,
       }),
       onInquire: (inquiry) => driver.inquire(inquiry),
-      admits: (client) => isAdmitted(clientPolicy, client),
+      admits: (client) => isAdmitted(clientPolicy, client) || isTrustedReader(clientPolicy, client),
+      isHistoryClosed: clientPolicy.history?.isClosed,
       admitsAnyone: clientPolicy.type !== "list",
       plainReplies,
       refusesOldClients: configuration.refuseOldClients,

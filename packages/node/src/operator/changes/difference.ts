@@ -9,6 +9,7 @@ import { type AddressConflict, conflictsIn, nameAddress } from "./agreed-address
 import { fingerprintOfSeat } from "./card-seat.ts";
 import { nameReplicas } from "./change-error.ts";
 import { describeClientChanges } from "./client-difference.ts";
+import { describeHistoryChanges } from "./history-difference.ts";
 import { addressesOf } from "./intent.ts";
 import { fingerprintOfNamed } from "./known-signers.ts";
 import type { Proposal } from "./proposal.ts";
@@ -48,6 +49,7 @@ export function describeDifference(
     ...describeAdministratorChanges(current, next),
     ...describeSettingChanges(current, next),
     ...describeClientChanges(current, next),
+    ...describeHistoryChanges(current, next),
     ...(omitted.length === 0
       ? []
       : [`${nameReplicas(omitted.map(({ member }) => member))} need not be ready`]),

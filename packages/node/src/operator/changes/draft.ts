@@ -57,6 +57,7 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
     identity: toHex(clusterOf(current)),
     epoch: (current.epoch ?? 0) + 1,
     administrators,
+    history: intent.type === "history" ? intent.history : current.history,
     parameters: intent.type === "quota" ? withQuota(parameters, intent.quota) : parameters,
   });
   const clients = intent.type === "clients" ? nextClients(basis.epochs, current, intent.change) : {};

@@ -21,6 +21,7 @@ export type Intent =
   | { readonly type: "remove"; readonly member: number }
   | { readonly type: "move"; readonly member: number; readonly addresses: MemberAddresses }
   | { readonly type: "clients"; readonly change: ClientsIntent }
+  | { readonly type: "history"; readonly history: Genesis["history"] }
   | { readonly type: "quota"; readonly quota: Quota }
   | { readonly type: "admins"; readonly administrators: AdministratorKeys }
   /**
@@ -74,6 +75,8 @@ export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: 
       const { admission, access } = nextClients(epochs, current, intent.change);
       return isDeepStrictEqual([admission, access], [current.admission, current.access]);
     }
+    case "history":
+      return isDeepStrictEqual(intent.history, current.history);
     case "quota":
       return isDeepStrictEqual(quotaOf(intent.quota), quotaOf(current.parameters));
     case "upgrade":

@@ -126,7 +126,7 @@ function refusalError(answer: number | undefined): SourceError {
   switch (answer) {
     case Answer.NotAdministrator:
       return new SourceError(
-        "the key is not an administrator's: give an administrator's key with --key FILE, " +
+        "the key is not an administrator's or an auditor's: give such a key with --key FILE, " +
           "or a replica's replica.key if the cluster has no administrators",
         true,
       );

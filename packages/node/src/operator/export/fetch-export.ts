@@ -31,7 +31,7 @@ export interface FetchExportOptions {
   readonly cluster: ClusterDescription;
   /** The client that requests the checkpoint. */
   readonly client: Pick<Client, "submit">;
-  /** The seed of an administrator's key. */
+  /** The seed of an administrator's or an auditor's key. */
   readonly administrator: Uint8Array;
   readonly out: string;
   /** The position of the replica that is asked first; a random one if absent. */

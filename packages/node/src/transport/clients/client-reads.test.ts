@@ -15,7 +15,7 @@ const REQUEST: ReadRequest = {
 };
 const PAGE = { question: bytes(1, 1), answer: bytes(2, 2), certificate: bytes(3, 3) };
 
-function open(isSigned = true) {
+function open(isSigned = true, isHistoryClosed = false) {
   const waiting = new Set<ClientRead>();
   const outcomes: unknown[] = [];
   const connection = {
@@ -23,11 +23,14 @@ function open(isSigned = true) {
     send: (frame: Uint8Array) => void outcomes.push(decodeReadReply(frame)?.outcome),
   };
   const link = { prove: vi.fn() };
-  const reads = new ClientReads({
-    isSigned: async () => isSigned,
-    open: (read) => void waiting.add(read),
-    cancel: (read) => void waiting.delete(read),
-  });
+  const reads = new ClientReads(
+    {
+      isSigned: async () => isSigned,
+      open: (read) => void waiting.add(read),
+      cancel: (read) => void waiting.delete(read),
+    },
+    isHistoryClosed,
+  );
   return { reads, waiting, outcomes, connection, link };
 }
 
@@ -66,5 +69,14 @@ test.each([ReadTopic.Unanimous, ReadTopic.Live])(
     expect([waiting.size, outcomes]).toEqual([0, [ReadRefusal.Forbidden]]);
     await reads.receive(connection, { ...REQUEST, topic }, link, true);
     expect(waiting.size).toBe(1);
+  },
+);
+
+test.each([true, false])(
+  "a read of the history needs a signed hello only if it is closed: %s",
+  async (isClosed) => {
+    const { reads, outcomes, connection, link } = open(true, isClosed);
+    await reads.receive(connection, { ...REQUEST, topic: ReadTopic.History }, link);
+    expect(outcomes).toEqual(isClosed ? [ReadRefusal.Forbidden] : []);
   },
 );

@@ -33,8 +33,11 @@ type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
 export class ClientReads {
   readonly #handler: ReadHandler | undefined;
   readonly #openReads = new Map<Connection, Map<string, ClientRead>>();
+  /** The topics that need a signed hello. */
+  readonly #provenTopics: ReadonlySet<number>;
 
-  constructor(handler: ReadHandler | undefined) {
+  constructor(handler: ReadHandler | undefined, isHistoryClosed = false) {
+    this.#provenTopics = isHistoryClosed ? new Set([...QUERY_TOPICS, ReadTopic.History]) : QUERY_TOPICS;
     this.#handler = handler;
   }
 
@@ -59,7 +62,7 @@ export class ClientReads {
     const read = createRead(message, connection, () => reads.get(name) === read && reads.delete(name));
     reads.set(name, read);
     if (this.#handler === undefined) return read.reply(ReadRefusal.Unsupported);
-    if (!isProven && QUERY_TOPICS.has(message.topic)) return read.reply(ReadRefusal.Forbidden);
+    if (!isProven && this.#provenTopics.has(message.topic)) return read.reply(ReadRefusal.Forbidden);
     if (!(await this.#handler.isSigned(message))) return read.reply(ReadRefusal.Malformed);
     if (reads.get(name) !== read) return;
     link.prove();

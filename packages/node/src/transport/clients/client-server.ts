@@ -71,7 +71,7 @@ export class ClientServer {
     this.#epoch = port.epoch;
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
-    this.#reads = new ClientReads(options.reads);
+    this.#reads = new ClientReads(options.reads, options.isHistoryClosed);
     this.#budgets = new InputBudgets(this.#limits);
     this.#sender = new ClientSender(options, this.#limits, this.#registry);
     this.#hellos = new ClientHellos({

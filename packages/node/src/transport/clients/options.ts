@@ -173,6 +173,8 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly noticeFor: (client: Digest) => Notice;
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
+  /** Whether reads of the history need a signed hello, so that a copy of an auditor's read gives nothing. */
+  readonly isHistoryClosed?: boolean | undefined;
   /** Whether anybody can draw a key that is admitted. Shares then belong to addresses instead of keys. */
   readonly admitsAnyone?: boolean;
   /** Which libraries need equal replies of f + 1 replicas: all, or those that do not follow epochs. */

@@ -1,10 +1,21 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { OperationKind } from "../../../service/operation.ts";
 import { type ClientId, identityOf } from "../../../wire/client-id.ts";
+import { Control } from "../../../wire/control-operations.ts";
+import type { Request } from "../../../wire/request.ts";
 
 /** The policy for which clients may submit requests, as the epoch's description sets it. */
 export type ClientPolicy = {
   /** The names of keys. A removed key keeps its name for the commands that it has scheduled. */
   readonly names?: ReadonlyMap<Digest, string> | undefined;
+  /** Absent if the history is open and has no auditors (docs/adr/history-readers.md). */
+  readonly history?:
+    | {
+        readonly isClosed: boolean;
+        /** The auditors and administrators. They need not be admitted. */
+        readonly trustedReaders: ReadonlySet<Digest>;
+      }
+    | undefined;
 } & (
   | {
       readonly type: "anyone";
@@ -20,4 +31,15 @@ export type ClientPolicy = {
 export function isAdmitted(policy: ClientPolicy, client: ClientId): boolean {
   const identity = identityOf(client);
   return policy.type === "list" ? policy.clients.has(identity) : policy.removed?.has(identity) !== true;
+}
+
+/** Whether the key reads the history regardless of its admission, of access rules and of private events. */
+export function isTrustedReader({ history }: ClientPolicy, client: ClientId): boolean {
+  return history?.trustedReaders.has(identityOf(client)) === true;
+}
+
+/** Whether a trusted reader asks for the checkpoint of an export. Such a request never reaches the service. */
+export function isExportRequest(policy: ClientPolicy, { client, soleOperation }: Request): boolean {
+  if (soleOperation?.length !== 1 || !isTrustedReader(policy, client)) return false;
+  return soleOperation[0] === Control.Checkpoint || soleOperation[0] === OperationKind.Barrier;
 }

@@ -2,6 +2,7 @@
 
 import type { Digest } from "../../../kernel/ids.ts";
 import { type ReadSource, ReadTopic } from "../../base/read-source.ts";
+import { type ClientPolicy, isTrustedReader } from "../clients/client-policy.ts";
 import type { EventLog } from "./event-log.ts";
 
 /** A proof of an entry was refused, because the entry's page of the state tree may also hold events. */
@@ -16,19 +17,23 @@ export function provable(key: Uint8Array, log: Pick<EventLog, "hasRestricted">):
 }
 
 /**
- * Once an event has named its readers, only administrators may read the history: whoever executes its
- * commands gets all events. Returns the sources of other topics unchanged.
+ * Lets only administrators and auditors read the history if it is closed, or once an event has named its
+ * readers: whoever executes the commands gets all events. Returns the sources of other topics unchanged.
  */
 export function restrictHistory(
   source: ReadSource,
   log: Pick<EventLog, "hasRestricted">,
+  policy: ClientPolicy,
   administrators: readonly Digest[] = [],
 ): ReadSource {
   if (source.topic !== ReadTopic.History) return source;
   return {
     topic: source.topic,
-    allows: (client, request) =>
-      (!log.hasRestricted || administrators.includes(client)) && source.allows(client, request),
+    allows: (client, request) => {
+      if (isTrustedReader(policy, client)) return true;
+      if (policy.history?.isClosed) return false;
+      return (!log.hasRestricted || administrators.includes(client)) && source.allows(client, request);
+    },
     resolve: (request) => source.resolve(request),
     answer: (question) => source.answer(question),
     effort: (question) => source.effort?.(question) ?? 0,

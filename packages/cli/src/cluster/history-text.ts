@@ -1,0 +1,11 @@
+import { keyWithName } from "@destiny/node/genesis/client-names";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { describeReaders, historyOf } from "@destiny/node/genesis/history-readers";
+
+/** Says who can read the history, with a line for each auditor. */
+export function historyText(genesis: Genesis): string {
+  const auditors = historyOf(genesis).auditors.map(
+    (key) => `  auditor ${keyWithName(key, genesis.admission)}`,
+  );
+  return [`The history is ${describeReaders(genesis)}.`, ...auditors].join("\n");
+}

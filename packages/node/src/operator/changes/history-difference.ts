@@ -1,0 +1,41 @@
+import { admissionTestOf } from "../../genesis/admission.ts";
+import { keyWithName } from "../../genesis/client-names.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { historyOf, trustedReadersOf } from "../../genesis/history-readers.ts";
+
+/** A line for each change of the history's readers, and for each removed key that can still read. */
+export function describeHistoryChanges(current: Genesis, next: Genesis): string[] {
+  const [before, after] = [historyOf(current), historyOf(next)];
+  const [wasClient, isClient] = [admissionTestOf(current.admission), admissionTestOf(next.admission)];
+  const [wereTrusted, areTrusted] = [trustedReadersOf(current), trustedReadersOf(next)];
+  const nameOf = (key: string): string => keyWithName(key, next.admission);
+  const remainingRight = (key: string): string => {
+    if (areTrusted.includes(key)) return ", but still reads as an administrator";
+    return after.readers === "clients" && isClient(key) ? ", but the history is open to it as a client" : "";
+  };
+  const losesRole = (key: string): boolean =>
+    (next.admission.type === current.admission.type && wasClient(key) && !isClient(key)) ||
+    (current.administrators?.keys.includes(key) === true && !next.administrators?.keys.includes(key));
+  return [
+    ...(before.readers === after.readers ? [] : [describeNewReaders(next)]),
+    ...after.auditors
+      .filter((key) => !before.auditors.includes(key))
+      .map(
+        (key) =>
+          `auditor ${nameOf(key)} is added: it can read all commands, also earlier ones, and the state`,
+      ),
+    ...before.auditors
+      .filter((key) => !after.auditors.includes(key))
+      .map((key) => `auditor ${nameOf(key)} is removed${remainingRight(key)}`),
+    ...after.auditors
+      .filter((key) => wereTrusted.includes(key) && losesRole(key))
+      .map((key) => `WARNING: ${nameOf(key)} still reads everything as an auditor: see destiny history`),
+  ];
+}
+
+function describeNewReaders(next: Genesis): string {
+  if (historyOf(next).readers === "auditors")
+    return "the history closes: only administrators and auditors can read it, and gateways refuse GET /proof/KEY";
+  const who = next.admission.type === "anyone" ? "anyone" : "every admitted client";
+  return `WARNING: the history opens to ${who}, with the arguments of all earlier commands`;
+}
