@@ -2,15 +2,15 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect as connectTcp } from "node:net";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
-import { createClientKey } from "@destiny/node/configuration/key-files";
+import { createClientKey, readClientKey } from "@destiny/node/configuration/key-files";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
-import { verifyReceipt } from "destiny";
+import { connect as connectFromNode, verifyProof, verifyReceipt } from "destiny";
 import { connect } from "destiny/browser";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
-import { NOTES_FILE } from "./support/notes-service.ts";
+import notes, { NOTES_FILE } from "./support/notes-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
@@ -158,6 +158,30 @@ test("two gateways with one key file execute simultaneous repeats once", async (
   const [one, other] = await Promise.all([addAt(gateway, "shared"), addAt(second, "shared")]);
   expect([one.status, other]).toEqual([200, one]);
   expect(await (await fetch(`${replicaUrl()}/metrics`)).text()).toMatch(/^destiny_idempotency_keys [1-9]/m);
+});
+
+test("HTTP, Node and the browsers' bundle share the outcomes and receipts of idempotency keys", async () => {
+  const bundle = await import(new URL("../packages/destiny/dist/browser.js", import.meta.url).href);
+  const description = JSON.parse(readFileSync(pathOf("client.json"), "utf8"));
+  const key = readClientKey(pathOf("org.key"));
+  const node = await connectFromNode(description, { key });
+  const page: typeof node = await bundle.connect(description, { key, gateways: replicaUrl(), token: TOKEN });
+  for (const [name, db] of Object.entries({ node, page })) {
+    onTestFinished(() => db.close());
+    const call = (text: string) => notes(db, { idempotencyKey: text }).add({ stars: 1, text });
+    const [one, two, three] = [`${name} 1`, `${name} 2`, `${name} 3`];
+    const { body } = await add(one, { "Idempotency-Key": one });
+    const { value, proof } = await call(one).withProof();
+    expect([value, await verifyProof(proof, description)]).toEqual([body, true]);
+    expect(await call(two)).toEqual((await add(two, { "Idempotency-Key": two })).body);
+    await expect(call(two).withReceipt()).rejects.toMatchObject({ code: "IDEMPOTENCY_KEY_REUSED" });
+
+    const facts = await verifyReceipt(await call(three).withReceipt(), description);
+    const headers = { "Idempotency-Key": three, "Destiny-Version": "3" };
+    const posted = await post(`${gateway.url}/receipts/call/add`, { text: three, stars: 1 }, headers);
+    for (const receipt of [posted.body, await call(three).withReceipt()])
+      expect(await verifyReceipt(receipt, description)).toEqual(facts);
+  }
 });
 
 test.runIf(process.platform === "linux")(

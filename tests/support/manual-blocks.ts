@@ -37,7 +37,8 @@ export function commandsOf({ language, source }: Block): { line: string; output:
 
 /** Whether a block is a program for Node that no command of the manual runs. */
 export function isScript({ language, source, file }: Block): boolean {
-  if (language !== "ts" || /^export default |"destiny\/browser"/m.test(source)) return false;
+  if (language !== "ts" || /^export default |runs until it is stopped$|"destiny\/browser"/m.test(source))
+    return false;
   return !BLOCKS.flatMap(commandsOf).some(({ line }) => line.endsWith(` ${file}`));
 }
 

@@ -14,6 +14,7 @@ export interface Answer<T> {
   readonly value: T;
   /** The slot of the global order in which the call executed. */
   readonly seq: number;
+  readonly replayed?: boolean;
   prove(): Proof | Promise<Proof>;
 }
 
@@ -49,6 +50,12 @@ export class Call<T> implements Promise<T> {
   async withSlot(): Promise<{ readonly value: T; readonly seq: number }> {
     const { value, seq } = await this.#inSlot();
     return { value, seq };
+  }
+
+  /** The value together with `replayed`: whether it is that of an earlier call with this idempotency key. */
+  async withReplayed(): Promise<{ readonly value: T; readonly replayed: boolean }> {
+    const { value, replayed = false } = await this.#answer;
+    return { value, replayed };
   }
 
   #inSlot(): Promise<Answer<T>> {

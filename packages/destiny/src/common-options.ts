@@ -18,6 +18,8 @@ export interface CommonOptions {
   readonly fastReads?: boolean;
   /** How long a call may take: 30,000. */
   readonly timeoutMillis?: number;
+  /** How long the cluster keeps each `idempotencyKey`: an hour, and at most seven days. */
+  readonly idempotencyAgeMillis?: number;
   /** How long to try to reach the cluster at first: 10,000. */
   readonly connectTimeoutMillis?: number;
   /**

@@ -50,6 +50,8 @@ export type ErrorCode =
    * schema.
    */
   | "BAD_ARGUMENT"
+  /** The idempotency key was used for another call, which keeps its outcome. This call has not executed. */
+  | "IDEMPOTENCY_KEY_REUSED"
   /** Another process uses the same key, in a cluster below feature level 5. */
   | "KEY_IN_USE"
   /**
@@ -81,8 +83,8 @@ export type ErrorCode =
   /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
   | "LEASE_NOT_FOUND"
   /**
-   * A range, a transaction, a lease or a live query would exceed a limit, which the message names, or an
-   * import is unfinished. Nothing has changed.
+   * A range, a transaction, a lease, a live query or an idempotency key would exceed a limit, which the
+   * message names, or an import is unfinished. Nothing has changed.
    */
   | "LIMIT_EXCEEDED"
   /**
@@ -132,7 +134,7 @@ export class DestinyError extends Error {
   declare readonly cursor?: string;
   /**
    * After this time the calls that wait now will have been served. Set if the client has refused the call as
-   * `OVERLOADED`.
+   * `OVERLOADED`. With `LIMIT_EXCEEDED`, the time until there is room for an idempotency key.
    */
   declare readonly retryAfterMillis?: number;
 

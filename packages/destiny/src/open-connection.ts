@@ -1,3 +1,4 @@
+import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import { spreadWhenAdvised } from "@destiny/client/calls/session-group";
@@ -7,6 +8,7 @@ import { hasAlwaysVouched } from "@destiny/client/epochs/vouching";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { HeldCalls } from "@destiny/client/events/held-calls";
 import { readNewestEvent } from "@destiny/client/events/read-log";
+import { AGE_MILLIS_MAX } from "@destiny/client/idempotency-key";
 import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { rulesOf } from "@destiny/core/kernel/rules";
@@ -14,6 +16,8 @@ import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
 import { Connection } from "./connection.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";
+import { KeyedCalls } from "./keyed-calls.ts";
+import type { Transport } from "./transport.ts";
 
 const SEED_BYTES = 32;
 const TIMEOUT_MILLIS = 30_000;
@@ -31,6 +35,7 @@ export const CONNECT_OPTIONS: OptionNames<
   gateways: true,
   token: true,
   fastReads: true,
+  idempotencyAgeMillis: true,
 };
 
 /** What an environment adds: how it reaches the replicas, and the key. */
@@ -54,48 +59,61 @@ export async function openConnection(
     });
     client.calls.configure({ isOrdered: options.ordered !== false });
     if (options.ordered === false && coordinator === undefined) spreadWhenAdvised(client);
-    const [sessions, held] = [spareSessionsOf(client), new HeldCalls(client.timing)];
-    return new Connection({
-      id: toHex(client.id),
-      events: {
-        cluster: surroundings.cluster.cluster,
-        hasQueryCursors: () => rulesOf(client.cluster).queryCursors,
-        stream: (asked) => new EventStream(client.reader, asked),
-        newest: (signal) => held.behind(readNewestEvent(client.reader, { signal })),
-      },
-      subscriptions: subscriptionsOf(client),
-      issuer: {
-        id: toHex(surroundings.cluster.cluster),
-        withLineage: (reply) => client.withLineage(reply),
-        withVouches: (reply, read) => client.withVouches(reply, read),
-        get proves() {
-          return client.cluster.replyScheme.kind !== "plain";
-        },
-      },
-      execute: ({ bytes, resultBytesMax, sequencing }, call, receipt) => {
-        const { signal } = call;
-        const deadlineMillis = call.timeoutMillis ?? timeoutMillis;
-        const given = {
-          deadlineMillis,
-          resultBytesMax,
-          signal,
-          receipt,
-          sequencing,
-          mayBeUnanimous: !sequencing && (options.fastReads ?? hasAlwaysVouched(client.cluster)),
-        };
-        const executed = held.run(given, (limited) => sessions.execute(bytes, limited));
-        return surroundings.links === undefined ? executed : executed.catch(rethrowDoubted);
-      },
-      close: () => {
-        sessions.close();
-        return client.close();
-      },
+    const transport = transportOf(client, surroundings, options);
+    const { execute } = new KeyedCalls(transport.execute, {
+      seed,
+      timeoutMillis,
+      ageMillis: options.idempotencyAgeMillis,
+      isOrdered: options.ordered !== false,
+      rules: () => rulesOf(client.cluster),
     });
+    return new Connection({ ...transport, execute });
   } catch (error) {
     if (error instanceof RangeError)
       throw new DestinyError("BAD_CONFIGURATION", error.message, { cause: error });
     throw toDestinyError(error);
   }
+}
+
+function transportOf(client: Client, surroundings: Surroundings, options: CommonOptions): Transport {
+  const { timeoutMillis = TIMEOUT_MILLIS } = options;
+  const [sessions, held] = [spareSessionsOf(client), new HeldCalls(client.timing)];
+  return {
+    id: toHex(client.id),
+    events: {
+      cluster: surroundings.cluster.cluster,
+      hasQueryCursors: () => rulesOf(client.cluster).queryCursors,
+      stream: (asked) => new EventStream(client.reader, asked),
+      newest: (signal) => held.behind(readNewestEvent(client.reader, { signal })),
+    },
+    subscriptions: subscriptionsOf(client),
+    issuer: {
+      id: toHex(surroundings.cluster.cluster),
+      withLineage: (reply) => client.withLineage(reply),
+      withVouches: (reply, read) => client.withVouches(reply, read),
+      get proves() {
+        return client.cluster.replyScheme.kind !== "plain";
+      },
+    },
+    execute: ({ bytes, resultBytesMax, sequencing }, call, receipt) => {
+      const { signal } = call;
+      const deadlineMillis = call.timeoutMillis ?? timeoutMillis;
+      const given = {
+        deadlineMillis,
+        resultBytesMax,
+        signal,
+        receipt,
+        sequencing,
+        mayBeUnanimous: !sequencing && (options.fastReads ?? hasAlwaysVouched(client.cluster)),
+      };
+      const executed = held.run(given, (limited) => sessions.execute(bytes, limited));
+      return surroundings.links === undefined ? executed : executed.catch(rethrowDoubted);
+    },
+    close: () => {
+      sessions.close();
+      return client.close();
+    },
+  };
 }
 
 /**
@@ -110,6 +128,11 @@ export function checkConnectOptions<Options extends CommonOptions>(
   for (const name of ["ordered", "fastReads"] as const)
     if (options?.[name] !== undefined && typeof options[name] !== "boolean")
       throw errorOf(`${name} must be true or false`);
+  const age = options?.idempotencyAgeMillis;
+  if (age !== undefined && !(typeof age === "number" && age >= 1_000 && age <= AGE_MILLIS_MAX))
+    throw errorOf(
+      `idempotencyAgeMillis must be a number from 1000 to ${AGE_MILLIS_MAX}, which is seven days`,
+    );
   if (options?.onWarning !== undefined && typeof options.onWarning !== "function")
     throw errorOf("onWarning must be a function, which is called with the text of a warning");
 }

@@ -24,6 +24,11 @@ export interface CallOptions {
    * Gives the call up: it rejects with the signal's reason. A command that was sent may execute all the same.
    */
   readonly signal?: AbortSignal;
+  /**
+   * Names one command, in up to 255 ASCII characters. While the cluster keeps the name, a repeat under the same
+   * client key does not execute, and gets the first outcome. Reads ignore it. Needs feature level 5.
+   */
+  readonly idempotencyKey?: string | undefined;
 }
 
 /** An operation on its way to the cluster. */
@@ -33,6 +38,8 @@ export interface Operation {
   /** Largest result that it can have, if that is less than the limit of any. */
   readonly resultBytesMax?: number;
   readonly sequencing?: Sequencing | undefined;
+  /** Whether the operation is a read, even if it is sent as a command. */
+  readonly onlyReads?: boolean;
 }
 
 /** The way to a cluster's log of events. */
@@ -117,7 +124,8 @@ async function answer<T>(
     order.answered = { operation: operation.bytes, reply: { ...reply, outcomes } };
   }
   try {
-    return { value: decode(resultOf(outcome)), seq: (vouched?.evidence.reached ?? reply).seq, prove };
+    const { seq } = outcome?.first ?? vouched?.evidence.reached ?? reply;
+    return { value: decode(resultOf(outcome)), seq, replayed: outcome?.first !== undefined, prove };
   } catch (error) {
     // A result that the call cannot use, such as the store's request to try again, is not the call's outcome.
     if (outcome?.ok === true) order.answered = undefined;

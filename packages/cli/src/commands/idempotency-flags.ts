@@ -1,5 +1,5 @@
 import { dirname, resolve } from "node:path";
-import { DEFAULT_AGE_MILLIS } from "@destiny/gateway/idempotency/idempotency-keys";
+import { AGE_MILLIS_MAX, DEFAULT_AGE_MILLIS } from "@destiny/client/idempotency-key";
 import { ownerOf } from "@destiny/gateway/idempotency/identities";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import type { HostPort } from "@destiny/node/genesis/genesis";
@@ -20,7 +20,7 @@ export interface IdempotencyFlags {
 export function idempotencyOptions(): Option[] {
   return [
     new Option("--idempotency-age <seconds>", "how long an idempotency key is kept")
-      .argParser(whole(1, 604_800))
+      .argParser(whole(1, AGE_MILLIS_MAX / 1_000))
       .default(DEFAULT_AGE_MILLIS / 1_000),
     new Option(
       "--former-key <file>",

@@ -217,6 +217,8 @@ const FIRST_LEVEL = {
   binaryKeys: 5,
   /** A command with an idempotency key can ask that its first outcome names its slot, as a repeat's does. */
   keyedPositions: 6,
+  /** Under one idempotency key, a call of the library gets the outcome of the same call over HTTP, and the reverse. */
+  sharedKeyedCalls: 6,
   /** A request may have a budget for its results. Earlier versions cannot decode such a request. */
   resultBudgets: 6,
   /** A round repays a debt of work before its identity must wait, and an identity that is alone has longer turns. */

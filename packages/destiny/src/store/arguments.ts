@@ -20,8 +20,12 @@ export function checkNames(what: string, given: unknown, names: Readonly<Record<
 
 /** The options that every call has. */
 export function callOptionsOf(options: CallOptions | undefined): CallOptions {
-  const { timeoutMillis, signal } = options ?? {};
-  return { ...(timeoutMillis !== undefined && { timeoutMillis }), ...(signal !== undefined && { signal }) };
+  const { timeoutMillis, signal, idempotencyKey } = options ?? {};
+  return {
+    ...(timeoutMillis !== undefined && { timeoutMillis }),
+    ...(signal !== undefined && { signal }),
+    ...(idempotencyKey !== undefined && { idempotencyKey }),
+  };
 }
 
 /** A transaction of these steps, without comparisons. */

@@ -13,10 +13,14 @@ import type {
   WatchOptions,
 } from "./types.ts";
 
-export const CALL_NAMES: OptionNames<CallOptions> = { timeoutMillis: true, signal: true };
+export const CALL_NAMES: OptionNames<CallOptions> = {
+  timeoutMillis: true,
+  signal: true,
+  idempotencyKey: true,
+};
 export const READ_NAMES: OptionNames<ReadOptions> = { ...CALL_NAMES, as: true };
 export const PUT_NAMES: OptionNames<PutOptions> = { ...CALL_NAMES, lease: true };
-export const LOCK_NAMES: OptionNames<LockOptions> = { ...CALL_NAMES, ttlMillis: true };
+export const LOCK_NAMES: OptionNames<LockOptions> = { timeoutMillis: true, signal: true, ttlMillis: true };
 export const WATCH_NAMES: OptionNames<WatchOptions> = {
   ...READ_NAMES,
   key: true,

@@ -284,7 +284,12 @@ export abstract class Store {
       const kind = this.#mayQuery(request) ? OperationKind.Query : OperationKind.Command;
       const bytes = encodeOperation(kind, encodeRequest(request));
       sequencing ??= this.#sequencingOf(request, ended);
-      return { bytes, sequencing, ...(hasShortResult(request) && { resultBytesMax: SHORT_RESULT_BYTES }) };
+      return {
+        bytes,
+        sequencing,
+        onlyReads: onlyReads(request),
+        ...(hasShortResult(request) && { resultBytesMax: SHORT_RESULT_BYTES }),
+      };
     };
     const decode = (bytes: Uint8Array): T => {
       const result = decodeResult(bytes);

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { DEFAULT_AGE_MILLIS } from "@destiny/client/idempotency-key";
 import type { Rules } from "@destiny/core/kernel/rules";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { type Answer, errorAnswer } from "../http/answer.ts";
@@ -10,8 +11,8 @@ import { readKeyedRequest } from "./keyed-request.ts";
 import { JournalKeys, type JournalLimits } from "./released/journal-keys.ts";
 import { ReplicatedCommands } from "./replicated-commands.ts";
 
-/** How long an idempotency key is kept, unless the gateway is told otherwise. */
-export const DEFAULT_AGE_MILLIS = 3_600_000;
+export { DEFAULT_AGE_MILLIS };
+
 /** The log says at most once in this time that new keys are refused. */
 const WARNING_PERIOD_MILLIS = 60_000;
 

@@ -1,5 +1,5 @@
-import { createHmac } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { saltOf } from "@destiny/client/idempotency-key";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { Shape } from "@destiny/core/kernel/json-shape";
@@ -23,8 +23,7 @@ type NotedOwner = KeyOwner & { readonly replacedAt: number };
 
 /** The owner for a signing key. All gateways with that key get the same identity and salt. */
 export function ownerOf(seed: Uint8Array, journal: string): KeyOwner {
-  const salt = createHmac("sha256", seed).update("destiny idempotency keys").digest("hex");
-  return { identity: toHex(openEd25519().publicKeyFromSeed(seed)), salt, journal };
+  return { identity: toHex(openEd25519().publicKeyFromSeed(seed)), salt: saltOf(seed), journal };
 }
 
 /**

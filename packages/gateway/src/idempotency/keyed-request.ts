@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import { KEY_LENGTH_MAX, parseIdempotencyKey } from "@destiny/client/idempotency-key";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { HttpError } from "../http/http-error.ts";
 import { keepBody } from "../http/read-body.ts";
 
-const KEY_LENGTH_MAX = 255;
 /** The headers that change what a request does. */
 const MEANINGFUL_HEADER = /^(if-|destiny-)/;
 
@@ -19,9 +19,8 @@ export interface KeyedRequest {
 /** Reads a request's key and body. The route can read the body again. Rejects with an {@link HttpError}. */
 export async function readKeyedRequest(request: IncomingMessage): Promise<KeyedRequest> {
   const [given = "", ...others] = request.headersDistinct["idempotency-key"] ?? [];
-  // The IETF's draft puts the key in double quotes, and most clients do not.
-  const key = given.replace(/^"(.*)"$/, "$1");
-  if (others.length > 0 || key.length > KEY_LENGTH_MAX || !/^[\x20-\x7e]+$/.test(key)) {
+  const key = parseIdempotencyKey(given);
+  if (others.length > 0 || key === undefined) {
     const message = `Give one Idempotency-Key of 1 to ${KEY_LENGTH_MAX} ASCII characters, such as a UUID.`;
     throw new HttpError(400, "bad-idempotency-key", message);
   }

@@ -1,4 +1,4 @@
-import { hash } from "node:crypto";
+import { ATTEMPTS_MAX, digestOfKey } from "@destiny/client/idempotency-key";
 import { FORMER_RECEIPT } from "@destiny/core/replica/execution/keyed-runner";
 import { encodeKeyedCommand, KEY_DIGEST_BYTES } from "@destiny/core/replica/state/idempotency/keyed-command";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
@@ -9,12 +9,6 @@ import { HttpError } from "../http/http-error.ts";
 import type { KeyOwner } from "./identities.ts";
 import type { KeyedCommands, Send } from "./keyed-commands.ts";
 import { type KeyedRequest, keyReusedError } from "./keyed-request.ts";
-
-/**
- * A gateway whose clock is behind needs a second attempt, and a third if the agreed time was old and has just
- * advanced.
- */
-const ATTEMPTS_MAX = 3;
 
 export interface ReplicatedOptions {
   readonly owner: KeyOwner;
@@ -77,8 +71,7 @@ export class ReplicatedCommands implements KeyedCommands {
 
   #encode(body: Uint8Array, notAfter: number, isForReceipt: boolean): Uint8Array {
     const { owner, former, keepMillis, hasPositions } = this.#options;
-    const keyOf = ({ salt }: KeyOwner): Uint8Array =>
-      hash("sha256", `${salt} ${this.#step} ${this.#request.key}`, "buffer").subarray(0, KEY_DIGEST_BYTES);
+    const keyOf = ({ salt }: KeyOwner): Uint8Array => digestOfKey(salt, this.#request.key, this.#step);
     return encodeKeyedCommand({
       key: keyOf(owner),
       former: former.map((each) => ({ identity: toDigest(fromHex(each.identity)), key: keyOf(each) })),

@@ -5,6 +5,7 @@ import { Reader, unlessMalformed } from "../../wire/reader.ts";
 import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
+import { CallMark } from "../state/idempotency/call-mark.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
 import { decodeKeyedCommand, type KeyedCommand } from "../state/idempotency/keyed-command.ts";
 import { KEY_LIMITS } from "../state/retention/key-limits.ts";
@@ -50,11 +51,11 @@ export class KeyedRunner {
   readonly #time: Time;
   readonly #hash: Hash;
   readonly #traits: ServiceTraits;
-  readonly #namesPositions: boolean;
+  readonly #rules: Rules;
 
   constructor(table: KeyTable, time: Time, { hash, traits, rules }: Context) {
     this.#traits = traits;
-    this.#namesPositions = rules.keyedPositions;
+    this.#rules = rules;
     this.#table = table;
     this.#time = time;
     this.#hash = hash;
@@ -73,13 +74,12 @@ export class KeyedRunner {
     const isForReceipt = operation[0] === OperationKind.Receipt;
     const command = this.#commandOf(operation, isForReceipt);
     if (command === null) return { ok: false, code: OutcomeCode.Malformed };
-    const { key, fingerprint, body } = command;
+    const { key, body } = command;
     const own = { identity: occasion.caller, key };
-    const request = Writer.pooled(1 + fingerprint.length + body.length).u8(Number(isForReceipt));
-    const digest = this.#hash(request.raw(fingerprint).raw(body).finish());
+    const mark = new CallMark(command, isForReceipt, this.#hash, this.#rules.sharedKeyedCalls);
     for (const each of [own, ...command.former]) {
       const record = this.#table.get(each);
-      if (record !== undefined) return repeatOf(record, digest, each === own);
+      if (record !== undefined) return repeatOf(record, mark, each === own);
     }
     if (areDisksFull && this.#table.usage.bytes >= KEY_LIMITS.bytesOnFullDisksMax) return DISKS_FULL;
     const refusal = this.#refusalOf(command, occasion);
@@ -89,6 +89,7 @@ export class KeyedRunner {
     const outcome = execute(isForReceipt ? encodeOperation(OperationKind.Receipt, plain) : plain);
     if (outcome === null || this.#traits.isTemporary(outcome, body)) return outcome;
     const repeated = encodeOutcome({ ...outcome, first: occasion });
+    const digest = mark.after(outcome);
     const record = Writer.pooled(digest.length + repeated.length)
       .digest(digest)
       .raw(repeated);
@@ -101,7 +102,7 @@ export class KeyedRunner {
   #commandOf(operation: Uint8Array, isForReceipt: boolean): KeyedCommand | null {
     const command = unlessMalformed(() => decodeKeyedCommand(operation.subarray(isForReceipt ? 1 : 0)));
     // Earlier libraries would take the receipt of a success with a position for that of a failure.
-    if (command?.asksPosition && (isForReceipt || !this.#namesPositions)) return null;
+    if (command?.asksPosition && (isForReceipt || !this.#rules.keyedPositions)) return null;
     return this.#time.isAvailable ? command : null;
   }
 
@@ -117,9 +118,9 @@ export class KeyedRunner {
   }
 }
 
-function repeatOf(record: Uint8Array, digest: string, isOwn: boolean): Outcome {
+function repeatOf(record: Uint8Array, mark: CallMark, isOwn: boolean): Outcome {
   const input = new Reader(record);
-  if (input.digest() !== digest) return { ok: false, code: OutcomeCode.KeyReused };
+  if (!mark.repeats(input.digest())) return { ok: false, code: OutcomeCode.KeyReused };
   const outcome = decodeOutcome(input.raw(input.remaining));
   if (isOwn || outcome.stamp === undefined) return outcome;
   return { ok: false, code: OutcomeCode.KeyReused, text: FORMER_RECEIPT };

@@ -1,3 +1,11 @@
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+
+/** As in `node:crypto`, for bytes. */
+export function createHmac(_: "sha256", key: Uint8Array): ReturnType<typeof hmac.create> {
+  return hmac.create(sha256, key);
+}
+
 /** As in `node:crypto`. */
 export function randomBytes(length: number): Uint8Array {
   return crypto.getRandomValues(new Uint8Array(length));

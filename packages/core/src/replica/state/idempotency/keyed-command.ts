@@ -6,6 +6,8 @@ import { KEY_LIMITS } from "../retention/key-limits.ts";
 
 /** The size of the digest of an idempotency key, and of a fingerprint. */
 export const KEY_DIGEST_BYTES = 16;
+/** The fingerprint of a call of the library, whose body is its whole request. */
+export const LIBRARY_FINGERPRINT: Uint8Array = new Uint8Array(KEY_DIGEST_BYTES);
 /** This bit is in the byte that counts the former identities. */
 const ASKS_POSITION = 128;
 
@@ -29,7 +31,7 @@ export interface KeyedCommand {
    * its key has expired.
    */
   readonly notAfter: number;
-  /** A digest of the caller's request. A repeat must have the same fingerprint and the same body. */
+  /** A digest of the HTTP request, or {@link LIBRARY_FINGERPRINT}. `CallMark` decides what is a repeat. */
   readonly fingerprint: Uint8Array;
   /**
    * Whether the first outcome names where the command has executed. A reply names only where its request has

@@ -1,0 +1,35 @@
+// The library and the gateways derive the same record from one signing key and one idempotency key.
+import { createHmac } from "node:crypto";
+import { KEY_DIGEST_BYTES } from "@destiny/core/replica/state/idempotency/keyed-command";
+import { toHex } from "@destiny/core/wire/hex";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import { sha256 } from "@destiny/crypto/hash/sha256";
+
+/** The most characters of an idempotency key. */
+export const KEY_LENGTH_MAX = 255;
+/** How long an idempotency key is kept, unless its caller asks for another time. */
+export const DEFAULT_AGE_MILLIS = 3_600_000;
+/** The longest time that a caller may ask for. */
+export const AGE_MILLIS_MAX = 604_800_000;
+/**
+ * A caller whose clock is behind needs a second attempt, and a third if the agreed time was old and has just
+ * advanced.
+ */
+export const ATTEMPTS_MAX = 3;
+
+/** The idempotency key that a text names; undefined if it names none. */
+export function parseIdempotencyKey(given: string): string | undefined {
+  // The IETF's draft puts the key in double quotes, and most clients do not.
+  const key = given.replace(/^"(.*)"$/, "$1");
+  return key.length <= KEY_LENGTH_MAX && /^[\x20-\x7e]+$/.test(key) ? key : undefined;
+}
+
+/** The secret that is part of the digest of each idempotency key of this signing key. */
+export function saltOf(seed: Uint8Array): string {
+  return toHex(createHmac("sha256", seed).update(encodeUtf8("destiny idempotency keys")).digest());
+}
+
+/** What the replicas get of an idempotency key. `step` counts the commands of one HTTP request. */
+export function digestOfKey(salt: string, key: string, step = 0): Uint8Array {
+  return sha256(encodeUtf8(`${salt} ${step} ${key}`)).subarray(0, KEY_DIGEST_BYTES);
+}
