@@ -17,7 +17,8 @@ test("the manual's commands recover from each disaster, and no sale is lost", {
 }, async () => {
   const hosts = openHosts();
   const page = new ManualPage("recovery.md", hosts, ["--program", "shop.js"]);
-  expect(page.titles).toHaveLength(4);
+  // manual-examples.test.ts runs the section on backups.
+  expect(page.titles.filter((title) => title !== "Backups")).toHaveLength(4);
   const { admin } = hosts;
   const write = (host: Host, name: string, text: string): void => {
     writeFileSync(join(host.folder, "package.json"), '{ "type": "module" }');

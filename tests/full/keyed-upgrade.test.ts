@@ -15,13 +15,13 @@ await db.close();`;
 
 test("a call with an idempotency key executes once across a restart and a new version", async () => {
   const project = new ManualProject();
-  project.write("next-shop.js", NEXT);
+  project.write("next-shop.ts", NEXT);
   project.write("sell.js", CLIENT);
   const sell = (args: string) => project.run(`node --import destiny/typescript sell.js ${args}`);
-  await project.type("destiny up --dir cluster --program shop-v1.ts");
+  await project.type("destiny up --replicas 3 --dir cluster --program shop-v1.ts");
   expect(await sell("./shop-v1.ts a")).toBe("3\n");
-  await project.type("destiny up --dir cluster --program next-shop.js");
-  await project.type("destiny upgrade --dir cluster --program next-shop.js");
+  await project.type("destiny up --dir cluster --program next-shop.ts");
+  await project.type("destiny upgrade --dir cluster --program next-shop.ts");
   expect(await sell("./shop-v1.ts a b")).toBe("3\nOTHER_VERSION\n");
-  expect(await sell("./next-shop.js a b")).toBe("IDEMPOTENCY_KEY_REUSED\n6\n");
+  expect(await sell("./next-shop.ts a b")).toBe("IDEMPOTENCY_KEY_REUSED\n6\n");
 }, 300_000);
