@@ -21,6 +21,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   assemble: async () => (await import("./commands/assemble.ts")).assembleCommand(),
   accept: async () => (await import("./commands/accept.ts")).acceptCommand(),
   start: async () => (await import("./commands/start.ts")).startCommand(),
+  install: async () => (await import("./commands/install.ts")).installCommand(),
   signer: async () => (await import("./commands/signer.ts")).signerCommand(),
   "roll-back": async () => (await import("./commands/roll-back.ts")).rollBackCommand(),
   export: async () => (await import("./commands/export.ts")).exportCommand(),

@@ -32,7 +32,10 @@ Examples:
 
 Each organisation makes its card with destiny keys --founding. The cards say who the replicas and administrators are, and which protocol
 they run. Anybody may assemble them: the command needs no secret and makes no key, and the same cards in the same order with the same
-options give the same files. Each organisation then checks the genesis with destiny accept.`;
+options give the same files. Each organisation then checks the genesis with destiny accept, or assembles it too and compares the identity.
+
+A card of destiny keys --organisation adds a named client and an auditor. With such cards, only listed clients may call, and the history is
+closed unless --history says otherwise.`;
 
 interface AssembleOptions extends TermsOptions {
   readonly dir: string;
@@ -95,8 +98,13 @@ async function assemble(cards: string[], options: AssembleOptions, command: Comm
     if (genesis.replicas.some(({ signer }) => signer.external))
       steps.push(["Each external signer:", `destiny signer bind --dir signer --genesis ${path}`]);
     steps.push(["Each replica:", `destiny accept ${path} --config replica${more} --cards CARD...`]);
+    if (from === undefined)
+      steps.push(["or, under systemd:", `sudo destiny install --config replica --genesis ${path}${more}`]);
     printLine(
       `\nGive ${path} to every organisation, and ${shellWord(join(dir, CLUSTER_FILES.client))} to the clients.`,
+    );
+    printLine(
+      "An organisation that assembles the same cards gets the same files. All must compare the identity.",
     );
     printLine(formatPairs(steps));
   }

@@ -10,6 +10,7 @@ import { FILES } from "@destiny/node/configuration/replica-files";
 import { readSignerCard } from "@destiny/node/configuration/signer-card";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { createFounder } from "@destiny/node/operator/founding/create-founder";
+import { createOrganisation } from "@destiny/node/operator/founding/create-organisation";
 import type { FoundingScheme } from "@destiny/node/operator/founding/founding-cards";
 import { createMachine, type DrawnKeys, drawNextKeys } from "@destiny/node/operator/init/create-machine";
 import { fetchCluster } from "@destiny/node/operator/init/fetch-cluster";
@@ -29,12 +30,18 @@ Examples:
   destiny keys --dir db7 --host db7.example.org --cluster client.json     a new machine, for add or replace
   destiny keys --dir cluster/replica-2                                    the next keys of a member, for rotate
   destiny keys --dir replica --host a.example.org --founding --admin ID   a founder's machine, for assemble
+  destiny keys --dir replica --host a.example.org --founding --protocol dqpbft --organisation Acme
 
 Run it on the machine that will use the keys. Only member.json leaves that machine: it is public, and the commands that take it
 print the same fingerprint. For a new machine the cluster must be running.
 
+With --organisation, the card also names a client, an auditor and an administrator. The auditor's key stays in the replica's folder, for the
+backup of destiny install. Move the folder of --keys-dir off the machine: it has client.key, admin.key unless you give --admin, and a copy of the card.
+
 With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the
 same --protocol and --certificates. Lists of signatures serve up to 32 replicas of destiny, 25 of dqpbft and 17 of dqsbft.`;
+
+const KEYS_FOLDER = "keys";
 
 interface KeysOptions {
   readonly dir: string;
@@ -50,6 +57,8 @@ interface KeysOptions {
   readonly protocol?: string;
   readonly certificates?: FoundingScheme;
   readonly admin?: string;
+  readonly organisation?: string;
+  readonly keysDir?: string;
   readonly json?: true;
 }
 
@@ -80,6 +89,8 @@ export function keysCommand(): Command {
       "--admin <id>",
       "with --founding: the id of this organisation's administrator, or a file that has it",
     )
+    .option("--organisation <name>", "with --founding: the organisation's name; also draws its keys")
+    .option("--keys-dir <folder>", `with --organisation: a new folder for its keys (default: ${KEYS_FOLDER})`)
     .addOption(
       portOption("--base-port <port>", "the first of four consecutive ports: mesh, clients, HTTP, status"),
     )
@@ -93,8 +104,14 @@ export function keysCommand(): Command {
 }
 
 function keys(options: KeysOptions, command: Command): Promise<void> {
+  if (options.keysDir !== undefined && options.organisation === undefined)
+    throw new UsageError(
+      "--keys-dir is for the keys of an organisation: add --organisation NAME, or leave it out",
+    );
   if (options.founding) return founder(options);
-  const stray = (["protocol", "certificates", "admin"] as const).find((name) => options[name] !== undefined);
+  const stray = (["protocol", "certificates", "admin", "organisation"] as const).find(
+    (name) => options[name] !== undefined,
+  );
   if (stray !== undefined)
     throw new UsageError(`--${stray} is for the keys of a founder: add --founding, or leave it out`);
   return existsSync(join(options.dir, FILES.settings)) ? nextKeys(options, command) : newMachine(options);
@@ -107,7 +124,11 @@ async function founder(options: KeysOptions): Promise<void> {
   const [administrator, ...more] = options.admin === undefined ? [] : idsOf(options.admin);
   if (more.length > 0) throw new UsageError("a card names one administrator: give --admin one id");
   const place = { directory, host, basePort, http, status, origins, signer: signerOf(options) };
-  const drawn = await createFounder({ ...place, protocol, certificates, administrator });
+  const plan = { ...place, protocol, certificates, administrator };
+  const { organisation, keysDir = KEYS_FOLDER } = options;
+  const drawn = await (organisation === undefined
+    ? createFounder(plan)
+    : createOrganisation(plan, organisation, keysDir));
   if (options.json) return printJson(jsonOf(drawn, null));
   const { card } = drawn;
   printLine(
@@ -117,12 +138,25 @@ async function founder(options: KeysOptions): Promise<void> {
     formatPairs([
       ["Fingerprint:", fingerprintOfCard(card)],
       ["Signer:", card.signer.external ? signerFingerprint(card) : "embedded"],
-      ["Administrator:", administrator ?? "none"],
+      ["Administrator:", card.administrator ?? "none"],
+      ...organisationRows(card, options),
       ["Give everybody:", `${pathOf(drawn)}, and tell them the fingerprint in another way`],
       ["Then anybody runs:", "destiny assemble CARD... --dir cluster"],
       ["Then, here:", `destiny accept genesis.json --config ${shellWord(directory)}`],
     ]),
   );
+}
+
+function organisationRows({ organisation }: MemberCard, options: KeysOptions): [string, string][] {
+  if (organisation === undefined) return [];
+  const { admin, keysDir = KEYS_FOLDER } = options;
+  const secrets = admin === undefined ? "admin.key and client.key" : "client.key";
+  return [
+    ["Organisation:", organisation.name],
+    ["Client:", organisation.client],
+    ["Auditor:", organisation.auditor],
+    ["Move elsewhere:", `the folder ${shellWord(keysDir)}, which has the secret ${secrets}`],
+  ];
 }
 
 async function newMachine(options: KeysOptions): Promise<void> {

@@ -10,6 +10,7 @@ export const COMMAND_GROUPS = {
     "key",
     "keys",
     "start",
+    "install",
     "signer",
     "roll-back",
     "compact",

@@ -20,6 +20,13 @@ export const CARD_FILE = "member.json";
 const REMEDY = "copy the member.json that destiny keys wrote, unchanged";
 const FINGERPRINT_BYTES = 12;
 
+/** A founding organisation: its name, and the public keys of its client and its auditor. */
+export interface Organisation {
+  readonly name: string;
+  readonly client: string;
+  readonly auditor: string;
+}
+
 /**
  * The public half of a machine's keys: all that a description says of a member, except its number. A share
  * key of a list of signatures has 32 bytes and an empty proof. One of a multi-signature has 96 bytes and a
@@ -35,6 +42,8 @@ export interface MemberCard
   readonly protocol?: string | undefined;
   /** Only in a founding card, and optional there: the public key of the organisation's administrator. */
   readonly administrator?: string | undefined;
+  /** Only in a founding card, and optional there. */
+  readonly organisation?: Organisation | undefined;
   readonly commitKey: MultisigMember;
   readonly replyKey: MultisigMember;
   /** Null if the protocol has no fast path. */
@@ -61,6 +70,9 @@ const cardShape: z.ZodType<MemberCard> = z.strictObject({
     .regex(/^[\w-]{1,64}$/, "must be the name of a protocol")
     .optional(),
   administrator: hexOf(PUBLIC_KEY_BYTES).optional(),
+  organisation: z
+    .strictObject({ name: z.string(), client: hexOf(PUBLIC_KEY_BYTES), auditor: hexOf(PUBLIC_KEY_BYTES) })
+    .optional(),
   ...replicaShape,
   commitKey: shareKeyShape,
   replyKey: shareKeyShape,
@@ -87,14 +99,11 @@ export function readMemberCard(path: string): MemberCard {
 
 /**
  * 96 bits of the card's digest, for operators to compare: `destiny keys` prints the same text on the machine.
- * The digest omits the administrator, because a genesis does not say which card named which administrator.
+ * The digest omits administrator and organisation, because a genesis does not say which card named them.
  */
 export function fingerprintOfCard(card: MemberCard): string {
-  const digest = Buffer.from(sha256(signedBytesOf({ ...card, administrator: undefined }))).toString(
-    "hex",
-    0,
-    FINGERPRINT_BYTES,
-  );
+  const machine = { ...card, administrator: undefined, organisation: undefined };
+  const digest = Buffer.from(sha256(signedBytesOf(machine))).toString("hex", 0, FINGERPRINT_BYTES);
   return digest.replaceAll(/.{4}(?!$)/g, "$&-");
 }
 

@@ -16,6 +16,8 @@ export const FILES = {
   dataAccess: "data.access",
   /** The keys of a founder's embedded signer, until `destiny accept` binds them to a cluster. */
   unboundSigner: "signer.unbound",
+  /** The key of a founder's auditor, until `destiny install` gives it to the backup. */
+  auditorKey: "auditor.key",
   /** What `destiny accept` has written and not yet moved into place. */
   accepted: "accepted",
 } as const;

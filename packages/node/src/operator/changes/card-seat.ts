@@ -35,7 +35,15 @@ export function seatOfCard(card: MemberCard, member: number, epochs: readonly Ge
 
 /** What a description says of the member that has this card. */
 export function seatOf(card: MemberCard, member: number): Seat {
-  const { format: _f, signature: _s, cluster: _c, protocol: _p, administrator: _a, ...fields } = card;
+  const {
+    format: _f,
+    signature: _s,
+    cluster: _c,
+    protocol: _p,
+    administrator: _a,
+    organisation: _o,
+    ...fields
+  } = card;
   return { ...fields, member };
 }
 

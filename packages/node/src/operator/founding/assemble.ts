@@ -19,6 +19,7 @@ import { checkEmpty, writeNewFolder } from "../init/new-folder.ts";
 import { pinnedDigestOf } from "../init/pinned-program.ts";
 import { type ExportChoice, verifyState } from "./first-state.ts";
 import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./founding-cards.ts";
+import { withOrganisations } from "./organisations.ts";
 
 /**
  * The specification of a cluster that is founded from cards. If it lists the admitted clients, the gateways'
@@ -65,7 +66,7 @@ export async function assembleCluster(
   await checkShareKeys(founders);
   const opened = plan.from && (await openExport(plan.from));
   const terms = opened && (await termsAfter(opened.from.genesis, plan, log));
-  const genesis = genesisOf(founders, { ...plan, ...terms }, opened?.at);
+  const genesis = genesisOf(founders, withOrganisations({ ...plan, ...terms }, founders), opened?.at);
   if (opened !== undefined) await verifyState(opened);
   const isNew = !existsSync(directory);
   await writeNewFolder(directory, CLUSTER_FILES.genesis, (draft) => writePublicFiles(draft, genesis));

@@ -2,7 +2,8 @@ import { join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { fromHex } from "@destiny/core/wire/hex";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
-import { CARD_FILE } from "../../configuration/member-card.ts";
+import { createClientKey } from "../../configuration/key-files.ts";
+import { CARD_FILE, type Organisation } from "../../configuration/member-card.ts";
 import { FILES } from "../../configuration/replica-files.ts";
 import { protocolOf } from "../../genesis/check-genesis.ts";
 import { type DrawnKeys, type MachinePlace, writeSettings } from "../init/create-machine.ts";
@@ -18,6 +19,8 @@ export interface FounderPlan extends MachinePlace {
   readonly certificates?: FoundingScheme | undefined;
   /** The public key of the organisation's administrator, in lower-case hex. */
   readonly administrator?: string | undefined;
+  /** The organisation that the card names. The key of its auditor is drawn into the replica's folder. */
+  readonly organisation?: Omit<Organisation, "auditor"> | undefined;
 }
 
 /**
@@ -25,7 +28,7 @@ export interface FounderPlan extends MachinePlace {
  * ConfigurationError}, and then leaves no files.
  */
 export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
-  const { signer, administrator, certificates: kind = signer?.scheme ?? "list" } = plan;
+  const { signer, administrator, organisation, certificates: kind = signer?.scheme ?? "list" } = plan;
   const protocol = protocolOf(plan.protocol ?? "destiny");
   if (administrator !== undefined && !isValidPublicKey(administrator))
     throw new ConfigurationError(
@@ -38,6 +41,9 @@ export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
         cluster: null,
         protocol: protocol.name,
         ...(administrator !== undefined && { administrator }),
+        ...(organisation && {
+          organisation: { ...organisation, auditor: createClientKey(join(draft, FILES.auditorKey)) },
+        }),
       },
       name: "destiny",
       kinds: { commits: kind, replies: kind, fast: protocol.fastPath === true ? kind : undefined },

@@ -6,7 +6,12 @@ import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { isAdmissibleKey, type MultisigMember } from "@destiny/crypto/certificates/keys";
 import { isThere } from "@destiny/system/files/read-text";
-import { CARD_FILE, fingerprintOfCard, readMemberCard } from "../../configuration/member-card.ts";
+import {
+  CARD_FILE,
+  fingerprintOfCard,
+  type Organisation,
+  readMemberCard,
+} from "../../configuration/member-card.ts";
 import { protocolOf } from "../../genesis/check-genesis.ts";
 import { seatOf } from "../changes/card-seat.ts";
 import { keysOfSeat, type Seat } from "../changes/seats.ts";
@@ -21,6 +26,7 @@ export interface Founder {
   readonly protocol: string;
   readonly scheme: FoundingScheme;
   readonly administrator: string | undefined;
+  readonly organisation: Organisation | undefined;
   readonly seat: Seat;
 }
 
@@ -31,7 +37,7 @@ export interface Founder {
 export function readFounder(path: string, member = 0): Founder {
   const label = isThere(path) && statSync(path).isDirectory() ? join(path, CARD_FILE) : path;
   const card = readMemberCard(label);
-  const { protocol, administrator } = card;
+  const { protocol, administrator, organisation } = card;
   if (card.cluster !== null || protocol === undefined) {
     throw new ConfigurationError(
       `${label} was made for a cluster that exists: a new cluster needs the cards of destiny keys --founding`,
@@ -47,7 +53,7 @@ export function readFounder(path: string, member = 0): Founder {
     throw new ConfigurationError(
       `the keys in ${label} do not go together: make it anew with destiny keys --founding`,
     );
-  return { label, protocol, scheme, administrator, seat };
+  return { label, protocol, scheme, administrator, organisation, seat };
 }
 
 /**

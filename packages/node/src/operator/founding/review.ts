@@ -4,6 +4,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { clusterOf, GENESIS_FORMAT, type Genesis } from "../../genesis/genesis.ts";
 import { type Seat, seatsOf } from "../changes/seats.ts";
 import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./founding-cards.ts";
+import { missingFields } from "./organisations.ts";
 
 /** What an organisation demands of a genesis. */
 export interface Expectations {
@@ -44,7 +45,8 @@ export async function reviewGenesis(genesis: Genesis, expected: Expectations = {
  * The number of the replica that has this card. Throws {@link ConfigurationError} unless the genesis has the
  * card unchanged.
  */
-export function numberOfFounder(genesis: Genesis, { label, seat, protocol, administrator }: Founder): number {
+export function numberOfFounder(genesis: Genesis, founder: Founder): number {
+  const { label, seat, protocol, administrator, organisation } = founder;
   const found = seatsOf(genesis).find(({ hostKey }) => hostKey === seat.hostKey);
   if (found === undefined)
     throw new ConfigurationError(`this genesis does not have the card ${label}: ${REMEDY}`);
@@ -55,6 +57,7 @@ export function numberOfFounder(genesis: Genesis, { label, seat, protocol, admin
     ...(administrator === undefined || genesis.administrators?.keys.includes(administrator)
       ? []
       : ["administrator"]),
+    ...(organisation === undefined ? [] : missingFields(genesis, organisation)),
   ];
   if (changed.length === 0) return found.member;
   throw new ConfigurationError(

@@ -36,7 +36,7 @@ interface ShareKeyPair {
 
 /** The input for generating the keys of one machine. */
 export interface KeyPlan {
-  readonly purpose: Pick<MemberCard, "cluster" | "protocol" | "administrator">;
+  readonly purpose: Pick<MemberCard, "cluster" | "protocol" | "administrator" | "organisation">;
   /** The cluster's name in the TLS certificate. */
   readonly name: string;
   readonly kinds: {

@@ -1,0 +1,78 @@
+import { spawnSync } from "node:child_process";
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { createOrganisation } from "@destiny/node/operator/founding/create-organisation";
+import { DirectoryLock } from "@destiny/node/store/file/directory-lock";
+import { FoundingBed, filesIn } from "@destiny/testkit/node/founding-bed";
+import { afterAll, describe, expect, test } from "vitest";
+import { installReplica } from "./install-replica.ts";
+import { PLACES } from "./system.ts";
+import { writeBelow } from "./units.ts";
+
+const bed = new FoundingBed();
+afterAll(() => bed.remove());
+const others = await bed.founders(2);
+
+async function newPlan() {
+  const [project, root] = [bed.fresh(), bed.fresh()];
+  const config = join(project, "replica");
+  writeBelow(project, "node_modules/.bin/destiny", "first");
+  chmodSync(join(project, "node_modules/.bin/destiny"), 0o777);
+  await createOrganisation({ directory: config, host: "a.example.org" }, "Acme", join(project, "keys"));
+  await bed.assemble([config, ...others], { directory: join(project, "cluster") });
+  return { project, root, config, genesis: join(project, "cluster/genesis.json") };
+}
+
+test("a mistake is named before anything changes", async () => {
+  const plan = await newPlan();
+  const { project, root, config } = plan;
+  const refuses = (more: object, text: string) =>
+    expect(installReplica({ ...plan, ...more })).rejects.toThrow(text);
+  await refuses({ project: config }, "run npm ci");
+  await refuses({ config: undefined }, "with --config");
+  await refuses({ genesis: undefined }, "destiny accept");
+  await refuses({ genesis: (await newPlan()).genesis }, "does not have the card");
+  await refuses({ auditorKey: join(project, "keys/admin.key") }, "must not stay on a server");
+  await refuses({ auditorKey: join(project, "keys/client.key") }, "no auditor's key");
+  mkdirSync(join(config, "data"));
+  const lock = DirectoryLock.take(join(config, "data"));
+  await refuses({}, "in use by another process");
+  lock.release();
+  symlinkSync("../keys", join(project, "node_modules/linked"));
+  await refuses({}, "is a link to ../keys");
+  expect([root, join(config, "genesis.json")].filter(existsSync)).toEqual([]);
+  writeBelow(root, "opt/destiny/ledger.ts", "");
+  await refuses({}, "was not made by this command");
+});
+
+describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with systemd's tools", () => {
+  test("a repetition replaces the code while the replica is stopped, and keeps its folder", async () => {
+    const plan = await newPlan();
+    const { root, project } = plan;
+    const command = join(root, PLACES.code, "node_modules/.bin/destiny");
+    await expect(installReplica({ ...plan, systemctl: () => "failed" })).rejects.toThrow("journalctl");
+    expect(statSync(command).mode & 0o777).toBe(0o755);
+    const before = filesIn(join(root, PLACES.replica));
+    expect([...before.keys()]).not.toContain("auditor.key");
+
+    writeBelow(project, "node_modules/.bin/destiny", "second");
+    const calls: string[] = [];
+    const systemctl = (...[verb]: readonly string[]): string => {
+      calls.push(`${verb} ${readFileSync(command, "utf8")}`);
+      if (verb === "start") writeBelow(root, join(PLACES.replica, "data.access"), "");
+      return "running";
+    };
+    expect(await installReplica({ ...plan, systemctl })).toMatchObject({
+      isNew: false,
+      state: "running",
+      units: ["destiny@replica.service", "destiny-export.timer"],
+    });
+    expect(calls).toEqual(["daemon-reload first", "stop first", "start second", "show second"]);
+    expect(filesIn(join(root, PLACES.replica))).toEqual(before.set("data.access", ""));
+    expect([...filesIn(join(root, PLACES.code)).keys()]).toEqual([".installed", "node_modules/.bin/destiny"]);
+
+    const other = await newPlan();
+    await expect(installReplica({ ...other, root })).rejects.toThrow("has a replica already");
+    await expect(installReplica({ ...plan, genesis: other.genesis })).rejects.toThrow("another cluster");
+  });
+});

@@ -1,0 +1,132 @@
+import { existsSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { join, relative } from "node:path";
+import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import { present } from "@destiny/core/kernel/invariant";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { toHex } from "@destiny/core/wire/hex";
+import { readEpochs } from "@destiny/node/configuration/chain-files";
+import { readClientId } from "@destiny/node/configuration/key-files";
+import { describeService, isSameService } from "@destiny/node/configuration/program";
+import { FILES } from "@destiny/node/configuration/replica-files";
+import { toJsonText } from "@destiny/node/files/secret-file";
+import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
+import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
+import { historyOf } from "@destiny/node/genesis/history-readers";
+import { readGenesis } from "@destiny/node/genesis/read-genesis";
+import { acceptGenesis } from "@destiny/node/operator/founding/accept";
+import { readFounder } from "@destiny/node/operator/founding/founding-cards";
+import { numberOfFounder } from "@destiny/node/operator/founding/review";
+import { checkPinnedProgram } from "@destiny/node/operator/init/pinned-program";
+import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
+import { UsageError } from "../output/failure.ts";
+import { checkProject, sourcesOf, stageCode, switchCode } from "./code.ts";
+import { findReplica, moveReplica } from "./replica-folder.ts";
+import { giveTo, PLACES, runTool, USERS } from "./system.ts";
+import { createUsers, type Systemctl, startUnits, UNITS, writeBelow, writeUnits } from "./units.ts";
+
+/** What to install. The optional paths are the options of `destiny install`. */
+export interface InstallPlan {
+  /** The real path of the folder that has `node_modules`. */
+  readonly project: string;
+  /** The absolute path that stands for `/`. */
+  readonly root: string;
+  /** Undefined if no system runs from `root`. */
+  readonly systemctl?: Systemctl | undefined;
+  readonly config?: string | undefined;
+  readonly genesis?: string | undefined;
+  readonly program?: string | undefined;
+  readonly auditorKey?: string | undefined;
+}
+
+/** The result of an installation. */
+export interface Installed {
+  /** The cluster's identity in hex. */
+  readonly identity: string;
+  /** False if the replica was installed before. */
+  readonly isNew: boolean;
+  readonly units: readonly string[];
+  readonly state: "running" | "starting" | "stopped";
+}
+
+/**
+ * Installs a replica and its backup, or updates them. All checks come before the first change, and another
+ * call completes an interrupted one.
+ */
+export async function installReplica(plan: InstallPlan): Promise<Installed> {
+  const { project, root, program, systemctl } = plan;
+  const [code, target] = [join(root, PLACES.code), join(root, PLACES.replica)];
+  checkProject(project, code);
+  const folder = findReplica(plan.config, target);
+  const isNew = folder !== target;
+  const { epochs, isAccepted } = epochsOf(folder, plan.genesis);
+  const current = present(epochs.at(-1), "a cluster has an epoch");
+  await checkProgram(current, program, isAccepted);
+  const sources = program === undefined ? [] : sourcesOf(project, program);
+  const key = readAuditorKey(plan, folder, current);
+
+  if (!isAccepted) await acceptGenesis({ genesis: current, directory: folder });
+  createUsers(root);
+  stageCode(project, sources, code);
+  if (root === "/") runTool("sync", "-f", `${code}.new`);
+  if (key !== undefined) writeBelow(root, PLACES.backupKey, key, 0o600);
+  const hasBackup = existsSync(join(root, PLACES.backupKey));
+  if (hasBackup) giveTo(USERS.backup, root, PLACES.backupKey);
+  if (isNew && plan.auditorKey === undefined) rmSync(join(folder, FILES.auditorKey), { force: true });
+  writeBelow(root, PLACES.description, toJsonText(clusterDescriptionToJson(describeEpochs(epochs))));
+  const units = writeUnits(root, program && relative(project, realpathSync(program)), hasBackup);
+  systemctl?.("daemon-reload");
+  systemctl?.("stop", UNITS.replica);
+  switchCode(code);
+  if (isNew) moveReplica(folder, target);
+  giveTo(USERS.replica, root, PLACES.replica);
+  const installed = { identity: toHex(clusterOf(current)), isNew, units };
+  if (systemctl === undefined) return { ...installed, state: "stopped" };
+  return { ...installed, state: (await startUnits(root, units, systemctl)) ? "running" : "starting" };
+}
+
+/** The epochs that the folder has, or else the genesis that it is to accept. */
+function epochsOf(folder: string, file: string | undefined): { epochs: Genesis[]; isAccepted: boolean } {
+  const genesis = file === undefined ? undefined : readGenesis(file);
+  if (genesis !== undefined && !existsSync(join(folder, FILES.genesis))) {
+    numberOfFounder(genesis, readFounder(folder));
+    if (genesis.start === undefined) return { epochs: [genesis], isAccepted: false };
+    throw new UsageError(`${file} begins with an export: first run destiny accept with --config and --from`);
+  }
+  const epochs = readEpochs(folder);
+  if (genesis !== undefined && epochs.some((epoch) => clusterOf(epoch) !== clusterOf(genesis)))
+    throw new UsageError(`${folder} belongs to another cluster than ${file}, and its keys serve no other`);
+  return { epochs, isAccepted: true };
+}
+
+/** Refuses code with which the replica would not start. A later version waits for its upgrade. */
+async function checkProgram(epoch: Genesis, program: string | undefined, mayBeLater: boolean): Promise<void> {
+  const { service } = epoch;
+  const found = program === undefined ? KEY_VALUE : await describeLaterProgram(program);
+  if (service === undefined) return;
+  if (service.name !== found.name)
+    throw new UsageError(`the cluster runs ${describeService(service)}: name its module with --program FILE`);
+  if (program !== undefined && (!mayBeLater || isSameService(service, found)))
+    checkPinnedProgram(epoch, program);
+}
+
+/** The text of a key that is yet to be installed for the backup. */
+function readAuditorKey(
+  { root, auditorKey }: InstallPlan,
+  folder: string,
+  epoch: Genesis,
+): string | undefined {
+  const drawn = join(folder, FILES.auditorKey);
+  // The service's user can write to an installed folder, so no key is taken from there.
+  const path = auditorKey ?? (folder !== join(root, PLACES.replica) && existsSync(drawn) ? drawn : undefined);
+  if (path === undefined) return undefined;
+  const id = readClientId(path);
+  if (epoch.administrators?.keys.includes(id))
+    throw new UsageError(
+      `${path} is an administrator's key, which must not stay on a server: give --auditor-key the key of an auditor`,
+    );
+  if (!historyOf(epoch).auditors.includes(id))
+    throw new UsageError(
+      `${path} is no auditor's key, and cannot export: add it first, with destiny history`,
+    );
+  return readFileSync(path, "utf8");
+}

@@ -1,0 +1,61 @@
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { join, sep } from "node:path";
+import { Failure, UsageError } from "../output/failure.ts";
+
+/** Where an installation has its files. The units of `deploy/systemd` name the same places. */
+export const PLACES = {
+  code: "/opt/destiny",
+  replica: "/var/lib/destiny/replica",
+  backups: "/var/lib/destiny-exports",
+  backupKey: "/etc/destiny/auditor.key",
+  description: "/etc/destiny/client.json",
+  units: "/etc/systemd/system",
+  users: "/etc/sysusers.d/destiny.conf",
+} as const;
+
+/** The users of the units. */
+export const USERS = { replica: "destiny", backup: "destiny-export" } as const;
+
+/** The PATH that systemd gives to a service. */
+const SERVICE_PATH = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
+
+/** Runs a program of the system, and returns its output. Throws {@link Failure}. */
+export function runTool(tool: string, ...args: readonly string[]): string {
+  const { status, stdout, stderr, error } = spawnSync(tool, args, { encoding: "utf8" });
+  if (status === 0) return stdout.trim();
+  throw new Failure(
+    `${[tool, ...args].join(" ")} failed (${error?.message ?? stderr.trim()}): mend that, and repeat this command`,
+  );
+}
+
+/** Throws {@link UsageError} unless this process can install units that this machine can run. */
+export function checkSystem(): void {
+  if (!existsSync("/run/systemd/system"))
+    throw new UsageError(
+      "systemd does not run on this machine: let another service manager run destiny start, or write the files for an image with --root FOLDER",
+    );
+  if (process.getuid?.() !== 0) throw new UsageError("only root can install services: use sudo");
+  const node = SERVICE_PATH.map((folder) => join(folder, "node")).find(existsSync);
+  const own = realpathSync(process.execPath);
+  if (node === undefined || ["/home", "/root"].some((home) => isInside(home, realpathSync(node))))
+    throw new UsageError(
+      "a service cannot use a Node in a home folder or outside its PATH: install Node in /usr/bin or /usr/local/bin",
+    );
+  if (runTool(node, "--version") !== process.version)
+    throw new UsageError(`the service will use ${node}, and ${own} is another version: install with ${node}`);
+}
+
+/** Gives a file or folder below `root` to a user of that root. Only root can do so. */
+export function giveTo(user: string, root: string, place: string): void {
+  if (process.getuid?.() !== 0) return;
+  const users =
+    root === "/" ? runTool("getent", "passwd", user) : readFileSync(join(root, "etc/passwd"), "utf8");
+  const [, owner = user] = new RegExp(`^${user}:[^:]*:(\\d+:\\d+):`, "m").exec(users) ?? [];
+  runTool("chown", "-RhP", owner, join(root, place));
+}
+
+/** Whether an absolute path lies below a folder. */
+export function isInside(folder: string, path: string): boolean {
+  return path.startsWith(join(folder, sep));
+}

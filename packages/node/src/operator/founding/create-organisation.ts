@@ -1,0 +1,38 @@
+import { join, resolve, sep } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import { createClientKey } from "../../configuration/key-files.ts";
+import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
+import { readName } from "../../genesis/client-names.ts";
+import type { DrawnKeys } from "../init/create-machine.ts";
+import { writeNewFolder } from "../init/new-folder.ts";
+import { createFounder, type FounderPlan } from "./create-founder.ts";
+
+/**
+ * Makes a founder's folder whose card names an organisation. A second folder, `keysDirectory`, gets what must
+ * leave the machine: the client's key, the administrator's key unless the plan names one, and a copy of the
+ * card, whose path is returned. Throws {@link ConfigurationError}.
+ */
+export async function createOrganisation(
+  plan: FounderPlan,
+  typedName: string,
+  keysDirectory: string,
+): Promise<DrawnKeys> {
+  const name = readName(typedName, "--organisation");
+  const [keys, replica] = [resolve(keysDirectory), resolve(plan.directory)];
+  if (`${keys}${sep}`.startsWith(`${replica}${sep}`) || replica.startsWith(`${keys}${sep}`))
+    throw new ConfigurationError(
+      `the keys in ${keys} must leave this machine, and ${replica} stays: give --dir and --keys-dir separate folders`,
+    );
+  const file = `${name
+    .toLowerCase()
+    .match(/[\p{L}\p{M}\p{Nd}]+/gu)
+    ?.join("-")}.card.json`;
+  return await writeNewFolder(keys, file, async (draft) => {
+    const administrator = plan.administrator ?? createClientKey(join(draft, CLUSTER_FILES.adminKey));
+    const client = createClientKey(join(draft, CLUSTER_FILES.clientKey));
+    const { card } = await createFounder({ ...plan, administrator, organisation: { name, client } });
+    writeNewFile(join(draft, file), toJsonText(card), 0o644);
+    return { card, cardPath: join(keys, file) };
+  });
+}

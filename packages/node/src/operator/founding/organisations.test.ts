@@ -1,0 +1,82 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { cardOf, FoundingBed } from "@destiny/testkit/node/founding-bed";
+import { afterAll, expect, test } from "vitest";
+import { readClientId } from "../../configuration/key-files.ts";
+import { fingerprintOfCard, type Organisation } from "../../configuration/member-card.ts";
+import { seatsOf } from "../changes/seats.ts";
+import { createOrganisation } from "./create-organisation.ts";
+import { fingerprintOfFounder } from "./founding-cards.ts";
+import { reviewGenesis } from "./review.ts";
+
+const bed = new FoundingBed();
+afterAll(() => bed.remove());
+
+async function draw(name: string, administrator?: string) {
+  const [directory, keys] = [bed.fresh(), bed.fresh()];
+  const host = `${bed.newId().slice(0, 8)}.example.org`;
+  const { card, cardPath } = await createOrganisation({ directory, host, administrator }, name, keys);
+  return { directory, keys, cardPath, ...(card.organisation as Organisation) };
+}
+
+const [a, b, c] = [await draw("Acme"), await draw(" Müller  & Co."), await draw("Cedar", bed.newId())];
+const cards = [a.cardPath, b.cardPath, c.cardPath];
+
+test("the cards give a genesis its named clients, administrators and auditors, and close its history", async () => {
+  const genesis = await bed.assemble(cards);
+  expect(b.cardPath).toBe(join(b.keys, "müller-co.card.json"));
+  expect(genesis.admission).toMatchObject({
+    type: "list",
+    names: { [readClientId(join(b.keys, "client.key"))]: "Müller & Co." },
+  });
+  expect(genesis.administrators?.keys).toContain(readClientId(join(a.keys, "admin.key")));
+  expect(existsSync(join(c.keys, "admin.key"))).toBe(false);
+  expect(genesis.history).toEqual({
+    readers: "auditors",
+    auditors: [a, b, c].map(({ directory }) => readClientId(join(directory, "auditor.key"))).sort(),
+  });
+  expect(seatsOf(genesis).map((seat) => fingerprintOfFounder(seat, "destiny"))).toContain(
+    fingerprintOfCard(cardOf(a.directory)),
+  );
+  await reviewGenesis(genesis, { cards });
+});
+
+test("options add to the cards", async () => {
+  const id = bed.newId();
+  const history = { readers: "clients", auditors: [id] } as const;
+  expect(
+    await bed.assemble(cards, { admission: [id], clientNames: { [id]: "Acme" }, history }),
+  ).toMatchObject({
+    admission: {
+      clients: expect.arrayContaining([id, a.client]),
+      names: { [id]: "Acme", [a.client]: "Acme" },
+    },
+    history: { readers: "clients", auditors: expect.arrayContaining([id, a.auditor]) },
+  });
+});
+
+test.each([
+  [{ name: "Acme" }, "both name the organisation"],
+  [{ name: "ACME" }, "look alike"],
+  [{ name: "Ce\u202edar" }, "is invalid"],
+  [{ client: a.client }, "share a key"],
+  [{ auditor: a.client }, "share a key"],
+  [{ client: cardOf(a.directory).gatewayKey }, "share a key"],
+])("a card cannot take the name or a key of another organisation (%#)", async (fields, message) => {
+  const organisation = { name: c.name, client: c.client, auditor: c.auditor, ...fields };
+  await expect(bed.assemble(cards.with(2, bed.resigned(c.directory, { organisation })))).rejects.toThrow(
+    message,
+  );
+});
+
+test("a genesis that leaves out an organisation is not accepted", async () => {
+  const genesis = await bed.assemble(cards.with(2, bed.resigned(c.directory, { organisation: undefined })));
+  await expect(reviewGenesis(genesis, { cards })).rejects.toThrow("(name, client, auditor)");
+});
+
+test("the administrator's key is never drawn into the replica's folder", async () => {
+  const directory = bed.fresh();
+  await expect(createOrganisation({ directory, host: "a" }, "A", join(directory, "keys"))).rejects.toThrow(
+    "separate folders",
+  );
+});

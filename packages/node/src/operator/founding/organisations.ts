@@ -1,0 +1,67 @@
+// What a founding card says of its organisation, and how a genesis takes that over.
+
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { Organisation } from "../../configuration/member-card.ts";
+import { collectNames, quoteName } from "../../genesis/client-names.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { historyOf } from "../../genesis/history-readers.ts";
+import { keysOfSeat } from "../changes/seats.ts";
+import type { ClusterTerms } from "../init/init-cluster.ts";
+import type { Founder } from "./founding-cards.ts";
+
+/**
+ * Adds the clients, names and auditors of the cards to the terms. Unless the terms say otherwise, a cluster
+ * of organisations admits only listed clients, and closes its history. Throws {@link ConfigurationError}.
+ */
+export function withOrganisations<Terms extends ClusterTerms>(
+  terms: Terms,
+  founders: readonly Founder[],
+): Terms {
+  const organisations = founders.flatMap(({ organisation }) => organisation ?? []);
+  if (organisations.length === 0) return terms;
+  checkSeparate(founders);
+  const { admission = [], clientNames = {}, history } = terms;
+  const names = organisations.map(({ client, name }) => [client, name] as const);
+  return {
+    ...terms,
+    admission: admission === "anyone" ? admission : [...admission, ...names.map(([client]) => client)],
+    clientNames: collectNames([...Object.entries(clientNames), ...names]),
+    history: {
+      readers: history?.readers ?? "auditors",
+      auditors: [...(history?.auditors ?? []), ...organisations.map(({ auditor }) => auditor)],
+    },
+  };
+}
+
+/** The fields of an organisation that the genesis does not have. */
+export function missingFields(genesis: Genesis, { name, client, auditor }: Organisation): string[] {
+  const { admission } = genesis;
+  const isAdmitted =
+    admission.type === "list" ? admission.clients.includes(client) : !admission.removed?.includes(client);
+  return [
+    ...(admission.names?.[client] === name ? [] : ["name"]),
+    ...(isAdmitted ? [] : ["client"]),
+    ...(historyOf(genesis).auditors.includes(auditor) ? [] : ["auditor"]),
+  ];
+}
+
+/** A card with the name of another organisation could act for it, and one with its key would share rights. */
+function checkSeparate(founders: readonly Founder[]): void {
+  for (const founder of founders) {
+    if (founder.organisation === undefined) continue;
+    const { name, client, auditor } = founder.organisation;
+    for (const other of founders.filter((each) => each !== founder)) {
+      const both = `${founder.label} and ${other.label}`;
+      if (other.organisation?.name === name)
+        throw new ConfigurationError(
+          `${both} both name the organisation ${quoteName(name)}: only one card of each organisation may have --organisation`,
+        );
+      if (keysOf(other).some((key) => key === client || key === auditor))
+        throw new ConfigurationError(`${both} share a key: each organisation needs its own keys`);
+    }
+  }
+}
+
+function keysOf({ seat, administrator, organisation }: Founder): (string | undefined)[] {
+  return [...keysOfSeat(seat), administrator, organisation?.client, organisation?.auditor];
+}
