@@ -1,11 +1,15 @@
 // Founds clusters by the commands of docs/security.md and docs/founding.md, and uses them as an administrator whose key is not a listed client.
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { spawnSync } from "node:child_process";
+import { copyFileSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { expect, test } from "vitest";
+import { FoundingPage, ORGANISATIONS, STEPS } from "../support/founding-page.ts";
+import { HAS_USERS } from "../support/installed-system.ts";
 import { openHosts } from "../support/hosted-cluster.ts";
 import { BLOCKS } from "../support/manual-blocks.ts";
 import { ManualPage } from "../support/manual-page.ts";
 
+const REPLICA = "destiny@replica.service";
 const LEDGER = BLOCKS.find(({ file }) => file === "ledger.ts")?.source ?? "";
 
 test("three organisations found the ledger for listed clients, and their administrators export and change it", {
@@ -60,39 +64,71 @@ test("three organisations found the ledger for listed clients, and their adminis
   expect(await status()).toMatch(/Epoch 1, since/);
 });
 
-test("four organisations found the ledger on dqpbft, with names and an agreed program", {
-  timeout: 600_000,
-}, async () => {
-  const hosts = openHosts();
-  const { admin } = hosts;
-  const page = new ManualPage("founding.md", hosts);
-  page.organisations = ["0", "1", "2", "3"];
-  await page.run("Draw the keys");
-  const id = readFileSync(join(admin.folder, "client.id"), "utf8").trim();
-  const { folder } = hosts.named("admin4");
-  writeFileSync(join(folder, "ledger.ts"), LEDGER);
-  writeFileSync(join(folder, "balances.json"), JSON.stringify({ [id]: 100 }));
-  for (const title of page.titles.slice(1)) await page.run(title);
+test("each organisation types at most six commands until its replica is installed", () => {
+  const steps = STEPS.slice(0, STEPS.findLastIndex(({ line }) => line.includes("destiny install")) + 1);
+  expect(steps).toEqual(STEPS.filter(({ section }) => section !== "Use the cluster"));
+  expect(steps.length).toBeLessThanOrEqual(6);
+  for (const { line } of steps) expect(line).not.toMatch(/[&|;`]|\$\(/);
+});
 
-  expect(admin.output).toContain("org3");
-  expect(admin.output).toMatch(/program digest +[0-9a-f]{64}/);
+test.runIf(spawnSync("systemd-analyze", ["--version"]).status === 0)(
+  "four organisations found a created project, and run its units with a backup",
+  { timeout: 900_000 },
+  async () => {
+    const page = new FoundingPage(openHosts());
+    await page.prepare();
+    await page.run("Draw the keys");
+    for (const from of ORGANISATIONS) {
+      for (const to of ORGANISATIONS.filter((i) => i !== from))
+        await page.type(`admin${from}`, `scp keys/org${from}.card.json admin${to}:tenders/keys/`);
+    }
+    const assembled = await page.run("Assemble the genesis");
+    expect(new Set(assembled.map((output) => /^identity +(\w{64})$/m.exec(output)?.[1] ?? {})).size).toBe(1);
+    await page.run("Install the replica");
+    await checkInstallation(page);
+    for (const i of ORGANISATIONS) page.system(`db${i}`).start(REPLICA);
+    await page.run("Use the cluster");
+    await checkRights(page);
+  },
+);
+
+async function checkInstallation(page: FoundingPage): Promise<void> {
+  const system = page.system("db0");
+  const again = "sudo npx destiny install --program service/tenders.ts";
+  expect(await page.type("db0", again)).toMatch(/as before.*daily/s);
+  await page.type("db0", "sed -i s/already/once/ service/tenders.ts");
+  await expect(page.type("db0", again)).rejects.toThrow("the program with the digest");
+  expect(await system.verify(REPLICA, "destiny-export.service", "destiny-export.timer")).toBe("");
+  for (const link of [`multi-user.target.wants/${REPLICA}`, "timers.target.wants/destiny-export.timer"])
+    expect(readlinkSync(join(system.root, "etc/systemd/system", link))).toBe(
+      `/etc/systemd/system/${basename(link)}`,
+    );
+  expect(await page.type("db0", "find .. -name admin.key -o -name client.key -o -name auditor.key")).toBe(
+    "../root/etc/destiny/auditor.key\n",
+  );
+  if (!HAS_USERS) return;
+  const places = ["opt", "etc"].map((name) => join(system.root, name));
+  expect(
+    await system
+      .runAs(REPLICA, "find", ...places, "-writable", "-o", "-name", "auditor.key", "-readable")
+      .end(),
+  ).toBe("");
+}
+
+async function checkRights(page: FoundingPage): Promise<void> {
+  const destiny = (words: string): Promise<string> => page.type("admin0", `npx destiny ${words} --dir keys`);
+  const keyOf = (i: number, name: string): string => `--key ${join(page.project(`admin${i}`), "keys", name)}`;
+  expect(await destiny(`call newest ${keyOf(1, "client.key")}`)).toMatch(/"buyer": ?"org0"/);
 
   // The manual of version 0.5.0 has the program approved in a first change.
-  const signedBy = (name: string): string[] => [
-    "--program",
-    "ledger.ts",
-    "--dir",
-    "cluster",
-    "--key",
-    join(hosts.named(name).folder, "admin.key"),
-  ];
-  await admin.destiny("upgrade", ...signedBy("admin0"), "--out", "change.json").end();
-  for (const name of ["admin1", "admin2"])
-    await admin.destiny("approve", "change.json", ...signedBy(name)).end();
-  expect(
-    await admin.destiny("change", "change.json", "--dir", "cluster", "--client-key", "client.key").end(),
-  ).toContain("epoch 1 is in force");
-  expect(await admin.destiny("call", "balance", "--key", "client.key", "--dir", "cluster").end()).toMatch(
-    /^100$/m,
+  const program = "--program service/tenders.ts";
+  await destiny(`upgrade ${program} --out change.json`);
+  await destiny(`approve change.json ${program} ${keyOf(1, "admin.key")}`);
+  await expect(destiny("change change.json")).rejects.toThrow(/approv/);
+  await destiny(`approve change.json ${program} ${keyOf(2, "admin.key")}`);
+  expect(await destiny("change change.json")).toContain("epoch 1 is in force");
+  // The installed client.json is now of an earlier epoch.
+  expect(await page.system("db1").start("destiny-export.service").end()).toContain(
+    "certified by the cluster",
   );
-});
+}

@@ -5,10 +5,11 @@ import { expect } from "vitest";
 import type { Host, Hosts } from "./hosts.ts";
 import { until } from "./until.ts";
 
+/** The numbers that `{i}` in a prompt stands for. */
+const ORGANISATIONS = ["0", "1", "2"];
+
 /** Runs the `machine$ command` lines of a page of the manual on separate machines. It stands in for `scp` and `systemctl`. */
 export class ManualPage {
-  /** The numbers that `{i}` in a prompt stands for. */
-  organisations: readonly string[] = ["0", "1", "2"];
   readonly #sections: readonly string[];
   readonly #hosts: Hosts;
   readonly #startOptions: readonly string[];
@@ -37,7 +38,7 @@ export class ManualPage {
       if (!name.includes("{i}")) await this.#runLine(name, line);
       else
         await Promise.all(
-          this.organisations.map((i) => this.#runLine(name.replace("{i}", i), line.replaceAll("{i}", i))),
+          ORGANISATIONS.map((i) => this.#runLine(name.replace("{i}", i), line.replaceAll("{i}", i))),
         );
     }
     return this.#printed;

@@ -1,0 +1,136 @@
+import { chmodSync, readFileSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect } from "vitest";
+import type { Hosts } from "./hosts.ts";
+import { InstalledSystem } from "./installed-system.ts";
+import { run } from "./shell.ts";
+import { until } from "./until.ts";
+
+/** The numbers that `{i}` stands for. */
+export const ORGANISATIONS: readonly string[] = ["0", "1", "2", "3"];
+
+const SECTIONS = readFileSync(new URL("../../docs/founding.md", import.meta.url), "utf8").split("\n## ");
+
+/** A command of the page, with the output that the page shows. */
+export interface Step {
+  readonly section: string;
+  readonly machine: string;
+  readonly line: string;
+  readonly shown: string;
+}
+
+/** The commands of docs/founding.md, in their order. */
+export const STEPS: readonly Step[] = SECTIONS.flatMap((text) =>
+  [...text.matchAll(/^([\w{}]+)\$ +(.+)\n((?:(?![\w{}]+\$ |```).*\n)*)/gm)].map(
+    ([, machine = "", line = "", shown = ""]) => ({
+      section: text.slice(0, text.indexOf("\n")),
+      machine,
+      line,
+      shown,
+    }),
+  ),
+);
+
+/** Runs the page's commands in a shell, with the replacements that its section "What was tested" lists. */
+export class FoundingPage {
+  readonly #hosts: Hosts;
+
+  constructor(hosts: Hosts) {
+    this.#hosts = hosts;
+  }
+
+  /** Creates the project, and gives each machine a copy without packages. */
+  async prepare(): Promise<void> {
+    const author = this.#hosts.named("admin4");
+    // The checkout's packages would hide those that an installation lacks.
+    rmSync(join(dirname(author.folder), "node_modules"));
+    chmodSync(dirname(author.folder), 0o755);
+    await author.destiny("create", "tenders").end();
+    await run(
+      this.project("admin4"),
+      "npm",
+      "install",
+      "--package-lock-only",
+      "--prefer-offline",
+      "--no-audit",
+    );
+    for (const machine of ORGANISATIONS.flatMap((i) => [`admin${i}`, `db${i}`]))
+      await run(author.folder, "cp", "-R", "tenders", this.project(machine));
+  }
+
+  project(machine: string): string {
+    return join(this.#hosts.named(machine).folder, "tenders");
+  }
+
+  system(machine: string): InstalledSystem {
+    return new InstalledSystem(this.#hosts.named(machine));
+  }
+
+  /** Runs the commands of a section, compares their output, and returns the outputs of the last one. */
+  async run(title: string): Promise<string[]> {
+    let outputs: string[] = [];
+    for (const step of STEPS.filter(({ section }) => section === title)) {
+      const numbers = step.machine.includes("{i}") ? ORGANISATIONS : [""];
+      outputs = await Promise.all(numbers.map((i) => this.#check(step, i)));
+    }
+    expect(outputs, title).not.toEqual([]);
+    return outputs;
+  }
+
+  /** Types one line in a machine's project. */
+  async type(machine: string, line: string): Promise<string> {
+    const [folder, system] = [this.project(machine), this.system(machine)];
+    if (/^(scp|rsync) /.test(line)) {
+      const local = line.replace(/(\w+):tenders/, (_, other: string) => this.project(other));
+      return run(
+        folder,
+        "sh",
+        "-c",
+        local.replace(/^scp/, "cp").replace("rsync -a --remove-source-files", "mv"),
+      );
+    }
+    // The machines' network has no registry.
+    if (line.startsWith("npm "))
+      return run(folder, "env", "npm_config_prefer_offline=true", "npm_config_audit=false", "sh", "-c", line);
+    if (line === "sudo systemctl start destiny-export") {
+      await system.start("destiny-export.service").end();
+      return system.start("destiny-export.service", "ExecStartPost").end();
+    }
+    const command = system
+      .rooted(line)
+      .replace(/^sudo /, "")
+      .replace("destiny install", `$& --root ${system.root}`);
+    return this.#hosts
+      .named(machine)
+      .run(
+        "env",
+        "-C",
+        folder,
+        "npm_config_offline=true",
+        "npm_config_update_notifier=false",
+        "sh",
+        "-c",
+        command,
+      )
+      .end();
+  }
+
+  async #check(step: Step, i: string): Promise<string> {
+    const fill = (text: string): string =>
+      text
+        .replaceAll("{i}", i)
+        .replace(/(db\d)\.example\.org/, (_, name: string) => this.#hosts.named(name).address);
+    const [machine, line] = [fill(step.machine), fill(step.line)];
+    const shown = this.system(machine).rooted(fill(step.shown));
+    const pattern = new RegExp(
+      shown.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll(/…\n?/g, ".*?"),
+      "s",
+    );
+    // Replicas that have just started need a moment to find each other.
+    if (line.includes("destiny status"))
+      await until(line, async () => pattern.test(await this.type(machine, line)), 120_000);
+    const output = await this.type(machine, line);
+    expect.soft(output, line).toMatch(pattern);
+    return output;
+  }
+}
