@@ -4,8 +4,8 @@ import { copyFileSync, readFileSync, readlinkSync, writeFileSync } from "node:fs
 import { basename, join } from "node:path";
 import { expect, test } from "vitest";
 import { FoundingPage, ORGANISATIONS, STEPS } from "../support/founding-page.ts";
-import { HAS_USERS } from "../support/installed-system.ts";
 import { openHosts } from "../support/hosted-cluster.ts";
+import { HAS_USERS } from "../support/installed-system.ts";
 import { BLOCKS } from "../support/manual-blocks.ts";
 import { ManualPage } from "../support/manual-page.ts";
 
