@@ -7,7 +7,8 @@ import { Hosts } from "./hosts.ts";
 export function openHosts(options: { users?: boolean } = {}): Hosts {
   const hosts = new Hosts(options);
   onTestFailed(() => void process.stderr.write(hosts.outputs));
-  onTestFinished(() => hosts.close());
+  // Deleting the installed packages of many machines can take minutes.
+  onTestFinished(() => hosts.close(), 600_000);
   return hosts;
 }
 
