@@ -26,6 +26,7 @@ import {
 } from "@destiny/core/service/define-service";
 import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/event-kinds";
 import { OperationKind } from "@destiny/core/service/operation";
+import type { RulesName } from "@destiny/core/service/service-rules";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { Compatibility, Signatures } from "@destiny/core/service/versions/from-previous";
 import { revertedDefinition } from "@destiny/core/service/versions/reverted-definition";
@@ -60,6 +61,19 @@ export type Service<Commands, Queries, Events = AnyEvents, State = unknown> = De
 > &
   ((connection: Pick<Connection, "execute">, options?: CallOptions) => Calls<Commands> & Calls<Queries>);
 
+/** Lets TypeScript infer the commands' names and the rules before it checks the commands. */
+interface Naming<Names extends PropertyKey, Rules> {
+  readonly rules?: Rules;
+  readonly commands: Record<Names, unknown>;
+}
+
+/** The names that `schedule` takes. A definition without the newest rules may pass any text, as released versions allow. */
+type Schedulable<Names, Rules> = [Rules, "0.6"] extends ["0.6", Rules]
+  ? [Names] extends [never]
+    ? string
+    : Names
+  : string;
+
 /**
  * Makes a replicated service of functions over a state. State, arguments and results are plain data, as JSON
  * has it. Commands change the state in place; one that throws changes nothing. Queries only read. Every
@@ -76,8 +90,20 @@ export function defineService<
   Founding = unknown,
   Old = unknown,
   Before = unknown,
+  Names extends PropertyKey = never,
+  Rules extends RulesName | undefined = undefined,
 >(
-  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old, Before>,
+  definition: CollectionsDefinition<
+    Kinds,
+    Commands,
+    Queries,
+    Events,
+    Founding,
+    Old,
+    Before,
+    Schedulable<Names, Rules>
+  > &
+    Naming<Names, Rules>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
   State extends object,
@@ -87,8 +113,20 @@ export function defineService<
   Founding = unknown,
   Old = unknown,
   Before = unknown,
+  Names extends PropertyKey = never,
+  Rules extends RulesName | undefined = undefined,
 >(
-  definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old, Before>,
+  definition: ServiceDefinition<
+    State,
+    Commands,
+    Queries,
+    Events,
+    Founding,
+    Old,
+    Before,
+    Schedulable<Names, Rules>
+  > &
+    Naming<Names, Rules>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
   return callableService(definition);

@@ -2,9 +2,25 @@ import type { NamedCaller, NamedCommandContext, QueryContext } from "./context.t
 import type { AnyEvents } from "./event-kinds.ts";
 import type { Refusal } from "./refusal.ts";
 
+/** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */
+export type DefinedContext<Events, Names> = (string extends Names ? unknown : TypedScheduling) &
+  NamedCommandContext<Events, Names>;
+
+/** TypeScript cannot infer a command's argument while it infers the other commands, so a call names the service. */
+interface TypedScheduling {
+  /** With `schedule<typeof service>(…)`, types check the argument too. */
+  schedule<Service = never>(at: number, ...call: NoInfer<ScheduledCall<Service>>): string;
+}
+
+type ScheduledCall<Service> = Service extends {
+  readonly signatureTypes?: { readonly commands: infer Commands };
+}
+  ? { [Key in keyof Commands]: [command: Key, ...Arguments<Commands[Key]>] }[keyof Commands]
+  : never;
+
 /** Commands by name. Each command receives the state, the client's arguments and a context. */
-export type CommandsOver<State, Events = AnyEvents> = Readonly<
-  Record<string, (state: State, args: never, context: NamedCommandContext<Events>) => unknown>
+export type CommandsOver<State, Events = AnyEvents, Names = string> = Readonly<
+  Record<string, (state: State, args: never, context: DefinedContext<Events, Names>) => unknown>
 >;
 
 /** Queries by name. */

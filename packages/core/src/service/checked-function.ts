@@ -1,6 +1,7 @@
 import { checkOptionNames } from "../kernel/options.ts";
+import type { DefinedContext } from "./call-types.ts";
 import { synchronous } from "./collections/layout-rules.ts";
-import type { CommandContext, Context, NamedCaller, NamedCommandContext, QueryContext } from "./context.ts";
+import type { CommandContext, Context, NamedCaller, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { copyData } from "./plain-data.ts";
 import { Refusal } from "./refusal.ts";
@@ -42,7 +43,7 @@ const PARTS = Symbol.for("destiny.function-parts");
  * A test may call a command with a `Context`. TypeScript infers a service's events only from the first member
  * of this union.
  */
-type PassedContext<Events> = NamedCommandContext<Events> | CommandContext<Events> | Context<Events>;
+type PassedContext<Events, Names> = DefinedContext<Events, Names> | CommandContext<Events> | Context<Events>;
 
 /**
  * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's
@@ -52,18 +53,18 @@ type PassedContext<Events> = NamedCommandContext<Events> | CommandContext<Events
  * With `{ argument, result }`, `run` returns the input of the schema `result`, and the client gets its
  * output. A result that does not fit fails the command, which then changes nothing.
  */
-export function command<Input, Output, Returned, Result, State, Events = AnyEvents>(
+export function command<Input, Output, Returned, Result, State, Events = AnyEvents, Names = string>(
   schemas: Schemas<Input, Output, Returned, Result>,
-  run: (state: State, args: Output, context: NamedCommandContext<Events>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Input, context: PassedContext<Events>) => Result;
-export function command<Returned, Result, State, Args = never, Events = AnyEvents>(
+  run: (state: State, args: Output, context: DefinedContext<Events, Names>) => NoInfer<Returned> | Refusal,
+): (state: State, args: Input, context: PassedContext<Events, Names>) => Result;
+export function command<Returned, Result, State, Args = never, Events = AnyEvents, Names = string>(
   schemas: ResultSchema<Returned, Result>,
-  run: (state: State, args: Args, context: NamedCommandContext<Events>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Args, context: PassedContext<Events>) => Result;
-export function command<Input, Output, State, Result, Events = AnyEvents>(
+  run: (state: State, args: Args, context: DefinedContext<Events, Names>) => NoInfer<Returned> | Refusal,
+): (state: State, args: Args, context: PassedContext<Events, Names>) => Result;
+export function command<Input, Output, State, Result, Events = AnyEvents, Names = string>(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: NamedCommandContext<Events>) => Result,
-): (state: State, args: Input, context: PassedContext<Events>) => Result;
+  run: (state: State, args: Output, context: DefinedContext<Events, Names>) => Result,
+): (state: State, args: Input, context: PassedContext<Events, Names>) => Result;
 export function command(schemas: unknown, run: AnyFunction): AnyFunction {
   return checked("command", schemas, run);
 }
@@ -90,13 +91,13 @@ export function query(schemas: unknown, run: AnyFunction): AnyFunction {
  * and a client that names it gets `BAD_ARGUMENT`. A schema checks the argument when it is scheduled, and
  * again when the command runs.
  */
-export function internal<State, Result, Args = never, Events = AnyEvents>(
-  run: (state: State, args: Args, context: NamedCommandContext<Events>) => Result,
-): { (state: State, args: Args, context: PassedContext<Events>): Result; readonly isInternal: true };
-export function internal<Input, Output, State, Result, Events = AnyEvents>(
+export function internal<State, Result, Args = never, Events = AnyEvents, Names = string>(
+  run: (state: State, args: Args, context: DefinedContext<Events, Names>) => Result,
+): { (state: State, args: Args, context: PassedContext<Events, Names>): Result; readonly isInternal: true };
+export function internal<Input, Output, State, Result, Events = AnyEvents, Names = string>(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: NamedCommandContext<Events>) => Result,
-): { (state: State, args: Input, context: PassedContext<Events>): Result; readonly isInternal: true };
+  run: (state: State, args: Output, context: DefinedContext<Events, Names>) => Result,
+): { (state: State, args: Input, context: PassedContext<Events, Names>): Result; readonly isInternal: true };
 export function internal(first: unknown, second?: AnyFunction): AnyFunction {
   const isPlain = second === undefined && !isSchema(first);
   const inner = isPlain ? first : checked("internal", first, second);

@@ -31,7 +31,7 @@ export interface NamedCaller {
  * A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build
  * objects of this type, so it gains no members.
  */
-export interface Context<Events = AnyEvents> extends QueryContext {
+export interface Context<Events = AnyEvents, Names = string> extends QueryContext {
   /** 64 hexadecimal digits that no other call of this cluster has. */
   readonly id: string;
   /**
@@ -57,24 +57,26 @@ export interface Context<Events = AnyEvents> extends QueryContext {
    * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
    * 1970).
    */
-  schedule(at: number, command: string, args?: Json): void;
+  schedule(at: number, command: Names, args?: Json): void;
 }
 
 /**
  * The third parameter of a command. Events, scheduled commands and cancellations take effect only if the
  * command returns.
  */
-export type NamedCommandContext<Events = AnyEvents> = Cancellation & NamedCaller & Context<Events>;
+export type NamedCommandContext<Events = AnyEvents, Names = string> = Cancellation<Names> &
+  NamedCaller &
+  Context<Events, Names>;
 
 /** A {@link NamedCommandContext} without `callerName`. */
 export type CommandContext<Events = AnyEvents> = Cancellation & Context<Events>;
 
-interface Cancellation {
+interface Cancellation<Names = string> {
   /**
    * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
    * 1970). Returns an id for `cancel`, which the state can keep. Below feature level 4 it returns nothing.
    */
-  schedule(at: number, command: string, args?: JsonInput): string;
+  schedule(at: number, command: Names, args?: JsonInput): string;
   /**
    * Cancels a scheduled command of any caller. Returns false if that command has run or was cancelled before.
    * Needs feature level 4.

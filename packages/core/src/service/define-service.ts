@@ -41,7 +41,7 @@ export interface Holding<State, Types = unknown> extends ServiceVersion {
 }
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
-interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before>
+interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names>
   extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
@@ -77,7 +77,7 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
    */
   readonly allow?: readonly Resource[];
   readonly commands: Commands &
-    CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">> &
+    CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">, Names> &
     Synchronous<Commands>;
   readonly queries?: Queries & QueriesOver<State> & Synchronous<Queries>;
 }
@@ -100,7 +100,8 @@ export interface ServiceDefinition<
   Founding = void,
   Old = unknown,
   Before = unknown,
-> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before> {
+  Names = string,
+> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names> {
   /**
    * The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside
    * `command(…)` and `query(…)`.
@@ -138,7 +139,8 @@ export interface CollectionsDefinition<
   Founding = void,
   Old = unknown,
   Before = unknown,
-> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding, Old, Before> {
+  Names = string,
+> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding, Old, Before, Names> {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */
   readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
