@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { dropLeftIgnoreFile, ignoreFolder } from "@destiny/node/files/git-ignore";
 import { formatAddress } from "@destiny/node/operator/changes/difference";
 import { runSignerProgram } from "@destiny/node/operator/signers/signer-program";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
@@ -40,9 +41,11 @@ export function newCommand(): Command {
 
 async function draw({ dir, address, listen, certificates, json }: NewOptions): Promise<void> {
   const args = ["new", ...argumentsOf(dir, { address, listen, certificates })];
+  dropLeftIgnoreFile(dir);
   process.exitCode = await runSignerProgram(certificates, args, "ignore");
   if (process.exitCode !== EXIT.done) return;
 
+  ignoreFolder(dir);
   const [card, path] = [cardIn(dir), join(dir, SIGNER_CARD_FILE)];
   const fingerprint = fingerprintOfSigner(card);
   if (json) return printJson({ card: path, fingerprint, bootEpoch: card.bootEpoch, address: card.address });

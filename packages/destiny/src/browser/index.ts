@@ -29,7 +29,7 @@ export type { ServiceDescription } from "@destiny/core/service/service-descripti
 export type { StandardSchema } from "@destiny/core/service/standard-schema";
 export type { Call, Proven } from "../call.ts";
 export type { Connection } from "../connection.ts";
-export { type Calls, defineService, type Service } from "../define-service.ts";
+export { type Calls, defineService, revertTo, type Service } from "../define-service.ts";
 export type { EmittedEvent } from "../emitted-event.ts";
 export { DestinyError, type ErrorCode } from "../errors.ts";
 export type { EventOptions } from "../events.ts";
@@ -38,3 +38,4 @@ export type { AnyProof, Proof } from "../proof.ts";
 export type * from "../store/index.ts";
 export type { CallOptions } from "../transport.ts";
 export { type ClusterSource, type ConnectOptions, connect, verifyProof, verifyReceipt } from "./connect.ts";
+export { serve } from "./serve.ts";

@@ -49,6 +49,7 @@ function edit(path: string, change: (content: Record<string, unknown>) => void):
 
 test("every folder has all that its replica needs, and secrets are private", () => {
   expect(readdirSync(cluster.directory).sort()).toEqual([
+    ".gitignore",
     "admin.key",
     "client.json",
     "client.key",
@@ -148,6 +149,7 @@ test("a cluster is created in an empty folder without replacing that folder, whi
   const made = await initCluster({ replicas: 3, directory }, () => undefined);
   expect(statSync(directory).ino).toBe(before);
   expect(readdirSync(directory).sort()).toEqual([
+    ".gitignore",
     ...["admin.key", "client.json", "client.key", "genesis.json", "lost+found"],
     ...["replica-0", "replica-1", "replica-2"],
   ]);

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { z } from "zod";
+import { ignoreFile } from "../files/git-ignore.ts";
 import { readJsonFile } from "../files/json-file.ts";
 import { checkSecretFile, toJsonText, writeNewFile } from "../files/secret-file.ts";
 import { hexOf } from "../genesis/shape.ts";
@@ -52,9 +53,10 @@ export function readReplicaKey(path: string): ReplicaSecrets {
   return secrets;
 }
 
-/** Writes a client's Ed25519 seed to a new `client.key` that only its owner can read. */
+/** Writes a client's Ed25519 seed to a new `client.key` that only its owner can read, and that git ignores. */
 export function writeClientKey(path: string, seedHex: string): void {
   writeNewFile(path, toJsonText({ format: FORMAT_VERSION, seed: seedHex }), 0o600);
+  ignoreFile(path);
 }
 
 /** A client's Ed25519 seed, 32 bytes. Throws {@link ConfigurationError} as {@link readReplicaKey} does. */

@@ -127,6 +127,7 @@ test("the next keys keep the addresses, are drawn once, and replace the old ones
     expect(readNextKeys(folder)).toBeNull();
   }
   expect(readdirSync(directory).sort()).toEqual([
+    ".gitignore",
     "genesis.json",
     "member.json",
     "replica.json",

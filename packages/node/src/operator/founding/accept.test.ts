@@ -43,6 +43,7 @@ function withSeatOfB(fields: object): Genesis {
 
 function expectComplete(directory: string): void {
   expect(readdirSync(directory).sort()).toEqual([
+    ".gitignore",
     "genesis.json",
     "member.json",
     "replica.json",

@@ -11,6 +11,7 @@ import { loadReplicaConfiguration } from "../../configuration/replica-configurat
 import { FILES } from "../../configuration/replica-files.ts";
 import { newSettings } from "../../configuration/replica-settings.ts";
 import { writeServiceMemory } from "../../configuration/service-memory.ts";
+import { ignoreFolder } from "../../files/git-ignore.ts";
 import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { drawKeys } from "./draw-keys.ts";
@@ -64,6 +65,7 @@ export async function writeSettings(folder: string, plan: MachinePlace): Promise
   const { host, basePort, http = "loopback", status, origins = [], logLevel = "info" } = plan;
   const planned = await planAddresses({ hosts: [host], basePort, http, status });
   const { listen, reached } = present(planned[0], "the addresses of one host");
+  ignoreFolder(folder);
   writeNewFile(join(folder, FILES.settings), toJsonText(newSettings({ listen, logLevel, origins })), 0o644);
   return reached;
 }

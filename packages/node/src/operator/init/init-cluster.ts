@@ -22,6 +22,7 @@ import { writeProtocolMemory } from "../../configuration/protocol-memory.ts";
 import { FILES } from "../../configuration/replica-configuration.ts";
 import { type LogLevel, newSettings } from "../../configuration/replica-settings.ts";
 import { writeServiceMemory } from "../../configuration/service-memory.ts";
+import { ignoreFolder } from "../../files/git-ignore.ts";
 import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
 import { checkParametersFit, faultsOf, protocolOf } from "../../genesis/check-genesis.ts";
 import { withNames } from "../../genesis/client-names.ts";
@@ -266,6 +267,7 @@ async function writeCluster(
 ): Promise<void> {
   const { genesis, replicas, clientSeed, adminSeed } = cluster;
   const genesisText = toJsonText(genesis);
+  ignoreFolder(directory);
   writePublicFiles(directory, genesis);
   const { source } = protocolOf(genesis.protocol);
   if (source !== undefined) writeProtocolMemory(directory, source.file);
@@ -277,6 +279,7 @@ async function writeCluster(
     signal?.throwIfAborted();
     const folder = join(directory, replicaFolderName(id));
     mkdirSync(folder, { mode: 0o700 });
+    ignoreFolder(folder);
     writeNewFile(join(folder, FILES.genesis), genesisText, 0o644);
     const listen = addresses[id]?.listen;
     if (listen !== undefined) {

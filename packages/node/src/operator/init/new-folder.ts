@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs
 import { basename, dirname, join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { renameDurably } from "@destiny/system/files/replace-file";
+import { dropLeftIgnoreFile } from "../../files/git-ignore.ts";
 
 /** Entries that operating systems create in an otherwise empty volume or folder. */
 const SYSTEM_ENTRIES: readonly string[] = ["lost+found", ".DS_Store"];
@@ -62,11 +63,13 @@ export function checkEmpty(directory: string): void {
   if (!existsSync(directory)) return;
   let content: readonly string[];
   try {
+    dropLeftIgnoreFile(directory);
     content = readdirSync(directory);
   } catch {
     throw new ConfigurationError(`${directory} is no folder that this user may read: choose another`);
   }
-  const [first] = content.filter((name) => !SYSTEM_ENTRIES.includes(name));
+  const names = content.filter((name) => !SYSTEM_ENTRIES.includes(name));
+  const first = names.find((name) => !name.startsWith(".")) ?? names[0];
   if (first !== undefined) {
     throw new ConfigurationError(
       `${directory} is not empty, it has ${first}: choose a new folder, a cluster is never overwritten`,

@@ -6,6 +6,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isDefinition } from "../../configuration/program.ts";
 import { keepFirstEnvironment } from "./first-environment.ts";
+import { withImportAdvice } from "./import-advice.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 
 /**
@@ -44,7 +45,7 @@ export async function importModule(
     return (await import(pathToFileURL(path).href)) as Record<string, unknown>;
   } catch (error) {
     const cause = describe?.(error) ?? `${String(error)}${placeOf(error, path)}`;
-    throw new ConfigurationError(`${path} cannot be loaded: ${cause}`);
+    throw new ConfigurationError(`${path} cannot be loaded: ${withImportAdvice(cause, error)}`);
   }
 }
 

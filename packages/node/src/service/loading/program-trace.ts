@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { withImportAdvice } from "./import-advice.ts";
 import { OWN_PACKAGES } from "./source-digest.ts";
 
 /** How long a program may take to load. */
@@ -61,7 +62,7 @@ export function traceProgram(file: string, options: TraceOptions = {}): ProgramM
   if (status !== 0 || !output[3]) {
     const cause = error?.message ?? /^\w*Error\b.*/m.exec(output[2] ?? "")?.[0] ?? `status ${status}`;
     throw new ConfigurationError(
-      `the program ${path} ${existsSync(path) ? `cannot be loaded: ${cause}` : "is missing"}`,
+      `the program ${path} ${existsSync(path) ? `cannot be loaded: ${withImportAdvice(cause)}` : "is missing"}`,
     );
   }
   return withContents(JSON.parse(output[3]));

@@ -9,6 +9,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { types } from "node:util";
 import vm from "node:vm";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
+import { withImportAdvice } from "./import-advice.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 import type { FailedTrace, TracedModule } from "./program-trace.ts";
 import { readWithoutTypes, withoutTypes } from "./strip-types.ts";
@@ -146,7 +147,7 @@ function failedTrace(): FailedTrace {
 }
 
 process.on("uncaughtExceptionMonitor", (error) => {
-  thrown = String(error);
+  thrown = withImportAdvice(String(error));
 });
 process.on("exit", (code) => writeFileSync(3, JSON.stringify(code === 0 ? tracedModules() : failedTrace())));
 if (mode !== "read") await load();

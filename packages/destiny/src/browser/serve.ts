@@ -1,0 +1,7 @@
+import { DestinyError } from "../errors.ts";
+
+/** Rejects, because a page cannot be a replica. It lets a module that imports `serve` build for a page. */
+export function serve(_service: unknown): Promise<never> {
+  const advice = "serve() runs only in Node: export the service from a file that does not call serve()";
+  return Promise.reject(new DestinyError("BAD_CONFIGURATION", advice));
+}
