@@ -7,7 +7,9 @@ import { fileURLToPath } from "node:url";
 import { SHIPPED } from "./shipped-packages.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-const lib = join(root, "lib");
+/** `destiny create` names another folder for the code, and takes the checkout as it is built. */
+const [givenFolder] = process.argv.slice(2);
+const lib = givenFolder ?? join(root, "lib");
 const importedPackage = /(["'])@destiny\/([a-z]+)\/([^"']+)\1/g;
 
 function run(program, ...args) {
@@ -70,7 +72,7 @@ function addManifest(name) {
 }
 
 function addFiles(name) {
-  for (const path of ["bin", "data", "native/build/Release/destiny_bls.node"]) {
+  for (const path of ["bin", "data", "template", "native/build/Release/destiny_bls.node"]) {
     const source = join(root, "packages", name, path);
     if (existsSync(source)) cpSync(source, join(lib, name, path), { recursive: true });
   }
@@ -100,8 +102,8 @@ function allowPacking() {
 const runsBuiltCheckout =
   process.env.npm_command === "exec" && existsSync(join(root, "packages/cli/dist/main.js"));
 
-if (process.env.npm_package_resolved !== undefined && !runsBuiltCheckout) {
-  compile();
+if (givenFolder !== undefined || (process.env.npm_package_resolved !== undefined && !runsBuiltCheckout)) {
+  if (givenFolder === undefined) compile();
   rmSync(lib, { recursive: true, force: true });
   for (const name of SHIPPED) {
     addBuilt(name);

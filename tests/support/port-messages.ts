@@ -177,6 +177,7 @@ export const TABLES: Readonly<Record<string, Table>> = {
 
 /** The files that create a server, and what it serves. */
 export const SERVERS: Readonly<Record<string, string>> = {
+  "cli/src/dev/vite-main.ts": "a project's page, and its development keys to anybody on this machine",
   "cli/src/up/page-server.ts": "the page of destiny up",
   "cli/src/view/viewer-server.ts": "one recorded simulation, to anybody on this machine",
   "cli/src/wan/relay.ts": "the delayed bytes of another port",

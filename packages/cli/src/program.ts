@@ -13,6 +13,8 @@ import { VERSION } from "./version.ts";
  * cryptography.
  */
 const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
+  create: async () => (await import("./commands/create.ts")).createCommand(),
+  dev: async () => (await import("./commands/dev.ts")).devCommand(),
   up: async () => (await import("./commands/up.ts")).upCommand(),
   demo: async () => (await import("./commands/demo.ts")).demoCommand(),
   init: async () => (await import("./commands/init.ts")).initCommand(),
@@ -89,7 +91,7 @@ export async function programFor(args: readonly string[]): Promise<Command> {
     .showSuggestionAfterError()
     .commandsGroup("Help:")
     .helpCommand("help [command]", "what a command does, with examples")
-    .addHelpText("after", "\nExamples:\n  destiny up\n  destiny help up");
+    .addHelpText("after", "\nExamples:\n  destiny create tenders\n  destiny up\n  destiny help up");
   const [first = ""] = args;
   const needsAll = !Object.hasOwn(COMMANDS, first) && first !== "--version" && first !== "-V";
   for (const [heading, names] of Object.entries(COMMAND_GROUPS)) {

@@ -97,6 +97,8 @@ interface UpOptions extends FoundingOptions {
   readonly keep?: true;
   readonly acceptChangedResults?: true;
   readonly json?: true;
+  /** Replaces the summaries. It gets the address of the cluster's page. */
+  readonly announce?: (page: string) => Promise<void>;
 }
 
 /** `destiny up`: runs a whole cluster on this machine until Ctrl-C. */
@@ -180,7 +182,7 @@ function restartAfterLoop(directory: string, options: UpOptions): string | undef
 }
 
 /** Makes a new cluster, or checks the options against the existing one. */
-async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
+export async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
   if (isThere(join(directory, CLUSTER_FILES.genesis))) return checkExisting(directory, options);
   const { protocol = PROTOCOL, slow = 0, http, program, origin: origins } = options;
   if (options.watch && program === undefined) throw noProgramError();
@@ -192,6 +194,7 @@ async function prepare(directory: string, options: UpOptions, signal: AbortSigna
   const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins };
   const access = options.access === undefined ? undefined : readAccessFile(options.access, note);
   const { genesis } = await initCluster({ ...plan, ...founded, access }, note, signal);
+  if (options.announce) return;
   for (const line of describeGrants(genesis, options).split("\n")) if (line !== "") note(line);
 }
 
@@ -224,7 +227,8 @@ function checkExisting(directory: string, options: UpOptions): void {
   if (protocol !== undefined) adoptProtocolFile(directory, genesis);
 }
 
-async function serve(
+/** Runs a prepared cluster until the signal aborts. */
+export async function serve(
   directory: string,
   options: UpOptions,
   signal: AbortSignal,
@@ -261,8 +265,7 @@ async function serve(
     await firstCommand(cluster).catch((error: unknown) => explainSilence(cluster, error));
     progress.clear();
     page = await PageServer.open(cluster, switches, placement);
-    if (options.json) printJson({ ...describe(cluster, placement), page: page.url });
-    else printLine(tableOf(cluster, page.url, placement));
+    await announce(cluster, page.url, options, placement);
     signal.removeEventListener("abort", stop);
     await keepRunning({ ...parts, page, placement }, AbortSignal.any([signal, over.signal]));
     over.signal.throwIfAborted();
@@ -274,6 +277,17 @@ async function serve(
     progress.clear();
     await Promise.all([page?.close(), cluster.stop()]);
   }
+}
+
+async function announce(
+  cluster: LocalCluster,
+  page: string,
+  options: UpOptions,
+  placement?: Placement,
+): Promise<void> {
+  if (options.announce) await options.announce(page);
+  else if (options.json) printJson({ ...describe(cluster, placement), page });
+  else printLine(tableOf(cluster, page, placement));
 }
 
 interface Parts {

@@ -1,0 +1,16 @@
+import type { IncomingHttpHeaders } from "node:http";
+
+const LOOPBACK_ADDRESS = /^(::1|(::ffff:)?127\.[\d.]+)$/;
+const LOOPBACK_HOST = /^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i;
+const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip)$/;
+
+/** Whether a GET comes from this machine, shows no proxy, and was not made by another site's page. */
+export function isLocalRequest(address: string | undefined, headers: IncomingHttpHeaders): boolean {
+  return (
+    LOOPBACK_ADDRESS.test(address ?? "") &&
+    LOOPBACK_HOST.test(String(headers.host ?? headers[":authority"])) &&
+    !Object.keys(headers).some((name) => PROXY_HEADER.test(name)) &&
+    headers.origin === undefined &&
+    (headers["sec-fetch-site"] ?? "same-origin") === "same-origin"
+  );
+}

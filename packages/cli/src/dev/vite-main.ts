@@ -1,0 +1,43 @@
+// The process of vite-process.ts. Arguments: the file of Vite's module, and a port or an empty text.
+import { once } from "node:events";
+import type { RequestListener } from "node:http";
+import { pathToFileURL } from "node:url";
+import { errorText } from "@destiny/core/kernel/thrown";
+import { isLocalRequest } from "./local-request.ts";
+
+const [viteFile = "", port] = process.argv.slice(2);
+const offered = once(process, "message");
+
+// Ctrl-C reaches the parent too, which ends this process after the cluster.
+process.on("SIGINT", () => undefined);
+process.on("disconnect", () => process.exit());
+if (!process.connected) process.exit();
+
+const giveKeys: RequestListener = (request, response) => {
+  if (!isLocalRequest(request.socket.remoteAddress, request.headers)) {
+    response
+      .writeHead(403)
+      .end("Development keys are given only to a page at localhost, on the machine that runs the cluster.");
+    return;
+  }
+  response.writeHead(200, { "Content-Type": "application/json", "Cache-Control": "no-store" });
+  void offered.then(([answer]) => response.end(JSON.stringify(answer)));
+};
+
+const plugin = {
+  name: "destiny",
+  configureServer(server: { middlewares: { use(path: string, listener: RequestListener): void } }): void {
+    server.middlewares.use("/@destiny/dev", giveKeys);
+  },
+};
+
+try {
+  const { createServer } = await import(pathToFileURL(viteFile).href);
+  const server = port ? { port: Number(port), strictPort: true } : {};
+  const vite = await createServer({ plugins: [plugin], server, clearScreen: false });
+  await vite.listen();
+  process.send?.(vite.resolvedUrls.local[0] ?? vite.resolvedUrls.network[0]);
+} catch (error) {
+  process.stderr.write(`${errorText(error)}\n`);
+  process.exit(1);
+}

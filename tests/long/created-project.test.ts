@@ -1,0 +1,185 @@
+// From the packed file to a page in a browser. With DESTINY_PICTURES=FOLDER, the test leaves pictures there.
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { historyOf } from "@destiny/node/genesis/history-readers";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import type { Browser, Page } from "playwright-core";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { openBrowser } from "../support/browser.ts";
+import { BLOCKS, patternOf } from "../support/manual-blocks.ts";
+import { withTestPorts } from "../support/manual-project.ts";
+import { processesWith } from "../support/processes.ts";
+import { Program, run } from "../support/shell.ts";
+import { until } from "../support/until.ts";
+
+const HANG_MILLIS = 400_000;
+vi.setConfig({ testTimeout: HANG_MILLIS, hookTimeout: HANG_MILLIS });
+
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+const SITE = withTestPorts("http://localhost:4173");
+const folder = mkdtempSync(join(tmpdir(), "destiny-create-"));
+const project = join(folder, "a clone");
+const shell = (line: string, place = project): Promise<string> => run(place, "sh", "-ec", line);
+const read = (path: string): string => readFileSync(join(project, path), "utf8");
+const edit = (path: string, from: string, to: string): void =>
+  writeFileSync(join(project, path), read(path).replace(from, to));
+let browser: Browser;
+
+beforeAll(async () => {
+  // `npm pack` would build again while other tests use the build, so a first project supplies the packed file.
+  await run(folder, process.execPath, join(ROOT, "bin/destiny.mjs"), "create", "first");
+  await shell("tar -xzf first/vendor/*.tgz", folder);
+  symlinkSync(join(ROOT, "node_modules"), join(folder, "package/node_modules"));
+  expect(await shell("node package/bin/destiny.mjs create Tenders", folder)).toContain("cd Tenders\n");
+  await shell("cmp first/vendor/*.tgz Tenders/vendor/*.tgz", folder);
+  await shell(
+    "git init -q; git add .; git -c user.name=A -c user.email=a@example.org commit -qm Begin",
+    join(folder, "Tenders"),
+  );
+  await shell("git clone -q Tenders 'a clone'; rm -rf first package Tenders", folder);
+  await shell("npm install --prefer-offline --no-audit --no-fund");
+  browser = await openBrowser();
+});
+
+afterAll(async () => {
+  await browser?.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+async function startDev(site: string): Promise<Program> {
+  const dev = new Program(project, ["npm", "run", "dev", "--", "--port", new URL(site).port]);
+  onTestFinished(() => stop(dev));
+  await printed(dev, "watching");
+  return dev;
+}
+
+async function printed(dev: Program, text: string): Promise<void> {
+  await until(text, () => dev.child.exitCode !== null || dev.output.includes(text), 120_000).catch(
+    () => undefined,
+  );
+  expect(dev.output).toContain(text);
+}
+
+async function stop(dev: Program): Promise<void> {
+  if (dev.child.exitCode !== null) return;
+  // The shell between npm and the command passes no signal on.
+  for (const pid of processesWith(join(project, "node_modules/.bin/destiny"))) process.kill(pid, "SIGINT");
+  await dev.end();
+}
+
+async function open(url: string): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 820, height: 560 } });
+  onTestFinished(() => page.close());
+  page.setDefaultTimeout(90_000);
+  await page.goto(url);
+  return page;
+}
+
+async function sees(page: Page, text: string, picture?: string): Promise<void> {
+  await page.getByText(text).first().waitFor();
+  const pictures = process.env["DESTINY_PICTURES"];
+  if (pictures && picture) await page.screenshot({ path: join(pictures, `${picture}.png`), fullPage: true });
+}
+
+async function submit(page: Page, label: string, value: string): Promise<void> {
+  await page.getByLabel(label).fill(value);
+  await page.locator("form", { hasText: label }).getByRole("button").click();
+}
+
+/** Prints how many slots twenty queries take. */
+const READER = `import { connect } from "destiny";
+import tenders from "./service/tenders.ts";
+const db = await connect(".destiny/cluster", { key: ".destiny/acme.key" });
+const { seq } = await tenders(db).newest().withSlot();
+for (let count = 0; count < 20; count += 1) await tenders(db).newest();
+console.log(String((await tenders(db).newest().withSlot()).seq - seq));
+await db.close();`;
+
+test("the project's test passes, its versions are exact, and it is never overwritten", async () => {
+  expect(await shell("npm test")).toContain("pass 1");
+  const { dependencies, devDependencies } = JSON.parse(read("package.json"));
+  for (const version of Object.values({ ...dependencies, ...devDependencies }))
+    expect(version).toMatch(/^(\d+\.\d+\.\d+|file:vendor\/.*)$/);
+  await expect(shell("node_modules/.bin/destiny create .")).rejects.toThrow("not an empty folder");
+});
+
+test("one organisation's command changes another's page, edits apply, and keys stay here", async () => {
+  const dev = await startDev(SITE);
+  const shown = BLOCKS.find(({ source }) => source.startsWith("Your page:"))?.source;
+  expect(dev.output.replace(SITE, "http://localhost:5173")).toMatch(patternOf(`…\n${shown}…\n`));
+  writeFileSync(join(project, "reader.mjs"), READER);
+  const slots = async (): Promise<number> =>
+    Number(await shell("node --import destiny/typescript reader.mjs"));
+  await expect.poll(slots, { timeout: 60_000 }).toBeLessThan(20);
+  expect(historyOf(new LocalCluster(join(project, ".destiny/cluster")).genesis).readers).toBe("auditors");
+
+  const [acme, globex] = await Promise.all([open(SITE), open(`${SITE}/?as=globex`)]);
+  await sees(globex, "No tenders yet", "empty");
+  await acme.getByLabel("Minutes").fill("60");
+  await submit(acme, "What do you want", "40 pallets");
+  await submit(globex, "Your price", "900");
+  await sees(acme, "sealed", "buyer");
+  await sees(globex, "900");
+  await globex.getByRole("button", { name: "Bid", exact: true }).waitFor();
+  await sees(globex, "900", "bidder");
+  await submit(globex, "Your price", "800");
+  await sees(globex, "You have already bid.", "refused");
+
+  edit("service/tenders.ts", "command, ", "command, Json, ");
+  await printed(dev, 'write import type { Json } from "destiny"');
+  edit("service/tenders.ts", "command, Json, ", "command, ");
+  edit("service/tenders.ts", "...tender,", '...tender, title: "Wanted: " + tender.title,');
+  await sees(globex, "Wanted: 40 pallets");
+
+  for (const path of ["acme.key", "cluster/admin.key?raw", "cluster/replica-0/replica.json"])
+    expect((await fetch(`${SITE}/@fs${project}/.destiny/${path}`)).status, path).toBe(403);
+  expect((await fetch(`${SITE}/@destiny/dev`, { headers: { Via: "1.1 proxy" } })).status).toBe(403);
+  expect(await shell("git ls-files --others --exclude-standard")).toBe("package-lock.json\nreader.mjs\n");
+
+  await stop(dev);
+  await expect.poll(() => processesWith(project), { timeout: 10_000 }).toEqual([]);
+  await sees(acme, "has stopped", "stopped");
+});
+
+test("the build checks the types, and has no key", async () => {
+  await shell("VITE_GATEWAYS=/gateway npm run build");
+  const built = ["index.html", ...readdirSync(join(project, "dist/assets")).map((name) => `assets/${name}`)];
+  const text = built.map((path) => read(`dist/${path}`)).join("");
+  const parts = ["Invite bids", "/@destiny/dev", JSON.parse(read(".destiny/acme.key")).seed];
+  expect(parts.filter((part) => text.includes(part))).toEqual(["Invite bids"]);
+});
+
+test.runIf(IS_FULL_RUN)(
+  "a restart takes a new port and organisation, and the built page takes a key file",
+  async () => {
+    const site = withTestPorts("http://localhost:7080");
+    edit("package.json", "initech", "initech umbrella");
+    const dev = await startDev(site);
+    await sees(await open(`${site}/?as=umbrella`), "Wanted: 40 pallets", "restarted");
+
+    const { gateways } = (await (await fetch(`${site}/@destiny/dev`)).json()) as { gateways: string[] };
+    await shell(
+      `mkdir web/public; cp .destiny/cluster/client.json web/public/; VITE_GATEWAYS=${gateways} npm run build`,
+    );
+    const preview = new Program(project, ["node_modules/.bin/vite", "preview", "--port", new URL(SITE).port]);
+    onTestFinished(() => void preview.child.kill());
+    await printed(preview, "Local");
+    const page = await open(SITE);
+    const signIn = async (file: string): Promise<void> => {
+      await page.setInputFiles("input", join(project, file));
+      await page.getByText("Sign in").click();
+    };
+    await signIn("package.json");
+    await sees(page, "not a key file", "built-wrong-file");
+    await signIn(".destiny/globex.key");
+    await sees(page, "900");
+    await page.emulateMedia({ colorScheme: "dark" });
+    await page.setViewportSize({ width: 390, height: 700 });
+    await stop(dev);
+    await submit(page, "What do you want", "A crane");
+    await sees(page, "does not answer", "built-stopped-cluster");
+  },
+);
