@@ -3,8 +3,7 @@ import type { AnyEvents } from "./event-kinds.ts";
 import type { Refusal } from "./refusal.ts";
 
 /** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */
-export type DefinedContext<Events, Names> = (string extends Names ? unknown : TypedScheduling) &
-  NamedCommandContext<Events, Names>;
+export type DefinedContext<Events, Names> = TypedScheduling & NamedCommandContext<Events, Names>;
 
 /** TypeScript cannot infer a command's argument while it infers the other commands, so a call names the service. */
 interface TypedScheduling {
