@@ -1,6 +1,11 @@
 import { type Findings, findingsFrom } from "@destiny/experiments/claims/from-folder";
 import { claimsPage, claimsTable, explanations, talliesOf } from "@destiny/experiments/claims/page";
-import { headlineTable, summaryOf } from "@destiny/experiments/claims/results-page";
+import {
+  headlineTable,
+  shippedOriginText,
+  summaryOf,
+  variantsTable,
+} from "@destiny/experiments/claims/results-page";
 import { originText, warningsOf } from "@destiny/experiments/figures/origin";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
@@ -60,11 +65,13 @@ function claims({ from, markdown, strict, json }: ClaimsOptions): void {
 }
 
 /** Prints the headline results last, so that they stay visible in a terminal. */
-function print({ origin, headlines, claims: verdicts }: Findings): void {
+function print({ origin, shippedOrigin, headlines, claims: verdicts }: Findings): void {
   const [all, main, tallies] = [claimsTable(verdicts), headlineTable(headlines), talliesOf(verdicts)];
   printLine(formatTable(all.headings, all.rows));
   for (const line of explanations(verdicts)) printLine(`\n${line}`);
   printLine(`\n${tallies.pass} pass, ${tallies.fail} fail, ${tallies["not yet"]} not yet`);
+  const variants = variantsTable(headlines);
+  printLine(`\n${formatTable(variants.headings, variants.rows)}\n\n${originText(origin)}`);
   printLine(`\n${main.title}\n\n${formatTable(main.headings, main.rows)}`);
-  printLine(`\n${summaryOf(headlines)}\n${originText(origin)}`);
+  printLine(`\n${summaryOf(headlines)}\n${shippedOriginText(shippedOrigin)}`);
 }

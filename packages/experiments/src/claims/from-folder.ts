@@ -13,7 +13,10 @@ export const SHOWN: readonly string[] = [...new Set([...FIGURES, "slow", "headli
 
 /** What the records of all figures under a folder come to. */
 export interface Findings {
+  /** Of the runs with the longer timers. */
   readonly origin: Origin;
+  /** Of the runs with the timers of a new cluster. */
+  readonly shippedOrigin: Origin;
   readonly headlines: readonly HeadlineResult[];
   readonly claims: readonly ClaimResult[];
 }
@@ -31,10 +34,10 @@ export function recordsIn(folder: string): Records {
 /** Judges the records under a folder. `outdated` is as in {@link originOf}. */
 export function findingsFrom(folder: string, outdated?: readonly string[]): Findings {
   const records = recordsIn(folder);
-  // The repeated runs have a page of their own, which names their origin.
-  const { [SHIPPED_TIMERS]: _, ...ofFigures } = records;
+  const { [SHIPPED_TIMERS]: shipped = [], ...ofFigures } = records;
   return {
     origin: originOf(Object.values(ofFigures).flat(), outdated),
+    shippedOrigin: originOf(shipped, outdated),
     headlines: judgeHeadlines(records),
     claims: judgeClaims(new Evidence(records)),
   };

@@ -15,7 +15,7 @@ import { keyOf } from "../records/record.ts";
 import type { Scenario, ScenarioEvent } from "../run/scenario.ts";
 import { findingsFrom } from "./from-folder.ts";
 import { type HeadlineResult, judgeHeadlines, recordedRatios } from "./headline-verdict.ts";
-import { summaryOf } from "./results-page.ts";
+import { headlineTable, summaryOf } from "./results-page.ts";
 import { shippedCourse } from "./shipped-timers.ts";
 
 const VARIANTS = profileVariants(openProfile(PAPER.profile));
@@ -133,6 +133,16 @@ test("with the shipped timers, a rival that collapses at its recorded peak is co
   const [, , throughput, latency] = after(made.size);
   expect(throughput).toMatchObject({ verdict: "undecided", sizes: [{ value: 2, shipped: 1.1 }, {}] });
   expect(latency?.sizes[0]?.shipped).toBe(1);
+  expect(throughput).toMatchObject({ shippedVerdict: "does not hold", isUncertain: true });
+  expect(latency).toMatchObject({ shippedVerdict: "does not hold", isUncertain: false });
+  expect(headlineTable(after(made.size)).rows[2]?.slice(3)).toEqual([
+    "1.1× / not measured",
+    "≥ 1.2 / ≥ 1.2",
+    "does not hold (provisional)",
+  ]);
+  expect(summaryOf(after(made.size))).toMatch(
+    /does not confirm that Destiny has 35 .* \(1\.10× .* change 1 of/,
+  );
 });
 
 test("the README and the manual say what the repository's records show; npm run results renews them", () => {
@@ -140,6 +150,9 @@ test("the README and the manual say what the repository's records show; npm run 
   const read = (path: string): string => readFileSync(join(root, path), "utf8");
   // Whether records are older than the code changes with the code, and takes probe runs to find out.
   const withoutWarnings = (text: string): string => text.replaceAll(/^> \*\*.*\n\n/gm, "");
-  const pages = manualPages(findingsFrom(join(root, "experiments"), []), read("README.md"));
+  const findings = findingsFrom(join(root, "experiments"), []);
+  expect(headlineTable(findings.headlines).rows.join()).not.toContain("not measured");
+  expect(findings.shippedOrigin.commits).toHaveLength(1);
+  const pages = manualPages(findings, read("README.md"));
   for (const [path, text] of Object.entries(pages)) expect(withoutWarnings(read(path)), path).toBe(text);
 });

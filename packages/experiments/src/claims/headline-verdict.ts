@@ -16,7 +16,7 @@ export type HeadlineVerdict = "holds" | "does not hold" | "undecided" | "not mea
 
 /** A headline's ratio at one size, on the profile itself. */
 export interface Sized extends Target {
-  /** Null if it was not measured. */
+  /** With the longer timers; null if it was not measured. */
   readonly value: number | null;
   /** The same ratio with the timers of a new cluster; null if it was not measured. */
   readonly shipped: number | null;
@@ -26,7 +26,12 @@ export interface Sized extends Target {
 
 /** What came of a headline. */
 export interface HeadlineResult extends Pick<Headline, "id" | "statement" | "ratio"> {
+  /** Over all runs: both sets of timers, and the variants. */
   readonly verdict: HeadlineVerdict;
+  /** Over the runs with the timers of a new cluster. */
+  readonly shippedVerdict: HeadlineVerdict;
+  /** Whether the longer timers or a variant give a ratio on the other side of a bound than the shipped timers. */
+  readonly isUncertain: boolean;
   /** The size with the range first. */
   readonly sizes: readonly Sized[];
   /** Least and most over the profile and its variants; null if no variant was run. */
@@ -124,10 +129,19 @@ function judge(headline: Headline, machines: Machines): HeadlineResult {
   ];
   return {
     ...{ id, statement, ratio, verdict: verdictOf(within), sizes },
+    shippedVerdict: verdictOf(
+      sizes.flatMap(({ shipped, accept }) => (shipped === null ? [] : isWithin(shipped, accept))),
+    ),
+    isUncertain: sizes.some((size, index) => isContradicted(size, index === 0 ? values : [])),
     range: values.length === 0 ? null : [Math.min(...ranged), Math.max(...ranged)],
     variants: Object.fromEntries([...varied].map(([name, { value }]) => [name, value])),
     caveats: caveatsOf(attempts, [...varied.values()], machines.variants.length),
   };
+}
+
+function isContradicted({ shipped, value, accept }: Sized, varied: readonly number[]): boolean {
+  if (shipped === null || value === null) return false;
+  return [value, ...varied].some((other) => isWithin(other, accept) !== isWithin(shipped, accept));
 }
 
 /** A variant that lacks a rival which the profile itself has would flatter DQBFT, so it counts as not run. */

@@ -3,36 +3,68 @@ import { loadOf, loadPointOf } from "../experiments/scenarios.ts";
 import { type Origin, originOf, originText, warningsOf } from "../figures/origin.ts";
 import { listed, markdownTable, type Report, significant, type Table } from "../figures/report.ts";
 import type { PointRecord } from "../records/record.ts";
+import type { Findings } from "./from-folder.ts";
 import type { HeadlineResult, HeadlineVerdict, Sized } from "./headline-verdict.ts";
 import { rangeText } from "./page.ts";
 import { SHIPPED_TIMERS } from "./shipped-timers.ts";
+import { isWithin } from "./verdict.ts";
 
-/** How the table of headline results is read. */
+/** How {@link headlineTable} is read. */
 export const READING: string =
-  'Only the column "shipped timers" has the timers of a new cluster; the others have the longer timers of the evaluation. ' +
-  "The range is the least and the most over variants of the modelled machine, with prices at the ends of what their sources allow. " +
-  "It is run at the first size alone, and does not cover what the model leaves out. A result holds if the whole range and every size " +
-  "meet the bound with both sets of timers, and does not hold if none of them does. Otherwise it is undecided. A verdict is provisional while a run is missing " +
-  "or a peak is only a lower bound.";
+  "A claim holds if its ratio meets the bound at every size, and does not hold if it meets the bound at none. " +
+  "The bounds allow for the model's error, so a claim can hold with less than the paper's number. " +
+  "A verdict is uncertain if a ratio of the next table is on the other side of the bound, and provisional while runs are missing.";
 
-/** The paper's main results beside ours. */
+/** How {@link variantsTable} is read. */
+export const VARIANTS_READING: string =
+  "These runs have longer timers. Each variant of the modelled machine has prices at the ends of what their sources allow. " +
+  "The variants are run at the first size alone, so they say nothing about the second size, nor about what the model leaves out.";
+
+const DQSBFT_NOTE =
+  "**Destiny's lead in throughput over DQSBFT at 301 replicas comes from a timer.** DQSBFT's fast path needs the vote of every replica, " +
+  "and the wait for the last votes follows from the pull delay. With the shipped 200 ms, collectors often give up just before those votes arrive. " +
+  "Most slots then run the slow path as well, and its signatures take processor time from commands. " +
+  "See [the measurements](runs.md#dqsbft-and-the-pull-delay).";
+
+/** The paper's main results beside ours with the timers of a new cluster. */
 export function headlineTable(results: readonly HeadlineResult[]): Table {
   return {
-    title: "Headline results, simulated",
-    headings: ["the paper says", "N", "paper", "simulated", "range", "shipped timers", "bound", "verdict"],
-    rows: results.flatMap((result) =>
-      result.sizes.map((size, index) => [
-        index === 0 ? result.statement : "",
-        size.replicas,
-        size.paper === null ? "no number" : times(size.paper),
-        valueText(size),
-        index === 0 ? rangeOf(result) : "",
-        valueText({ ...size, value: size.shipped, rival: null }),
-        rangeText(size.accept),
-        index === 0 ? verdictText(result) : "",
-      ]),
-    ),
+    title: "Headline results, simulated with the shipped timers",
+    headings: ["the paper says", "N", "paper", "simulated", "bound", "verdict"],
+    rows: results.map((result) => [
+      result.statement,
+      bySize(result, ({ replicas }) => String(replicas)),
+      bySize(result, ({ paper }) => (paper === null ? "no number" : times(paper))),
+      bySize(result, ({ shipped }) => valueText({ value: shipped, rival: null })),
+      bySize(result, ({ accept }) => rangeText(accept)),
+      verdictText(result),
+    ]),
   };
+}
+
+/** The same ratios with the longer timers, on the profile and on its variants. */
+export function variantsTable(results: readonly HeadlineResult[]): Table {
+  return {
+    title: "How certain the verdicts are",
+    headings: ["the paper says", "N", "longer timers", "range over the variants"],
+    rows: results.map((result) => [
+      result.statement,
+      bySize(result, ({ replicas }) => String(replicas)),
+      bySize(result, valueText),
+      rangeOf(result),
+    ]),
+  };
+}
+
+function bySize({ sizes }: HeadlineResult, textOf: (size: Sized) => string): string {
+  return sizes.map(textOf).join(" / ");
+}
+
+/** Where the runs with the timers of a new cluster come from, or how to make them. */
+export function shippedOriginText(origin: Origin): string {
+  if (origin.runs === 0)
+    return `No run has the shipped timers: "destiny experiment ${SHIPPED_TIMERS}" makes them.`;
+  return `${originText(origin)} These runs have the shipped timers.`;
 }
 
 /** One row for each main result. */
@@ -92,8 +124,28 @@ export function detailText({ ratio, caveats }: HeadlineResult): string {
     .join(" ");
 }
 
-/** Two sentences: the results that hold, and all others. */
+/** The verdicts in words: those with the shipped timers, or without such runs, those with the longer timers. */
 export function summaryOf(results: readonly HeadlineResult[]): string {
+  if (results.every(({ shippedVerdict }) => shippedVerdict === "not measured")) return sentencesOf(results);
+  const shipped = results.map((result) => ({
+    ...result,
+    verdict: result.shippedVerdict,
+    sizes: result.sizes.map((size) => ({ ...size, value: size.shipped })),
+    range: null,
+  }));
+  return `${sentencesOf(shipped)}${uncertaintyText(results)}`;
+}
+
+/** A sentence, with a space before it, that counts the uncertain verdicts; empty if there are none. */
+export function uncertaintyText(results: readonly HeadlineResult[]): string {
+  const count = results.filter(({ isUncertain }) => isUncertain).length;
+  return count === 0
+    ? ""
+    : ` Longer timers or other costs of the machines change ${count} of these verdicts.`;
+}
+
+/** Two sentences: the results that hold, and all others. */
+function sentencesOf(results: readonly HeadlineResult[]): string {
   const those = (verdict: HeadlineVerdict, word: string): string[] =>
     results.filter((each) => each.verdict === verdict).map((each) => `${word} ${clauseOf(each)}`);
   const holding = those("holds", "that");
@@ -125,15 +177,23 @@ function clauseOf({ statement, ratio, sizes, range }: HeadlineResult): string {
 }
 
 /** The page of results in Markdown, for the manual's folder `experiments`. */
-export function resultsPage(results: readonly HeadlineResult[], origin: Origin): string {
+export function resultsPage({ headlines: results, origin, shippedOrigin }: Findings): string {
+  const warnings = (of: Origin): string[] => warningsOf(of).map((warning) => `> **${warning}**`);
+  const variants = variantsTable(results);
   const parts = [
     "# Results: the paper beside the simulation",
-    `${originText(origin)} Written by \`npm run results\`; not edited by hand.`,
-    ...warningsOf(origin).map((warning) => `> **${warning}**`),
+    `${shippedOriginText(shippedOrigin)} Written by \`npm run results\`; not edited by hand.`,
+    ...warnings(shippedOrigin),
     markdownTable(headlineTable(results)),
     READING,
+    "The runs [repeat the loads and systems](runs.md#timers) that were best with longer timers, with one seed, so each peak is a lower bound.",
+    DQSBFT_NOTE,
     "## What each ratio is",
     results.map((result) => `* **${result.statement}.** ${detailText(result)}`).join("\n"),
+    `## ${variants.title}`,
+    `${originText(origin)} ${VARIANTS_READING}`,
+    ...warnings(origin),
+    markdownTable(variants),
     ...variantsSection(results),
     "[Method and figures](README.md) · [every claim](claims.md) · [the machine's prices](evaluation.md) · [the model against real clusters](model-error.md)",
   ];
@@ -147,14 +207,18 @@ function variantsSection(results: readonly HeadlineResult[]): string[] {
     statement,
     ...names.map((name) => (variants[name] === undefined ? "–" : times(variants[name]))),
   ]);
-  return ["## The ratios on each variant", markdownTable({ headings: ["the paper says", ...names], rows })];
+  return ["### The ratios on each variant", markdownTable({ headings: ["the paper says", ...names], rows })];
 }
 
-function verdictText({ verdict, caveats }: HeadlineResult): string {
-  return verdict === "not measured" || caveats.length === 0 ? verdict : `${verdict} (provisional)`;
+function verdictText({ shippedVerdict, isUncertain, sizes, caveats }: HeadlineResult): string {
+  if (shippedVerdict === "not measured") return shippedVerdict;
+  const met = sizes.find(({ shipped, accept }) => shipped !== null && isWithin(shipped, accept));
+  const text = shippedVerdict === "undecided" ? `undecided: holds only at ${met?.replicas}` : shippedVerdict;
+  if (caveats.length > 0 || sizes.some(({ shipped }) => shipped === null)) return `${text} (provisional)`;
+  return isUncertain ? `${text} (uncertain)` : text;
 }
 
-function valueText({ value, rival }: Sized): string {
+function valueText({ value, rival }: Pick<Sized, "value" | "rival">): string {
   if (value === null) return "not measured";
   return rival === null ? times(value) : `${times(value)} ${shownAs(rival).label}`;
 }

@@ -10,6 +10,7 @@ import { type HeadlineRuns, headlineRunsOf } from "../statistics/headlines.ts";
 import type { LoadPoint } from "../statistics/knee.ts";
 import type { Line, Point } from "../statistics/line.ts";
 import type { Reading } from "./headlines.ts";
+import { DQSBFT, MIRBFT } from "./metrics/names.ts";
 
 /** The folder of the runs that are repeated with the timers of a new cluster, beside those of the figures. */
 export const SHIPPED_TIMERS = "shipped-timers";
@@ -18,6 +19,12 @@ export const SHIPPED_TIMERS = "shipped-timers";
  * A load is not repeated if another repeated load has already given this share of its recorded throughput.
  */
 const ENOUGH_SHARE = 0.95;
+
+/** The largest cluster of DQSBFT that is also repeated under overload. */
+const OVERLOADED_REPLICAS_MAX = 100;
+
+/** Less than the shipped suspicion delay. */
+const AFTER_CRASH_MICROS = 1_500_000;
 
 /**
  * Repeats the runs on which a ratio rests, with the timers of a new cluster. The weight is the recorded time
@@ -40,7 +47,7 @@ export function shippedRuns(reading: Reading, lookup: Lookup): HeadlineRuns | un
 }
 
 function* repeatReading({ lines, runs = [], comparesLatency }: Reading): Plan {
-  yield runs.map(withShippedTimers);
+  yield runs.map(withShippedTimers).map(withoutEpochChange);
   const peaks: number[] = [];
   for (const line of lines) peaks.push(yield* repeatPeak(line));
   if (!comparesLatency) return;
@@ -51,14 +58,25 @@ function* repeatReading({ lines, runs = [], comparesLatency }: Reading): Plan {
  * Shorter timers may move a peak to another load, so the next best loads are tried if the recorded peak is
  * not reached.
  */
-function* repeatPeak({ points }: Line): Plan<number> {
+function* repeatPeak(line: Line): Plan<number> {
   let peak = 0;
-  for (const point of points.filter(({ settled }) => settled).sort((a, b) => b.throughput - a.throughput)) {
+  for (const point of peakCandidates(line).sort((a, b) => b.throughput - a.throughput)) {
     if (peak >= ENOUGH_SHARE * point.throughput) break;
     const { settled, throughput } = yield* repeat(point);
     if (settled) peak = Math.max(peak, throughput);
   }
   return peak;
+}
+
+/**
+ * The settled points, for DQSBFT without those at which queues have doubled the latency. Its replicas send
+ * their retries of a delayed slot to all others, which takes too long to simulate in a large cluster.
+ */
+function peakCandidates({ protocol, replicas, points }: Line): Point[] {
+  const settled = points.filter((point) => point.settled);
+  if (protocol !== DQSBFT || replicas <= OVERLOADED_REPLICAS_MAX) return settled;
+  const least = Math.min(...settled.map(({ latencyMs }) => latencyMs));
+  return settled.filter(({ latencyMs }) => latencyMs < 2 * least);
 }
 
 /** Repeats loads until one gives less than this throughput and one gives at least as much. */
@@ -76,6 +94,16 @@ function* repeatAround({ points }: Line, target: number): Plan {
 
 function* repeat({ outcome }: Point): Plan<LoadPoint> {
   return loadPointOf(present((yield [withShippedTimers(outcome)])[0], "an outcome"));
+}
+
+/**
+ * Ends a run of MirBFT before a crashed leader is suspected. No ratio reads the time after a crash, and the
+ * epoch change of a large cluster takes longer to simulate than all that comes before it.
+ */
+function withoutEpochChange(scenario: Scenario): Scenario {
+  const crash = scenario.events.find(({ type }) => type === "crash");
+  if (scenario.protocol !== MIRBFT || crash === undefined) return scenario;
+  return { ...scenario, duration: Math.min(scenario.duration, crash.at + AFTER_CRASH_MICROS) };
 }
 
 function withShippedTimers({ scenario }: RunResult): Scenario {

@@ -4,7 +4,7 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { ABLATIONS } from "../claims/ablation.ts";
 import { type Findings, findingsFrom } from "../claims/from-folder.ts";
 import { ablationsReport, claimsPage } from "../claims/page.ts";
-import { resultsPage, shippedReport } from "../claims/results-page.ts";
+import { resultsPage, shippedReport, uncertaintyText } from "../claims/results-page.ts";
 import { SHIPPED_TIMERS } from "../claims/shipped-timers.ts";
 import { FIGURES, SPECIFICATIONS } from "../experiments/catalogue.ts";
 import { readRecords } from "../records/record-store.ts";
@@ -17,21 +17,21 @@ const SUMMARY = /^The simulation confirms .*$/m;
 
 /** The texts of the manual that follow from the records, by their paths in the repository. */
 export function manualPages(findings: Findings, readme: string): Record<string, string> {
-  const { origin, headlines, claims } = findings;
+  const { origin, claims } = findings;
   invariant(SUMMARY.test(readme), 'a line in the README that begins with "The simulation confirms"');
   return {
-    "docs/experiments/results.md": resultsPage(headlines, origin),
+    "docs/experiments/results.md": resultsPage(findings),
     "docs/experiments/claims.md": claimsPage(claims, origin),
     "README.md": readme.replace(SUMMARY, verdictCounts(findings)),
   };
 }
 
 function verdictCounts({ headlines }: Findings): string {
-  const holding = headlines.filter(({ verdict }) => verdict === "holds").length;
-  const failing = headlines.filter(({ verdict }) => verdict === "does not hold").length;
+  const holding = headlines.filter(({ shippedVerdict }) => shippedVerdict === "holds").length;
+  const failing = headlines.filter(({ shippedVerdict }) => shippedVerdict === "does not hold").length;
   return (
     `The simulation confirms ${holding} of the paper's ${headlines.length} main claims, ` +
-    `contradicts ${failing}, and leaves ${headlines.length - holding - failing} undecided.`
+    `contradicts ${failing}, and leaves ${headlines.length - holding - failing} undecided.${uncertaintyText(headlines)}`
   );
 }
 

@@ -3,8 +3,16 @@ import { join } from "node:path";
 import { type Findings, findingsFrom, SHOWN } from "../claims/from-folder.ts";
 import type { HeadlineResult } from "../claims/headline-verdict.ts";
 import { claimsTable, reasonText } from "../claims/page.ts";
-import { detailText, headlineTable, READING, summaryOf } from "../claims/results-page.ts";
-import { originText, warningsOf } from "./origin.ts";
+import {
+  detailText,
+  headlineTable,
+  READING,
+  shippedOriginText,
+  summaryOf,
+  VARIANTS_READING,
+  variantsTable,
+} from "../claims/results-page.ts";
+import { type Origin, originText, warningsOf } from "./origin.ts";
 import { escaped } from "./report.ts";
 
 const PAGE_TITLE = "The paper's evaluation, simulated";
@@ -64,25 +72,29 @@ export function writeWebPage(folder: string, findings: Findings = findingsFrom(f
   return path;
 }
 
-function resultsSection({ origin, headlines }: Findings): string[] {
-  const warnings = warningsOf(origin).map(escaped);
+function resultsSection({ origin, shippedOrigin, headlines }: Findings): string[] {
+  const warnings = (of: Origin): string[] =>
+    warningsOf(of).map((text) => `<p class="warning">${escaped(text)}</p>`);
+  const variants = variantsTable(headlines);
   return [
-    `<p>${escaped(originText(origin))}</p>`,
-    ...(warnings.length === 0 ? [] : [`<p class="warning">${warnings.join("<br>")}</p>`]),
+    `<p>${escaped(originText(origin))} The first table has runs of its own.</p>`,
+    ...warnings(origin),
     `<h2 id="results">Headline results</h2>\n<p>${escaped(summaryOf(headlines))}</p>`,
+    `<p>${escaped(shippedOriginText(shippedOrigin))}</p>`,
+    ...warnings(shippedOrigin),
     `<figure><table class="headlines">\n<tr>${cells("th", headlineTable([]).headings)}</tr>`,
     ...headlines.map(headlineRow),
     `</table></figure>\n<p class="note">${escaped(READING)}</p>`,
+    `<h3>${variants.title}</h3>\n<figure><table>\n<tr>${cells("th", variants.headings)}</tr>`,
+    ...variants.rows.map((row) => `<tr>${cells("td", row)}</tr>`),
+    `</table></figure>\n<p class="note">${escaped(VARIANTS_READING)}</p>`,
   ];
 }
 
-/** One row for a result, with a line for each size in every cell. */
 function headlineRow(result: HeadlineResult): string {
-  const { headings, rows } = headlineTable([result]);
-  const columns = headings.slice(1).map((_, index) => rows.map((row) => escaped(String(row[index + 1]))));
+  const [, ...others] = headlineTable([result]).rows.flat();
   const first = `<td>${escaped(result.statement)}<small>${escaped(detailText(result))}</small></td>`;
-  const others = columns.map((lines) => `<td>${lines.filter((line) => line !== "").join("<br>")}</td>`);
-  return `<tr class="${result.verdict.replaceAll(" ", "-")}">${first}${others.join("")}</tr>`;
+  return `<tr class="${result.shippedVerdict.replaceAll(" ", "-")}">${first}${cells("td", others)}</tr>`;
 }
 
 function figureSection({ name, text, title }: Record<"name" | "text" | "title", string>): string[] {
