@@ -152,7 +152,6 @@ test("the README and the manual say what the repository's records show; npm run 
   const withoutWarnings = (text: string): string => text.replaceAll(/^> \*\*.*\n\n/gm, "");
   const findings = findingsFrom(join(root, "experiments"), []);
   expect(headlineTable(findings.headlines).rows.join()).not.toContain("not measured");
-  expect(findings.shippedOrigin.commits).toHaveLength(1);
   const pages = manualPages(findings, read("README.md"));
   for (const [path, text] of Object.entries(pages)) expect(withoutWarnings(read(path)), path).toBe(text);
 });

@@ -12,7 +12,7 @@ import { isWithin } from "./verdict.ts";
 /** How {@link headlineTable} is read. */
 export const READING: string =
   "A claim holds if its ratio meets the bound at every size, and does not hold if it meets the bound at none. " +
-  "The bounds allow for the model's error, so a claim can hold with less than the paper's number. " +
+  "The bounds are this project's, and most ask for less than the paper's number. " +
   "A verdict is uncertain if a ratio of the next table is on the other side of the bound, and provisional while runs are missing.";
 
 /** How {@link variantsTable} is read. */
@@ -186,7 +186,7 @@ export function resultsPage({ headlines: results, origin, shippedOrigin }: Findi
     ...warnings(shippedOrigin),
     markdownTable(headlineTable(results)),
     READING,
-    "The runs [repeat the loads and systems](runs.md#timers) that were best with longer timers, with one seed, so each peak is a lower bound.",
+    "The runs [repeat the loads and systems](runs.md#timers) that were best with longer timers, with one seed, so each peak is a lower bound. DQSBFT's two highest loads at 301 replicas are left out.",
     DQSBFT_NOTE,
     "## What each ratio is",
     results.map((result) => `* **${result.statement}.** ${detailText(result)}`).join("\n"),
