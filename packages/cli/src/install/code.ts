@@ -1,17 +1,9 @@
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  readlinkSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, relative, sep } from "node:path";
 import { modulesOf } from "@destiny/node/service/approval/program-files";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { UsageError } from "../output/failure.ts";
-import { isInside, runTool } from "./system.ts";
+import { checkLinks, draftOf, isInside, runTool } from "./system.ts";
 
 const PACKAGES = "node_modules";
 /** Shows that a folder is a copy, which the next installation may delete. */
@@ -24,13 +16,16 @@ export function checkProject(project: string, target: string): void {
     throw new UsageError(`${project} lacks the package destiny: go to your project's folder, and run npm ci`);
   if (existsSync(target) && !existsSync(join(target, MARK)))
     throw new UsageError(`${target} was not made by this command, which would replace it: move it elsewhere`);
-  for (const link of runTool("find", packages, "-type", "l", "-print0").split("\0").slice(0, -1)) {
-    const to = readlinkSync(link);
-    if (isAbsolute(to) || !isInside(packages, resolve(dirname(link), to)))
-      throw new UsageError(
-        `${link} is a link to ${to}, which the service could not use: install a copy of that package, with npm install --install-links`,
-      );
-  }
+  checkOutsideCode(project, target);
+  checkLinks(packages, "install a copy of that package, with npm install --install-links");
+}
+
+/** Throws {@link UsageError} if the folder with this real path would be deleted with the code in `target`. */
+export function checkOutsideCode(folder: string, target: string): void {
+  if (existsSync(target) && isInside(realpathSync(target), join(folder, sep)))
+    throw new UsageError(
+      `${folder} is part of the installed code, which this command replaces: use a folder outside ${target}`,
+    );
 }
 
 /**
@@ -51,7 +46,7 @@ export function sourcesOf(project: string, program: string): string[] {
 
 /** Copies the code beside `target`, where all can read it and only its owner can write. */
 export function stageCode(project: string, sources: readonly string[], target: string): void {
-  const draft = `${target}.new`;
+  const draft = draftOf(target);
   rmSync(draft, { recursive: true, force: true });
   mkdirSync(draft, { recursive: true });
   writeFileSync(join(draft, MARK), "");
@@ -67,10 +62,10 @@ export function stageCode(project: string, sources: readonly string[], target: s
 
 /** Replaces `target` with the copy of {@link stageCode}. */
 export function switchCode(target: string): void {
-  const replaced = `${target}.replaced`;
+  const replaced = `${target}.install-replaced`;
   rmSync(replaced, { recursive: true, force: true });
   if (existsSync(target)) renameDurably(target, replaced);
-  renameDurably(`${target}.new`, target);
+  renameDurably(draftOf(target), target);
   rmSync(replaced, { recursive: true, force: true });
 }
 

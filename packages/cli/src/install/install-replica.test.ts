@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { createOrganisation } from "@destiny/node/operator/founding/create-organisation";
 import { DirectoryLock } from "@destiny/node/store/file/directory-lock";
@@ -13,8 +13,8 @@ const bed = new FoundingBed();
 afterAll(() => bed.remove());
 const others = await bed.founders(2);
 
-async function newPlan() {
-  const [project, root] = [bed.fresh(), bed.fresh()];
+async function newPlan(project = bed.fresh()) {
+  const root = bed.fresh();
   const config = join(project, "replica");
   writeBelow(project, "node_modules/.bin/destiny", "first");
   chmodSync(join(project, "node_modules/.bin/destiny"), 0o777);
@@ -45,12 +45,35 @@ test("a mistake is named before anything changes", async () => {
   await refuses({}, "was not made by this command");
 });
 
+test("a folder that the installation would break is refused", async () => {
+  const plan = await newPlan();
+  const { project, root, config } = plan;
+  mkdirSync(join(project, "disk"));
+  symlinkSync("../disk", join(config, "data"));
+  await expect(installReplica(plan)).rejects.toThrow("is a link to ../disk");
+  rmSync(join(config, "data"));
+  mkdirSync(join(root, PLACES.replica, "lost+found"), { recursive: true });
+  await expect(installReplica(plan)).rejects.toThrow("mount the volume at");
+  expect(existsSync(join(config, "genesis.json"))).toBe(false);
+});
+
+test("keys in the folder of the installed code are never deleted with that code", async () => {
+  const root = bed.fresh();
+  const plan = { ...(await newPlan(join(root, PLACES.code))), root };
+  writeBelow(plan.project, ".installed", "");
+  await expect(installReplica(plan)).rejects.toThrow("which this command replaces");
+  const { project } = await newPlan();
+  await expect(installReplica({ ...plan, project })).rejects.toThrow("which this command replaces");
+});
+
 describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with systemd's tools", () => {
   test("a repetition replaces the code while the replica is stopped, and keeps its folder", async () => {
     const plan = await newPlan();
     const { root, project } = plan;
     const command = join(root, PLACES.code, "node_modules/.bin/destiny");
+    writeBelow(root, "opt/destiny.new/notes", "");
     await expect(installReplica({ ...plan, systemctl: () => "failed" })).rejects.toThrow("journalctl");
+    expect(existsSync(join(root, "opt/destiny.new/notes"))).toBe(true);
     expect(statSync(command).mode & 0o777).toBe(0o755);
     const before = filesIn(join(root, PLACES.replica));
     expect([...before.keys()]).not.toContain("auditor.key");

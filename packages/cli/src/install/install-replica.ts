@@ -19,9 +19,9 @@ import { numberOfFounder } from "@destiny/node/operator/founding/review";
 import { checkPinnedProgram } from "@destiny/node/operator/init/pinned-program";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
 import { UsageError } from "../output/failure.ts";
-import { checkProject, sourcesOf, stageCode, switchCode } from "./code.ts";
+import { checkOutsideCode, checkProject, sourcesOf, stageCode, switchCode } from "./code.ts";
 import { findReplica, moveReplica } from "./replica-folder.ts";
-import { giveTo, PLACES, runTool, USERS } from "./system.ts";
+import { draftOf, giveTo, PLACES, runTool, USERS } from "./system.ts";
 import { createUsers, type Systemctl, startUnits, UNITS, writeBelow, writeUnits } from "./units.ts";
 
 /** What to install. The optional paths are the options of `destiny install`. */
@@ -57,6 +57,7 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   const [code, target] = [join(root, PLACES.code), join(root, PLACES.replica)];
   checkProject(project, code);
   const folder = findReplica(plan.config, target);
+  checkOutsideCode(folder, code);
   const isNew = folder !== target;
   const { epochs, isAccepted } = epochsOf(folder, plan.genesis);
   const current = present(epochs.at(-1), "a cluster has an epoch");
@@ -67,7 +68,7 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   if (!isAccepted) await acceptGenesis({ genesis: current, directory: folder });
   createUsers(root);
   stageCode(project, sources, code);
-  if (root === "/") runTool("sync", "-f", `${code}.new`);
+  if (root === "/") runTool("sync", "-f", draftOf(code));
   if (key !== undefined) writeBelow(root, PLACES.backupKey, key, 0o600);
   const hasBackup = existsSync(join(root, PLACES.backupKey));
   if (hasBackup) giveTo(USERS.backup, root, PLACES.backupKey);

@@ -1,4 +1,13 @@
-import { chmodSync, existsSync, mkdirSync, realpathSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readProtocolMemory } from "@destiny/node/configuration/protocol-memory";
@@ -8,7 +17,7 @@ import { checkEmpty } from "@destiny/node/operator/init/new-folder";
 import { DirectoryLock } from "@destiny/node/store/file/directory-lock";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { UsageError } from "../output/failure.ts";
-import { isInside, runTool } from "./system.ts";
+import { checkLinks, draftOf, isInside, runTool } from "./system.ts";
 
 /**
  * The replica's folder: the named one if it can move to `target`, or `target` after an earlier installation.
@@ -25,7 +34,7 @@ export function findReplica(named: string | undefined, target: string): string {
   if (!isThere || !existsSync(join(named, FILES.settings)))
     throw new UsageError("no replica is installed yet: name a folder that has a replica.json with --config");
   const folder = realpathSync(named);
-  checkEmpty(target);
+  checkReplaceable(target);
   checkMovable(folder);
   return folder;
 }
@@ -38,13 +47,24 @@ export function moveReplica(folder: string, target: string): void {
     renameDurably(folder, target);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
-    const draft = `${target}.new`;
+    const draft = draftOf(target);
     rmSync(draft, { recursive: true, force: true });
     runTool("cp", "-a", folder, draft);
     runTool("sync", "-f", draft);
     renameDurably(draft, target);
     rmSync(folder, { recursive: true });
   }
+}
+
+/** A rename replaces only an empty folder that is no mount point. */
+function checkReplaceable(target: string): void {
+  checkEmpty(target);
+  const found = lstatSync(target, { throwIfNoEntry: false });
+  if (found === undefined) return;
+  if (found.isSymbolicLink() || found.dev !== statSync(dirname(target)).dev || readdirSync(target).length > 0)
+    throw new UsageError(
+      `${target} is a link or a volume, which the replica's folder cannot replace: remove it, and mount the volume at ${dirname(target)}`,
+    );
 }
 
 function checkMovable(folder: string): void {
@@ -59,6 +79,7 @@ function checkMovable(folder: string): void {
   const stray = [CLUSTER_FILES.adminKey, "node_modules"].find((name) => existsSync(join(folder, name)));
   if (stray !== undefined)
     throw new UsageError(`${folder} has ${stray}, which the service's user must not own: move it elsewhere`);
+  checkLinks(folder, "put the files themselves there");
   if (readProtocolMemory(folder) !== undefined)
     throw new UsageError(
       "this replica runs a protocol of your own: adapt the units of deploy/systemd by hand",

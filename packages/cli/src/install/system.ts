@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, realpathSync } from "node:fs";
-import { join, sep } from "node:path";
+import { existsSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
+import { dirname, isAbsolute, join, resolve, sep } from "node:path";
 import { Failure, UsageError } from "../output/failure.ts";
 
 /** Where an installation has its files. The units of `deploy/systemd` name the same places. */
@@ -53,6 +53,20 @@ export function giveTo(user: string, root: string, place: string): void {
     root === "/" ? runTool("getent", "passwd", user) : readFileSync(join(root, "etc/passwd"), "utf8");
   const [, owner = user] = new RegExp(`^${user}:[^:]*:(\\d+:\\d+):`, "m").exec(users) ?? [];
   runTool("chown", "-RhP", owner, join(root, place));
+}
+
+/** Where the next content of `target` is prepared. It is deleted unasked, so its name is none that people choose. */
+export function draftOf(target: string): string {
+  return `${target}.install-draft`;
+}
+
+/** Throws {@link UsageError} if a link in the folder is absolute or leaves the folder. */
+export function checkLinks(folder: string, remedy: string): void {
+  for (const link of runTool("find", folder, "-type", "l", "-print0").split("\0").slice(0, -1)) {
+    const to = readlinkSync(link);
+    if (isAbsolute(to) || !isInside(folder, resolve(dirname(link), to)))
+      throw new UsageError(`${link} is a link to ${to}, which the service could not use: ${remedy}`);
+  }
 }
 
 /** Whether an absolute path lies below a folder. */
