@@ -2,6 +2,7 @@ import { join, resolve, sep } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { createClientKey } from "../../configuration/key-files.ts";
+import { ignoreFolder } from "../../files/git-ignore.ts";
 import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
 import { readName } from "../../genesis/client-names.ts";
 import type { DrawnKeys } from "../init/create-machine.ts";
@@ -29,6 +30,7 @@ export async function createOrganisation(
     .match(/[\p{L}\p{M}\p{Nd}]+/gu)
     ?.join("-")}.card.json`;
   return await writeNewFolder(keys, file, async (draft) => {
+    ignoreFolder(draft);
     const administrator = plan.administrator ?? createClientKey(join(draft, CLUSTER_FILES.adminKey));
     const client = createClientKey(join(draft, CLUSTER_FILES.clientKey));
     const { card } = await createFounder({ ...plan, administrator, organisation: { name, client } });
