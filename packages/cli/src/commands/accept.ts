@@ -81,12 +81,13 @@ async function accept(path: string, options: AcceptOptions): Promise<void> {
     checkPinnedProgram(genesis, options.program);
   }
   const outcome = await withProgress("verifying", ({ onProgress }) => carryOut(genesis, options, onProgress));
-  if (options.json) printJson({ ...factsOfGenesis(genesis, outcome.from), replica: outcome.id ?? null });
+  if (options.json)
+    printJson({ ...factsOfGenesis(genesis, outcome.from, options.cards), replica: outcome.id ?? null });
   else {
     printGenesis(genesis, { ...options, head: outcome.from });
     printLine(`\n${conclusionOf(genesis, options, outcome).join("\n")}`);
   }
-  printWarnings(genesis, outcome.from);
+  printWarnings(genesis, outcome.from, options.cards);
 }
 
 async function carryOut(genesis: Genesis, options: AcceptOptions, onProgress: OnProgress): Promise<Outcome> {

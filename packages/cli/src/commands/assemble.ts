@@ -87,7 +87,7 @@ async function assemble(cards: string[], options: AssembleOptions, command: Comm
   const { directory, genesis, from } = await withProgress("verifying", ({ onProgress, log }) =>
     assembleCluster({ ...plan, from: exportChoiceOf(options, onProgress) }, log),
   );
-  if (options.json) printJson({ directory, ...factsOfGenesis(genesis, from) });
+  if (options.json) printJson({ directory, ...factsOfGenesis(genesis, from, cards) });
   else {
     printGenesis(genesis, { ...options, head: from });
     const path = shellWord(join(dir, CLUSTER_FILES.genesis));
@@ -108,6 +108,6 @@ async function assemble(cards: string[], options: AssembleOptions, command: Comm
     );
     printLine(formatPairs(steps));
   }
-  printWarnings(genesis, from);
+  printWarnings(genesis, from, cards);
   warnOfRepeatedRevisions(genesis);
 }

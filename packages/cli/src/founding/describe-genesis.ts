@@ -11,7 +11,8 @@ import { describeReaders, historyOf, isHistoryClosed } from "@destiny/node/genes
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { seatsOf } from "@destiny/node/operator/changes/seats";
 import type { ExportHead } from "@destiny/node/operator/export/header-check";
-import { fingerprintOfFounder } from "@destiny/node/operator/founding/founding-cards";
+import { fingerprintOfFounder, readFounders } from "@destiny/node/operator/founding/founding-cards";
+import { rightsBeyondCards } from "@destiny/node/operator/founding/organisations";
 import { warningsOf } from "@destiny/node/operator/founding/warnings";
 import { fingerprintOfSigner } from "@destiny/signer/card";
 import { formatBytes } from "@destiny/system/files/format-bytes";
@@ -35,7 +36,11 @@ interface NamedExport {
 }
 
 /** Everything that founders agree to, for `--json`. */
-export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): object {
+export function factsOfGenesis(
+  genesis: Genesis,
+  from: ExportHead | undefined,
+  cards?: readonly string[],
+): object {
   const {
     name,
     protocol,
@@ -55,7 +60,7 @@ export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): 
     parameters: unusualParameters(genesis),
     export: from === undefined ? null : factsOfExport(from),
     survives: describeSurvival(genesis),
-    warnings: allWarnings(genesis, from),
+    warnings: allWarnings(genesis, from, cards),
   };
 }
 
@@ -119,15 +124,20 @@ export function describeGrants(
 }
 
 /** Writes the warnings to standard error. */
-export function printWarnings(genesis: Genesis, from: ExportHead | undefined): void {
-  for (const warning of allWarnings(genesis, from)) note(`warning: ${warning}`);
+export function printWarnings(
+  genesis: Genesis,
+  from: ExportHead | undefined,
+  cards?: readonly string[],
+): void {
+  for (const warning of allWarnings(genesis, from, cards)) note(`warning: ${warning}`);
 }
 
-function allWarnings(genesis: Genesis, from: ExportHead | undefined): string[] {
+function allWarnings(genesis: Genesis, from: ExportHead | undefined, cards?: readonly string[]): string[] {
   const hasExternal = ({ replicas }: Genesis): boolean => replicas.some(({ signer }) => signer.external);
   const hasLost = from !== undefined && hasExternal(from.genesis) && !hasExternal(genesis);
   return [
     ...warningsOf(genesis),
+    ...(cards === undefined ? [] : rightsBeyondCards(genesis, readFounders(cards))),
     ...(from && isHistoryClosed(from.genesis) && !isHistoryClosed(genesis)
       ? ["The exported cluster had a closed history, and this one has an open history."]
       : []),

@@ -6,7 +6,8 @@ import { readClientId } from "../../configuration/key-files.ts";
 import { fingerprintOfCard, type Organisation } from "../../configuration/member-card.ts";
 import { seatsOf } from "../changes/seats.ts";
 import { createOrganisation } from "./create-organisation.ts";
-import { fingerprintOfFounder } from "./founding-cards.ts";
+import { fingerprintOfFounder, readFounders } from "./founding-cards.ts";
+import { rightsBeyondCards } from "./organisations.ts";
 import { reviewGenesis } from "./review.ts";
 
 const bed = new FoundingBed();
@@ -39,14 +40,19 @@ test("the cards give a genesis its named clients, administrators and auditors, a
     fingerprintOfCard(cardOf(a.directory)),
   );
   await reviewGenesis(genesis, { cards });
+  expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual([]);
 });
 
-test("options add to the cards", async () => {
+test("options add to the cards, with a warning for each added right", async () => {
   const id = bed.newId();
   const history = { readers: "clients", auditors: [id] } as const;
-  expect(
-    await bed.assemble(cards, { admission: [id], clientNames: { [id]: "Acme" }, history }),
-  ).toMatchObject({
+  const genesis = await bed.assemble(cards, { admission: [id], clientNames: { [id]: "Acme" }, history });
+  expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual(
+    [`${id} also acts as "Acme"`, `auditor ${id}`, "history is open"].map((text) =>
+      expect.stringContaining(text),
+    ),
+  );
+  expect(genesis).toMatchObject({
     admission: {
       clients: expect.arrayContaining([id, a.client]),
       names: { [id]: "Acme", [a.client]: "Acme" },

@@ -45,6 +45,25 @@ export function missingFields(genesis: Genesis, { name, client, auditor }: Organ
   ];
 }
 
+/** Warnings about keys that can act as a card's organisation, or read its commands, and that no card names. */
+export function rightsBeyondCards(genesis: Genesis, founders: readonly Founder[]): string[] {
+  const organisations = founders.flatMap(({ organisation }) => organisation ?? []);
+  if (organisations.length === 0) return [];
+  const { readers, auditors } = historyOf(genesis);
+  return [
+    ...Object.entries(genesis.admission.names ?? {})
+      .filter(([key, name]) => organisations.some((each) => each.name === name && each.client !== key))
+      .map(
+        ([key, name]) =>
+          `The key ${key} also acts as ${quoteName(name)}, and is not on that organisation's card.`,
+      ),
+    ...auditors
+      .filter((key) => !organisations.some(({ auditor }) => auditor === key))
+      .map((key) => `The auditor ${key} can read all data, and is on no card.`),
+    ...(readers === "clients" ? ["The history is open: clients can read each other's commands."] : []),
+  ];
+}
+
 /** A card with the name of another organisation could act for it, and one with its key would share rights. */
 function checkSeparate(founders: readonly Founder[]): void {
   for (const founder of founders) {
