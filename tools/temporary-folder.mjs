@@ -13,6 +13,7 @@ export function setup() {
   process.env["TMPDIR"] = folder;
   // With this variable every Node process parses all root certificates at its start, for a tenth of a second. Only the tests
   // that download packages need it.
+  process.env["DESTINY_DOWNLOAD_CA_CERTS"] ??= process.env["NODE_EXTRA_CA_CERTS"] ?? "";
   if (process.env["DESTINY_FULL_TESTS"] === undefined) delete process.env["NODE_EXTRA_CA_CERTS"];
 }
 

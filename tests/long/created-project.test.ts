@@ -40,7 +40,9 @@ beforeAll(async () => {
     join(folder, "Tenders"),
   );
   await shell("git clone -q Tenders 'a clone'; rm -rf first package Tenders", folder);
-  await shell("npm install --prefer-offline --no-audit --no-fund");
+  await shell(
+    'NODE_EXTRA_CA_CERTS="$DESTINY_DOWNLOAD_CA_CERTS" npm install --prefer-offline --no-audit --no-fund',
+  );
   browser = await openBrowser();
 });
 
