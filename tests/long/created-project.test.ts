@@ -40,9 +40,8 @@ beforeAll(async () => {
     join(folder, "Tenders"),
   );
   await shell("git clone -q Tenders 'a clone'; rm -rf first package Tenders", folder);
-  await shell(
-    'NODE_EXTRA_CA_CERTS="$DESTINY_DOWNLOAD_CA_CERTS" npm install --prefer-offline --no-audit --no-fund',
-  );
+  const certificates = `NODE_EXTRA_CA_CERTS=${process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? ""}`;
+  await run(project, "env", certificates, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund");
   browser = await openBrowser();
 });
 
