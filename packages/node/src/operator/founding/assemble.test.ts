@@ -153,6 +153,7 @@ test("a founder takes its signer's scheme, and refuses another scheme or a false
   const folder = await bed.founder({ signer: own });
   expect(cardOf(folder).commitKey).toEqual({ publicKey: own.shareKey, proof: own.shareProof });
   expect([...filesIn(folder).keys()]).toEqual([
+    ".gitignore",
     "member.json",
     "replica.json",
     "replica.key",
