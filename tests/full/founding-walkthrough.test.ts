@@ -131,4 +131,6 @@ async function checkRights(page: FoundingPage): Promise<void> {
   expect(await page.system("db1").start("destiny-export.service").end()).toContain(
     "certified by the cluster",
   );
+  await page.type("db1", `sudo npx destiny install ${program}`);
+  expect(JSON.parse(await page.type("db1", "cat /etc/destiny/client.json"))).toMatchObject({ epoch: 1 });
 }

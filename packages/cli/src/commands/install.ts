@@ -27,6 +27,7 @@ const CONCLUSIONS: Readonly<Record<Installed["state"], string>> = {
 interface InstallOptions {
   readonly config?: string;
   readonly genesis?: string;
+  readonly cards?: readonly string[];
   readonly program?: string;
   readonly auditorKey?: string;
   readonly root?: string;
@@ -41,6 +42,10 @@ export function installCommand(): Command {
     .option(
       "--genesis <file>",
       "a genesis.json that a founder's folder first accepts, as with destiny accept",
+    )
+    .option(
+      "--cards <files...>",
+      "all founders' cards: the genesis must have no other member or administrator",
     )
     .addOption(programOption())
     .option(
@@ -63,9 +68,10 @@ async function install(options: InstallOptions): Promise<void> {
   // The users of the units must be able to enter the new folders.
   process.umask(0o022);
   const systemctl = root === "/" ? (...args: readonly string[]) => runTool("systemctl", ...args) : undefined;
-  const installed = await installReplica({ ...options, project: realpathSync("."), root, systemctl });
+  const warn = (warning: string): void => note(`warning: ${warning}`);
+  const installed = await installReplica({ ...options, project: realpathSync("."), root, systemctl, warn });
   if (process.getuid?.() !== 0)
-    note("warning: all files belong to you, because only root can give them to the users of the units");
+    warn("all files belong to you, because only root can give them to the users of the units");
   if (options.json) return printJson(installed);
   const backup = installed.units.includes(UNITS.backup)
     ? `daily into ${join(root, PLACES.backups)}, kept for 14 days`

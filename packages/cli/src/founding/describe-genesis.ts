@@ -132,7 +132,12 @@ export function printWarnings(
   for (const warning of allWarnings(genesis, from, cards)) note(`warning: ${warning}`);
 }
 
-function allWarnings(genesis: Genesis, from: ExportHead | undefined, cards?: readonly string[]): string[] {
+/** What a founder should know before accepting a genesis. */
+export function allWarnings(
+  genesis: Genesis,
+  from: ExportHead | undefined,
+  cards?: readonly string[],
+): string[] {
   const hasExternal = ({ replicas }: Genesis): boolean => replicas.some(({ signer }) => signer.external);
   const hasLost = from !== undefined && hasExternal(from.genesis) && !hasExternal(genesis);
   return [

@@ -45,6 +45,21 @@ test("a mistake is named before anything changes", async () => {
   await refuses({}, "was not made by this command");
 });
 
+test("the warnings of accept come before anything changes, and cards are compared", async () => {
+  const plan = await newPlan();
+  const warnings: string[] = [];
+  const [cards, auditorKey] = [[plan.config, ...others], join(plan.project, "keys/client.key")];
+  const warn = (warning: string): void => void warnings.push(warning);
+  const directory = bed.fresh();
+  await bed.assemble(cards, { directory, history: { readers: "clients", auditors: [] } });
+  const genesis = join(directory, "genesis.json");
+  await expect(installReplica({ ...plan, genesis, cards, auditorKey, warn })).rejects.toThrow(
+    "no auditor's key",
+  );
+  expect(warnings.join()).toMatch(/One administrator can replace.*The history is open/);
+  await expect(installReplica({ ...plan, cards: others })).rejects.toThrow("has none of the 2 cards");
+});
+
 test("a folder that the installation would break is refused", async () => {
   const plan = await newPlan();
   const { project, root, config } = plan;
@@ -97,5 +112,13 @@ describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with 
     const other = await newPlan();
     await expect(installReplica({ ...other, root })).rejects.toThrow("has a replica already");
     await expect(installReplica({ ...plan, genesis: other.genesis })).rejects.toThrow("another cluster");
+
+    const read = (place: string): string => readFileSync(join(root, place), "utf8");
+    const [description, writable] = [read(PLACES.description), join(PLACES.replica, "genesis.json")];
+    writeBelow(root, writable, read(writable).replaceAll("a.example.org", "b.example.org"));
+    await installReplica({ project, root });
+    writeBelow(root, writable, readFileSync(other.genesis, "utf8"));
+    await expect(installReplica({ project, root })).rejects.toThrow("another cluster");
+    expect(read(PLACES.description)).toBe(description);
   });
 });

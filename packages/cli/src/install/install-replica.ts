@@ -1,10 +1,8 @@
 import { existsSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
-import { present } from "@destiny/core/kernel/invariant";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
-import { readEpochs } from "@destiny/node/configuration/chain-files";
 import { readClientId } from "@destiny/node/configuration/key-files";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { FILES } from "@destiny/node/configuration/replica-files";
@@ -14,14 +12,15 @@ import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
 import { historyOf } from "@destiny/node/genesis/history-readers";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { acceptGenesis } from "@destiny/node/operator/founding/accept";
-import { readFounder } from "@destiny/node/operator/founding/founding-cards";
-import { numberOfFounder } from "@destiny/node/operator/founding/review";
+import { reviewGenesis } from "@destiny/node/operator/founding/review";
 import { checkPinnedProgram } from "@destiny/node/operator/init/pinned-program";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
+import { allWarnings } from "../founding/describe-genesis.ts";
 import { UsageError } from "../output/failure.ts";
 import { checkOutsideCode, checkProject, sourcesOf, stageCode, switchCode } from "./code.ts";
 import { findReplica, moveReplica } from "./replica-folder.ts";
 import { draftOf, giveTo, PLACES, runTool, USERS } from "./system.ts";
+import { epochsOfInstalled, epochsOfNew, keepEpochs } from "./trusted-epochs.ts";
 import { createUsers, type Systemctl, startUnits, UNITS, writeBelow, writeUnits } from "./units.ts";
 
 /** What to install. The optional paths are the options of `destiny install`. */
@@ -32,8 +31,11 @@ export interface InstallPlan {
   readonly root: string;
   /** Undefined if no system runs from `root`. */
   readonly systemctl?: Systemctl | undefined;
+  /** Gets each warning about the genesis, before anything changes. */
+  readonly warn?: (warning: string) => void;
   readonly config?: string | undefined;
   readonly genesis?: string | undefined;
+  readonly cards?: readonly string[] | undefined;
   readonly program?: string | undefined;
   readonly auditorKey?: string | undefined;
 }
@@ -45,6 +47,7 @@ export interface Installed {
   /** False if the replica was installed before. */
   readonly isNew: boolean;
   readonly units: readonly string[];
+  readonly warnings: readonly string[];
   readonly state: "running" | "starting" | "stopped";
 }
 
@@ -59,8 +62,10 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   const folder = findReplica(plan.config, target);
   checkOutsideCode(folder, code);
   const isNew = folder !== target;
-  const { epochs, isAccepted } = epochsOf(folder, plan.genesis);
-  const current = present(epochs.at(-1), "a cluster has an epoch");
+  const trusted = await (isNew ? epochsOfNew(folder, plan.genesis) : epochsOfInstalled(root, plan.genesis));
+  const { epochs, isAccepted } = trusted;
+  const current = epochs.newest;
+  const warnings = await reviewNamed(plan);
   await checkProgram(current, program, isAccepted);
   const sources = program === undefined ? [] : sourcesOf(project, program);
   const key = readAuditorKey(plan, folder, current);
@@ -73,30 +78,30 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   const hasBackup = existsSync(join(root, PLACES.backupKey));
   if (hasBackup) giveTo(USERS.backup, root, PLACES.backupKey);
   if (isNew && plan.auditorKey === undefined) rmSync(join(folder, FILES.auditorKey), { force: true });
-  writeBelow(root, PLACES.description, toJsonText(clusterDescriptionToJson(describeEpochs(epochs))));
+  keepEpochs(root, trusted, isNew);
+  writeBelow(root, PLACES.description, toJsonText(clusterDescriptionToJson(describeEpochs(epochs.all))));
   const units = writeUnits(root, program && relative(project, realpathSync(program)), hasBackup);
   systemctl?.("daemon-reload");
   systemctl?.("stop", UNITS.replica);
   switchCode(code);
   if (isNew) moveReplica(folder, target);
   giveTo(USERS.replica, root, PLACES.replica);
-  const installed = { identity: toHex(clusterOf(current)), isNew, units };
+  const installed = { identity: toHex(clusterOf(current)), isNew, units, warnings };
   if (systemctl === undefined) return { ...installed, state: "stopped" };
   return { ...installed, state: (await startUnits(root, units, systemctl)) ? "running" : "starting" };
 }
 
-/** The epochs that the folder has, or else the genesis that it is to accept. */
-function epochsOf(folder: string, file: string | undefined): { epochs: Genesis[]; isAccepted: boolean } {
-  const genesis = file === undefined ? undefined : readGenesis(file);
-  if (genesis !== undefined && !existsSync(join(folder, FILES.genesis))) {
-    numberOfFounder(genesis, readFounder(folder));
-    if (genesis.start === undefined) return { epochs: [genesis], isAccepted: false };
-    throw new UsageError(`${file} begins with an export: first run destiny accept with --config and --from`);
+/** Compares the named genesis with the cards, and gives the warnings of `destiny accept`. */
+async function reviewNamed({ genesis: file, cards, warn }: InstallPlan): Promise<string[]> {
+  if (file === undefined) {
+    if (cards === undefined) return [];
+    throw new UsageError("--cards are compared with a genesis: name it with --genesis");
   }
-  const epochs = readEpochs(folder);
-  if (genesis !== undefined && epochs.some((epoch) => clusterOf(epoch) !== clusterOf(genesis)))
-    throw new UsageError(`${folder} belongs to another cluster than ${file}, and its keys serve no other`);
-  return { epochs, isAccepted: true };
+  const genesis = readGenesis(file);
+  if (cards !== undefined) await reviewGenesis(genesis, { cards });
+  const warnings = allWarnings(genesis, undefined, cards);
+  for (const warning of warnings) warn?.(warning);
+  return warnings;
 }
 
 /** Refuses code with which the replica would not start. A later version waits for its upgrade. */

@@ -10,6 +10,7 @@ export const PLACES = {
   backups: "/var/lib/destiny-exports",
   backupKey: "/etc/destiny/auditor.key",
   description: "/etc/destiny/client.json",
+  trusted: "/etc/destiny/trusted",
   units: "/etc/systemd/system",
   users: "/etc/sysusers.d/destiny.conf",
 } as const;
