@@ -11,7 +11,8 @@ Examples:
   destiny key new ada.key >> admins.txt         likewise for an administrator: see destiny admins --help
   destiny key show cluster/client.key
 
-The file is secret. The id is public: it is db.id at the client, and context.caller in a service.`;
+The file is secret, so key new lists it in the .gitignore beside it, unless git ignores it already.
+The id is public: it is db.id at the client, and context.caller in a service.`;
 
 interface KeyOptions {
   readonly json?: true;

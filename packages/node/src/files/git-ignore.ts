@@ -14,26 +14,32 @@ import { basename, dirname, join } from "node:path";
 
 const FILE = ".gitignore";
 const HEADING = "# This folder contains secret keys of Destiny.";
+const KEY_COMMENT = "# A secret key of Destiny";
+const ONLY_KEYS = new RegExp(`^(${KEY_COMMENT}\n/.*\n)+$`);
 const PUBLIC_FILES = ["client.json", "genesis.json", "member.json", "signer-card.json", "*.card.json"];
+const FOLDER_LIST = [HEADING, "*", ...PUBLIC_FILES.map((name) => `!/${name}`), ""].join("\n");
 
 /** Makes git ignore all of a new folder with keys, except its public descriptions. */
 export function ignoreFolder(folder: string): void {
-  const lines = [HEADING, "*", ...PUBLIC_FILES.map((name) => `!/${name}`)];
-  writeFileSync(join(folder, FILE), `${lines.join("\n")}\n`);
+  writeFileSync(join(folder, FILE), FOLDER_LIST);
 }
 
-/** Deletes the file of {@link ignoreFolder} if `rm -r FOLDER/*` has left it, so that the folder is empty. */
+/** Deletes a list that this module has made if `rm -r FOLDER/*` has left it, so that the folder is empty. */
 export function dropLeftIgnoreFile(folder: string): void {
   const path = join(folder, FILE);
   if (!existsSync(path) || readdirSync(folder).some((name) => name !== FILE && name !== "lost+found")) return;
-  if (readFileSync(path, "utf8").startsWith(HEADING)) rmSync(path);
+  const text = readFileSync(path, "utf8");
+  if (text.startsWith(HEADING) || ONLY_KEYS.test(text)) rmSync(path);
 }
 
-/** If a file is in a repository and git would add it, lists the file in the `.gitignore` beside it, or warns. */
+/**
+ * Lists a key's file in the `.gitignore` beside it, or warns, unless git ignores the file already. A folder
+ * outside any repository gets the entry too, because it may become part of one.
+ */
 export function ignoreFile(path: string): void {
   const [cwd, name] = [dirname(path), basename(path)];
   // The status is 0 for an ignored file, 128 outside a repository, and null without git.
-  if (spawnSync("git", ["check-ignore", "--quiet", "--no-index", `./${name}`], { cwd }).status !== 1) return;
+  if (spawnSync("git", ["check-ignore", "--quiet", "--no-index", `./${name}`], { cwd }).status === 0) return;
   const list = join(cwd, FILE);
   try {
     appendLine(list, `/${name.replaceAll(/[\\*?[ ]/g, "\\$&")}`);
@@ -51,7 +57,11 @@ function appendLine(list: string, line: string): void {
     constants.O_RDWR | constants.O_APPEND | constants.O_CREAT | constants.O_NOFOLLOW,
   );
   try {
-    appendFileSync(file, `${/[^\n]$/.test(readFileSync(file, "utf8")) ? "\n" : ""}${line}\n`);
+    const text = readFileSync(file, "utf8");
+    const lines = text.split(/\r?\n/);
+    const isListed = lines.lastIndexOf(line) > lines.findLastIndex((each) => each.startsWith("!"));
+    if (isListed || text === FOLDER_LIST) return;
+    appendFileSync(file, `${/[^\n]$/.test(text) ? "\n" : ""}${KEY_COMMENT}\n${line}\n`);
   } finally {
     closeSync(file);
   }
