@@ -72,3 +72,18 @@ test("usual mistakes with imports get advice, in a service and in a client", asy
   for (const line of ["destiny up --program 0.ts", "node --import destiny/typescript 0.ts"])
     await expect(shell(line)).rejects.toThrow('write "./parts/index.ts"');
 });
+
+test.skipIf(Reflect.get(process.features, "typescript"))(
+  "a JavaScript program that imports TypeScript gets advice that works",
+  async () => {
+    const shell = shellWith({
+      "main.mjs": 'export { default } from "./part.ts";',
+      "part.ts": `import { defineService } from "destiny";
+      export default defineService({ name: "part" as string, initial: () => ({}), commands: { run() {} } });`,
+    });
+    await expect(shell("destiny init -n 3 --dir cluster --program main.mjs")).rejects.toThrow(
+      "so that it ends in .ts",
+    );
+    await shell("mv main.mjs main.ts; destiny init -n 3 --dir cluster --program main.ts");
+  },
+);
