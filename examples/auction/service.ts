@@ -42,7 +42,7 @@ export const auction = defineService({
       if (unsettled >= LOTS_PER_SELLER) refuse(`a seller may have ${LOTS_PER_SELLER} unsettled lots`);
       const [lot, until] = [++state.opened, now + seconds * 1000];
       state.lots[lot] = { seller, closed: false, until, bids: [] };
-      schedule(until, "close", lot);
+      schedule<typeof auction>(until, "close", lot);
       emit("opened", { lot, item, seller, until });
       return lot;
     }),
@@ -59,7 +59,7 @@ export const auction = defineService({
     close: internal((state, lot: number, { now, emit, schedule }) => {
       const until = now + state.revealSeconds * 1000;
       Object.assign(lotOf(state, lot), { closed: true, until });
-      schedule(until, "settle", lot);
+      schedule<typeof auction>(until, "settle", lot);
       emit("closed", { lot, until });
     }),
     reveal: command(secret, (state, { lot, amount, salt }, { caller, now, emit }) => {

@@ -14,7 +14,7 @@ import {
   type Tracked,
 } from "./common.ts";
 
-export default defineService({
+const v1 = defineService({
   name: "shipments",
   rules: "0.6",
   collections: { shipments: collection<Tracked & { kilograms: number }>().withIndexes(indexes) },
@@ -26,7 +26,7 @@ export default defineService({
       ({ shipments }, { id, carrier, due, kilograms }, { caller, schedule, emit }) => {
         const taken = shipments.get(id);
         if (taken) throw idTaken({ shipper: taken.shipper }, `${id} is already registered`);
-        const deadline = schedule(due, "expire", { id });
+        const deadline = schedule<typeof v1>(due, "expire", { id });
         shipments.set(id, { shipper: caller, carrier, due, deadline, status: "underway", kilograms });
         emit("registered", { id, kilograms });
       },
@@ -42,3 +42,5 @@ export default defineService({
     ),
   },
 });
+
+export default v1;

@@ -19,7 +19,7 @@ function inGrams<Rest>({ kilograms, ...rest }: Rest & { kilograms: number }) {
   return { ...rest, grams: kilograms * 1000 };
 }
 
-export default defineService({
+const v2 = defineService({
   name: "shipments",
   rules: "0.6",
   version: 2,
@@ -33,7 +33,7 @@ export default defineService({
       ({ shipments }, { id, carrier, due, grams }, { caller, schedule, emit }) => {
         const taken = shipments.get(id);
         if (taken) throw idTaken({ shipper: taken.shipper }, `${id} is already registered`);
-        const deadline = schedule(due, "expire", { id });
+        const deadline = schedule<typeof v2>(due, "expire", { id });
         shipments.set(id, { shipper: caller, carrier, due, deadline, status: "underway", grams });
         emit("registered", { id, grams });
       },
@@ -59,3 +59,5 @@ export default defineService({
     events: { registered: { data: inGrams }, delivered: "unchanged", overdue: "unchanged" },
   },
 });
+
+export default v2;

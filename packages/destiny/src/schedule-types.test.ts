@@ -55,7 +55,7 @@ test("types refuse the calls of schedule that fail when they run", async () => {
   const tested = testService(alarm, { now: 0 });
   const alice = tested.client("alice");
   await expect(alice.wrongName(null)).rejects.toThrow('no command "rnig"');
-  await expect(alice.wrongArgument()).rejects.toThrow("times");
+  await expect(alice.wrongArgument()).rejects.toThrow(/schedule ring: .*times.*expected number/);
   await alice.set(2);
   tested.advance(1);
   expect(tested.state.rung).toBe(2);
