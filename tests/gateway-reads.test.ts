@@ -160,6 +160,9 @@ test("an answered read keeps its value in withProof and withSlot, after a write 
   writeFileSync(file, JSON.stringify(proof));
   const { stdout } = await destiny("verify", file, "--json", "--dir", directory);
   expect(JSON.parse(stdout)).toMatchObject({ valid: true, caller: db.id, seq: slot, result: "one" });
+  expect((await destiny("verify", file, "--dir", directory)).stdout).toContain(
+    `after slot ${slot}, as a read that took no slot`,
+  );
 
   const next = { ...description, epoch: 1, hostKeys: description.hostKeys?.toReversed() };
   const endedAt = (slotsBefore: number) =>

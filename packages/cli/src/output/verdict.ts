@@ -15,6 +15,8 @@ const UNSAFE = /[\x7f-\x9f\p{Cf}\p{Zl}\p{Zp}]/gu;
 export interface ProofFacts {
   readonly caller: unknown;
   readonly seq: unknown;
+  /** Marks a read that took no slot. `seq` is then the slot that the replicas had reached. */
+  readonly withoutSlot?: true;
   readonly result: unknown;
 }
 
@@ -44,19 +46,23 @@ export function describeReceipt(receipt: VerifiedReceipt, cluster: ClusterDescri
 /** The certified parts of a proof that `proofHolds` has accepted. */
 export function factsOfProof(proof: AnyProof): ProofFacts {
   const fields: Record<string, unknown> = { ...proof };
-  const { client: caller, seq, results } = Object(fields["reply"] ?? fields);
-  if (!("reply" in fields)) return { caller, seq, result: { hex: results } };
+  const { client: caller, seq, results, vouches } = Object(fields["reply"] ?? fields);
+  const common = { caller, seq, ...(vouches ? { withoutSlot: true as const } : {}) };
+  if (!("reply" in fields)) return { ...common, result: { hex: results } };
   const { value = null, valueBase64 } = fields;
   const isBase64 = !("encoding" in fields) && valueBase64 !== undefined;
-  return { caller, seq, result: isBase64 ? { base64: valueBase64 } : value };
+  return { ...common, result: isBase64 ? { base64: valueBase64 } : value };
 }
 
 /** Describes a valid proof as text. */
-export function describeProof({ caller, seq, result }: ProofFacts, cluster: ClusterDescription): string {
+export function describeProof(
+  { caller, seq, withoutSlot, result }: ProofFacts,
+  cluster: ClusterDescription,
+): string {
   const rows = formatPairs([
     ["who", `the key ${caller}`],
     ["what", "not proven: a proof does not say what was asked, or for which key. A receipt does"],
-    ["when", `in slot ${seq}`],
+    ["when", withoutSlot ? `after slot ${seq}, as a read that took no slot` : `in slot ${seq}`],
     ["outcome", `the result was ${printableJson(result)}`],
     ["cluster", toHex(cluster.cluster)],
   ]);
