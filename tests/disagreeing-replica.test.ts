@@ -2,6 +2,7 @@ import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { expect, test } from "vitest";
 import { destiny } from "./support/command.ts";
 import { EditableService } from "./support/editable-service.ts";
+import { patternOfAnyRun, shownIn } from "./support/manual-blocks.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
@@ -37,6 +38,8 @@ test.for([
       });
       const status = await destiny("status", "--dir", local.directory);
       expect(status).toMatchObject({ code: 1, stderr: expect.stringMatching(reason) });
+      const shown = shownIn("docs/recovery.md", "answers no calls").trim().replace("pay", "edited");
+      if (kind === "result") expect(status.stderr).toMatch(patternOfAnyRun(`…${shown}…\n…\n`));
       expect(status.stdout).toMatch(/0 +serving.*1 +serving.*2 +disagrees/s);
       expect(await read(0, "/metrics")).toContain("destiny_disagrees 0\n");
 

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { followAndAudit } from "./support/audited.ts";
 import { destiny } from "./support/command.ts";
 import { EditableService } from "./support/editable-service.ts";
+import { patternOfAnyRun, shownIn } from "./support/manual-blocks.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
@@ -35,6 +36,9 @@ test("replicas that disagree are not ready, and a roll-back with a corrected ser
     const rolled = await destiny("roll-back", directory);
     expect(rolled).toMatchObject({ code: 0, stderr: "" });
     expect(rolled.stdout).toContain(`the commands from slot ${agreed + 1} on execute again`);
+    // The page shows the row of one replica.
+    const shown = shownIn("docs/recovery.md", "agreed slot").replace(/ +58 .*\n/, "…\n…\n");
+    expect(rolled.stdout).toMatch(patternOfAnyRun(shown));
     await again.start();
     for (let calls = 19; calls < 32; calls += 1) expect(await service.call(client, "count")).toBe(calls);
     await until("new checkpoints are stable", async () => (await again.status(0)).stable >= 28);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { foundCluster, openHosts } from "../support/hosted-cluster.ts";
 import type { Host } from "../support/hosts.ts";
+import { patternOfAnyRun } from "../support/manual-blocks.ts";
 import { ManualPage } from "../support/manual-page.ts";
 
 const V1 = `import { defineService, revertTo } from "destiny";
@@ -52,4 +53,10 @@ test("the manual's commands recover from each disaster, and no sale is lost", {
   for (const host of [hosts.db(1), hosts.db(2)]) write(host, "shop.js", "");
   await page.run("A lost majority");
   expect(await sell("new")).toBe(5);
+
+  expect(page.outputs).not.toEqual([]);
+  for (const { line, shown, printed } of page.outputs)
+    expect
+      .soft(printed, line)
+      .toMatch(patternOfAnyRun(shown.replace("db3.example.org", hosts.db(3).address)));
 });

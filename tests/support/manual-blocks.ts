@@ -57,3 +57,15 @@ export function patternOf(output: string): RegExp {
   const quoted = output.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&");
   return new RegExp(`^${quoted.replaceAll(/^…\n/gm, "[^]*").replaceAll("…", ".*")}$`);
 }
+
+/** Like {@link patternOf}, but any fingerprint, shortened id or slot matches, because each run has others. */
+export function patternOfAnyRun(output: string): RegExp {
+  return patternOf(output.replaceAll(/\b[\da-f]{4}(-[\da-f]{4}){5}|\b[\da-f]{8}…|(?<=slot )\d+/g, "…"));
+}
+
+/** The block of a page that contains `text`. */
+export function shownIn(page: string, text: string): string {
+  const found = BLOCKS.find((block) => block.page === page && block.source.includes(text));
+  if (found === undefined) throw new Error(`no block of ${page} has "${text}"`);
+  return found.source;
+}

@@ -10,6 +10,8 @@ const ORGANISATIONS = ["0", "1", "2"];
 
 /** Runs the `machine$ command` lines of a page of the manual on separate machines. It stands in for `scp` and `systemctl`. */
 export class ManualPage {
+  /** Each `destiny` command that has ended, with the output in the page and the real one. */
+  readonly outputs: { line: string; shown: string; printed: string }[] = [];
   readonly #sections: readonly string[];
   readonly #hosts: Hosts;
   readonly #startOptions: readonly string[];
@@ -32,23 +34,23 @@ export class ManualPage {
   async run(title: string, edit = (text: string): string => text): Promise<string> {
     this.#printed = "";
     const section = this.#sections[this.titles.indexOf(title)] ?? "";
-    const lines = [...edit(section).matchAll(/^([\w{}]+)\$ +(.+)$/gm)];
+    const lines = [...edit(section).matchAll(/^([\w{}]+)\$ +(.+)\n((?:(?![\w{}]+\$ |```).*\n)*)/gm)];
     expect(lines.length).toBeGreaterThan(3);
-    for (const [, name = "", line = ""] of lines) {
-      if (!name.includes("{i}")) await this.#runLine(name, line);
+    for (const [, name = "", line = "", shown = ""] of lines) {
+      if (!name.includes("{i}")) await this.#runLine(name, line, shown);
       else
         await Promise.all(
-          ORGANISATIONS.map((i) => this.#runLine(name.replace("{i}", i), line.replaceAll("{i}", i))),
+          ORGANISATIONS.map((i) => this.#runLine(name.replace("{i}", i), line.replaceAll("{i}", i), shown)),
         );
     }
     return this.#printed;
   }
 
-  async #runLine(name: string, line: string): Promise<void> {
+  async #runLine(name: string, line: string, shown: string): Promise<void> {
     const host = this.#hosts.named(name);
     const [program, ...args] = line.split(" ");
     const [first = "", second = ""] = args;
-    if (program === "destiny") return this.#runDestiny(host, args.join(" "));
+    if (program === "destiny") return this.#runDestiny(host, args.join(" "), shown);
     if (program === "node") {
       this.#printed += await host.run(process.execPath, ...args).end();
       return;
@@ -61,7 +63,7 @@ export class ManualPage {
     if (first !== "stop") await host.start("replica", ...this.#startOptions);
   }
 
-  async #runDestiny(host: Host, line: string): Promise<void> {
+  async #runDestiny(host: Host, line: string, shown: string): Promise<void> {
     const [command = "", file] = line
       .replace("db{i}.example.org", this.#hosts.template)
       .replace(/(\w+\d)\.example\.org/, (_, name: string) => this.#hosts.named(name).address)
@@ -69,13 +71,21 @@ export class ManualPage {
     const args = command.split(" ");
     if (args.at(-1) === "&") return host.serve(...args.slice(0, -1));
     // Replicas that have just started need a moment to find each other.
-    if (args[0] === "status") return until(line, async () => (await host.destiny(...args).end()) !== "");
+    if (args[0] === "status") {
+      let printed = "";
+      await until(line, async () => {
+        printed = await host.destiny(...args).end();
+        return printed.includes(/All \d+ replicas work/.exec(shown)?.[0] ?? "\n");
+      });
+      return void this.outputs.push({ line, shown, printed });
+    }
     const program = host.destiny(...args);
     let stdout = "";
     program.child.stdout?.on("data", (text: string) => {
       stdout += text;
     });
-    await program.end();
+    const printed = await program.end();
+    this.outputs.push({ line, shown, printed: file === undefined ? printed : printed.replace(stdout, "") });
     if (file !== undefined) writeFileSync(join(host.folder, file), stdout);
   }
 
