@@ -120,5 +120,10 @@ describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with 
     writeBelow(root, writable, readFileSync(other.genesis, "utf8"));
     await expect(installReplica({ project, root })).rejects.toThrow("another cluster");
     expect(read(PLACES.description)).toBe(description);
+
+    const edited = readFileSync(plan.genesis, "utf8").replaceAll("a.example.org", "c.example.org");
+    for (const place of [writable, "edited.json"]) writeBelow(root, place, edited);
+    await installReplica({ project, root, genesis: join(root, "edited.json") });
+    expect(read(PLACES.description)).toContain("c.example.org");
   });
 });

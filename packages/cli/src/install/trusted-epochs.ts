@@ -53,7 +53,8 @@ export async function epochsOfInstalled(root: string, named: string | undefined)
       `${kept} is missing, and the service can change the genesis in ${folder}: name a copy of your own with --genesis`,
     );
   for (const each of new Set([file, named ?? file])) checkCluster(folder, each);
-  return await follow(file, [dirname(kept), folder]);
+  // The named copy may have edited addresses.
+  return await follow(named ?? file, [dirname(kept), folder]);
 }
 
 /** Writes root's copy. That of a new replica replaces what an earlier replica has left. */

@@ -46,8 +46,10 @@ export function describeReceipt(receipt: VerifiedReceipt, cluster: ClusterDescri
 /** The certified parts of a proof that `proofHolds` has accepted. */
 export function factsOfProof(proof: AnyProof): ProofFacts {
   const fields: Record<string, unknown> = { ...proof };
-  const { client: caller, seq, results, vouches } = Object(fields["reply"] ?? fields);
-  const common = { caller, seq, ...(vouches ? { withoutSlot: true as const } : {}) };
+  const { client: caller, seq, results, proof: certificate } = Object(fields["reply"] ?? fields);
+  // A reply holds without a certificate only if all members have vouched for it.
+  const isVouched = "reply" in fields && certificate === null;
+  const common = { caller, seq, ...(isVouched ? { withoutSlot: true as const } : {}) };
   if (!("reply" in fields)) return { ...common, result: { hex: results } };
   const { value = null, valueBase64 } = fields;
   const isBase64 = !("encoding" in fields) && valueBase64 !== undefined;
