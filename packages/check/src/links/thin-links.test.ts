@@ -24,6 +24,17 @@ test(
 );
 
 test(
+  "19 replicas on 1 Mbit/s spread the clients of one coordinator and serve them, without a view change",
+  async () => {
+    const load = { clients: 38, calls: 12, bytes: 4_096, warmup: 15, seconds: 12 };
+    const { viewChanges, ofLimit } = await simulateLinks({ ...OVERLOAD, ...load, replicas: 19, mbit: 1 });
+    expect(viewChanges).toBe(0);
+    expect(ofLimit).toBeGreaterThan(0.5);
+  },
+  HANG_MILLIS,
+);
+
+test(
   "a scenario with lost packets and a crash gives the same result twice",
   async () => {
     const scenario = { ...OVERLOAD, bytes: 2_000, loss: 1, kill: 4, warmup: 1, seconds: 2 };

@@ -205,8 +205,10 @@ export class CoordinatorChoice {
     const { faults, seed } = this.#options;
     const left = this.#coordination.coordinator;
     if (left === null || this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return false;
-    // Clients stay together at the lowest id, where they share batches, unless links are the limit.
-    const next = this.#nextAfter(this.#areLinksFull(now) ? seed : faults.n - 1, this.#avoidedBesides(left));
+    // Clients stay together at the lowest id, where they share batches, unless links are the limit. Clients
+    // that advice has spread would otherwise all return to the full link.
+    const disperses = this.#areLinksFull(now) || (this.#home !== null && this.#home !== left);
+    const next = this.#nextAfter(disperses ? seed : faults.n - 1, this.#avoidedBesides(left));
     if (next === undefined) return false;
     this.onLeft(left, isOverdue, now);
     this.#aimAt(next);

@@ -73,7 +73,7 @@ export class Retries {
     else submissions.window.onAnswered(submission, now);
     busyPause.reset();
     if (!submissions.isOldest(submission)) return;
-    if (schedule.step >= RetryStep.Broadcast) this.#parts.witnesses.reset();
+    this.#parts.witnesses.reset();
     schedule.reset(now, submissions.window.replyMicros);
     coordination.served(submission.timestamp);
   }
@@ -88,8 +88,9 @@ export class Retries {
     if (!isProgressing || from !== coordination.coordinator) return;
     // The coordinator's progress does not help a request which needs the answers of other replicas.
     const [oldest] = submissions.signed();
-    if (oldest?.hasReply === false && !oldest.isDisputed)
-      this.#hasClaimed = schedule.postpone(now, submissions.bytesInFlight);
+    if (oldest?.hasReply !== false || oldest.isDisputed) return;
+    // Claims have put off the inquiries, so the other replicas are asked once more after the last one that counts.
+    if (schedule.postpone(now, submissions.bytesInFlight)) this.#hasClaimed = true;
   }
 
   /** Whether all replicas are asked about long requests, which a reachable coordinator may yet serve. */
@@ -161,6 +162,7 @@ export class Retries {
       if (coordination.hasTriedAllReplicas) signer.timestamps.leap();
       coordination.requestReassignment(signer.assign(next));
       this.#parts.schedule.renewPatience();
+      this.#parts.witnesses.reset();
     }
     sender.broadcast();
   }

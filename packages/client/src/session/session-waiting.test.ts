@@ -216,6 +216,30 @@ test("f witnesses do not keep a client at a silent coordinator", () => {
   expect(stage.session.coordinator).not.toBe(0);
 });
 
+/** The seconds until the client leaves its coordinator, while the other replicas are witnesses when asked. */
+function secondsWithWitnesses(stage: Stage, claimsFrom = Number.POSITIVE_INFINITY): number {
+  const coordinator = stage.session.coordinator ?? 0;
+  let seconds = 0;
+  for (; stage.session.coordinator === coordinator && seconds < 60; seconds += 1) {
+    for (const { to } of stage.takeSent()) if (to !== coordinator) stage.tell(to, { queue: WORKING });
+    if (seconds >= claimsFrom) stage.tell(coordinator, { queue: WORKING });
+    stage.pass(1_000);
+  }
+  return seconds;
+}
+
+test("a client asks its witnesses again when the coordinator's claims no longer count", () => {
+  const stage = new Stage();
+  stage.submitAll([new Uint8Array(4_000)], 100_000);
+  expect(secondsWithWitnesses(stage, 3)).toBeCloseTo(26, -1);
+});
+
+test("witnesses count for 24 s at each coordinator", () => {
+  const stage = new Stage();
+  stage.submitAll([new Uint8Array(4_000)], 100_000);
+  expect([secondsWithWitnesses(stage), secondsWithWitnesses(stage)]).toEqual([26, 24]);
+});
+
 /** Lets the coordinator answer `count` requests, each after this many seconds. */
 function answerSlowly(stage: Stage, count: number, seconds: number): void {
   for (let i = 0; i < count; i += 1) {

@@ -1,7 +1,7 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { SessionOptions } from "./session-port.ts";
 
-/** Witnesses are believed for this multiple of `retryMaxMicros` between two replies. */
+/** Witnesses are believed for this multiple of `retryMaxMicros` between two replies of one coordinator. */
 const PATIENCE = 3;
 
 /**
@@ -33,9 +33,9 @@ export class Witnesses {
     return present.length >= this.#options.faults.oneCorrect;
   }
 
-  /** Called when the oldest request has been answered. */
+  /** Called when the oldest request has been answered, or the client gives up on its coordinator. */
   reset(): void {
-    this.#reportedAt.clear();
+    if (this.#reportedAt.size > 0) this.#reportedAt.clear();
     this.#believedUntil = Number.POSITIVE_INFINITY;
   }
 }

@@ -1,5 +1,19 @@
 import type { Micros, ReplicaId } from "./ids.ts";
 
+/** Smaller batches would spend too much of a link on votes and certificates. */
+export const BATCH_BYTES_MIN = 32_768;
+/** A link's smallest chunk is between these sizes. The lower one fits a packet with its headers. */
+const SMALLEST_CHUNK_BYTES = { min: 1_360, max: 4_096, allLinks: 24_576 };
+
+/**
+ * The smallest chunk of a replica with this many links. Small chunks spend more on headers and
+ * acknowledgements, but the chunks of all links wait in one uplink, where they delay votes.
+ */
+export function chunkBytesMinOf(links: number): number {
+  const { min, max, allLinks } = SMALLEST_CHUNK_BYTES;
+  return Math.max(min, Math.min(max, Math.floor(allLinks / links)));
+}
+
 /**
  * What a driver has measured of the link to one peer. *Bulk* is every message that carries values or state. A
  * faulty peer can falsify all figures of its own link, so they may delay a decision about that peer only for

@@ -1,16 +1,17 @@
 import { expect, test } from "vitest";
 import { FaultModel } from "./fault-model.ts";
 import { UNMEASURED_LINKS } from "./peer-links.ts";
-import { Arrival, Postponement, Transit } from "./transit.ts";
+import { Transit } from "./transit.ts";
+import { Arrival, Postponement } from "./transit-waits.ts";
 
 const STEP = 250_000;
 
-/** Replica 0 of five, of which two may lie. */
-function stage() {
+/** Replica 0 of `n`. Two of five may lie. */
+function stage(n = 5) {
   let now = 10_000_000;
-  const states = Array.from({ length: 5 }, () => ({ ...UNMEASURED_LINKS.of(0) }));
+  const states = Array.from({ length: n }, () => ({ ...UNMEASURED_LINKS.of(0) }));
   const of = (peer: number) => states[peer] as (typeof states)[number];
-  const transit = new Transit(0, FaultModel.hybrid(5), { now: () => now, of, areSaturated: false });
+  const transit = new Transit(0, FaultModel.hybrid(n), { now: () => now, of, areSaturated: false });
   /**
    * The seconds for which `holds` stays true, while each peer with announced bytes delivers `rate` bytes per
    * second.
@@ -169,4 +170,30 @@ test("f peers cannot raise the load delay, and only to 2 s while another link is
   expect(loadDelay()).toBe(0);
   of(3).isUp = false;
   expect(loadDelay()).toBe(2e6);
+});
+
+test.each([
+  { senders: [1, 2, 3, 4], rate: 100_000, seconds: 1 },
+  { senders: [1, 2, 3, 4], rate: 7_000, seconds: 5 },
+  { senders: [1, 2], rate: 7_000, seconds: 1 },
+])(
+  "a batch takes $seconds s while the peers $senders send $rate bytes a second",
+  ({ senders, rate, seconds }) => {
+    const { transit, of, secondsWhile } = stage();
+    for (const peer of senders) of(peer).incomingBytes = 1;
+    secondsWhile(rate, () => transit.isAnySending || transit.links.now() < 20_000_000);
+
+    expect(transit.batchSeconds).toBe(seconds);
+  },
+);
+
+test.each([
+  [5, false],
+  [19, true],
+])("among %i replicas, a peer that delivers 2 kB a second is sending: %s", (n, isSending) => {
+  const { transit, of, secondsWhile } = stage(n);
+  of(1).incomingBytes = 1;
+  secondsWhile(2_000, () => transit.isSending(1) || transit.links.now() < 20_000_000);
+
+  expect(transit.isSending(1)).toBe(isSending);
 });

@@ -1,9 +1,7 @@
 import type { FaultModel } from "./fault-model.ts";
 import { type InstanceId, type Micros, peersOf, type ReplicaId } from "./ids.ts";
-import type { LinkState, PeerLinks } from "./peer-links.ts";
+import { BATCH_BYTES_MIN, chunkBytesMinOf, type LinkState, type PeerLinks } from "./peer-links.ts";
 
-/** A peer that delivers its announced bulk at fewer bytes per second does not count as sending. */
-const RATE_MIN = 4_096;
 /** The longest pause in a peer's bulk, besides round trips. TCP needs this long after repeated losses. */
 const PAUSE_MICROS: Micros = 1_000_000;
 /** Bulk that a peer has not acknowledged this long after one round trip waits in a queue. */
@@ -23,8 +21,6 @@ const QUEUE_DELAY_MAX: Micros = 500_000;
  * much longer.
  */
 const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
-/** No announcement makes a replica wait longer for one message. */
-const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
 /** An agreement waits for busy processors this many more times than a round trip: to verify, to sign and to sync. */
 const LOAD_DELAYS = 4;
 /** Links are long from this round trip on. Processors have spare time while load causes at most this share of it. */
@@ -42,11 +38,12 @@ const PEAK_SHARE_MIN = 1 / 8;
 const SLOT_BYTES = 1_048_576;
 /** Any link carries this many bytes without a notable delay. */
 const BURST_BYTES = 16_384;
+const BATCH_SECONDS_MAX = 8;
 
 /** The bulk that one peer sends to this replica. */
 interface Inflow {
   receivedBytes: number;
-  /** The time until which the bytes so far keep up {@link RATE_MIN}. */
+  /** The time until which the bytes so far keep up the least rate. */
   movesUntil: Micros;
   /** When the peer's last backlog was first and last seen to move. */
   firstSeenAt: Micros;
@@ -68,12 +65,22 @@ export class Transit {
   readonly links: PeerLinks;
   readonly #self: ReplicaId;
   readonly #faults: FaultModel;
+  /** A peer that delivers less of its announced bulk than a chunk in a second does not count as sending. */
+  readonly #rateMin: number;
   readonly #inflows = new Map<ReplicaId, Inflow>();
   #surveyedAt: Micros = Number.NEGATIVE_INFINITY;
   #senderCount = 0;
   #backloggedUntil: Micros = Number.NEGATIVE_INFINITY;
   /** The best rate that f + 1 links have reached together, in either direction. */
   #peakRate = 0;
+  /** The best sum of all links' rates, in either direction. No peer can lower it below what the others carry. */
+  #capacity = 0;
+  #crowdedUntil: Micros = Number.NEGATIVE_INFINITY;
+  /**
+   * While links are full, the whole seconds in which a coordinator sends a full batch of the smallest size to
+   * all peers; otherwise 1. Correct replicas are some batches apart, so limits on their lag are multiples of it.
+   */
+  batchSeconds = 1;
   /** The recent bytes of bulk per second from all peers. */
   inflowRate = 0;
   /** The same between the last two surveys, if both found this replica's link crowded; otherwise 0. */
@@ -103,6 +110,7 @@ export class Transit {
     this.#self = self;
     this.#faults = faults;
     this.links = links;
+    this.#rateMin = chunkBytesMinOf(faults.n - 1);
   }
 
   /**
@@ -141,6 +149,16 @@ export class Transit {
     if (backlogs >= this.#faults.oneCorrect) this.#backloggedUntil = now + BACKLOG_MEMORY_MICROS;
     this.isBacklogged = now < this.#backloggedUntil;
     this.#noteDelays(states, elapsed);
+    this.#noteCapacity(states, fading, now);
+  }
+
+  #noteCapacity(states: readonly LinkState[], fading: number, now: Micros): void {
+    const outflowRate = states.reduce((sum, { rate }) => sum + rate, 0);
+    this.#capacity = Math.max(fading * this.#capacity, this.inflowRate, outflowRate);
+    if (this.#senderCount >= this.#faults.oneCorrect) this.#crowdedUntil = now + BACKLOG_MEMORY_MICROS;
+    const seconds = Math.ceil((BATCH_BYTES_MIN * states.length) / this.#capacity);
+    this.batchSeconds =
+      this.isBacklogged || now < this.#crowdedUntil ? Math.min(BATCH_SECONDS_MAX, seconds) : 1;
   }
 
   #noteDelays(states: readonly LinkState[], elapsed: Micros): void {
@@ -165,7 +183,7 @@ export class Transit {
 
   /** The peers from which bulk has arrived in about the last second. */
   get recentSenders(): ReplicaId[] {
-    return [...this.#inflows].flatMap(([peer, { rate }]) => (rate >= RATE_MIN ? [peer] : []));
+    return [...this.#inflows].flatMap(([peer, { rate }]) => (rate >= this.#rateMin ? [peer] : []));
   }
 
   get isAnySending(): boolean {
@@ -240,7 +258,7 @@ export class Transit {
 
   /** The time that these bytes need at the best rate that f + 1 links have reached. */
   timeFor(bytes: number): Micros {
-    return bytes <= BURST_BYTES ? 0 : ((bytes - BURST_BYTES) * 1e6) / Math.max(RATE_MIN, this.#peakRate);
+    return bytes <= BURST_BYTES ? 0 : ((bytes - BURST_BYTES) * 1e6) / Math.max(this.#rateMin, this.#peakRate);
   }
 
   /** Whether this replica's bulk waits far longer for a peer than for all but f peers. */
@@ -269,7 +287,7 @@ export class Transit {
       this.#inflows.set(peer, inflow);
     }
     const longestPause = PAUSE_MICROS + 2 * this.roundTrip;
-    const earned = ((receivedBytes - inflow.receivedBytes) * 1e6) / RATE_MIN;
+    const earned = ((receivedBytes - inflow.receivedBytes) * 1e6) / this.#rateMin;
     inflow.receivedBytes = receivedBytes;
     inflow.movesUntil = Math.min(
       now + longestPause,
@@ -286,67 +304,5 @@ export class Transit {
   #confirmed(figures: Micros[]): Micros {
     const missing = this.#faults.n - 1 - figures.length;
     return Math.ceil(figures.sort((a, b) => b - a)[this.#faults.f - missing] ?? 0);
-  }
-}
-
-/**
- * The wait for a message that a peer has queued at least a round trip ago, if the peer has sent it at all.
- */
-export class Arrival {
-  readonly #transit: Transit;
-  readonly #peer: ReplicaId;
-  readonly #patience: Micros;
-  readonly #since: Micros;
-  /** The peer's `receivedBytes` by which the message has arrived. */
-  readonly #dueBytes: number;
-  #wasInTransit = false;
-
-  /**
-   * The peer is believed for `patience`, and for longer only while correct peers wait for this replica's link
-   * too.
-   */
-  constructor(transit: Transit, peer: ReplicaId, patience: Micros) {
-    this.#transit = transit;
-    this.#peer = peer;
-    this.#patience = Math.min(patience, ARRIVAL_MICROS_MAX);
-    this.#since = transit.links.now();
-    const { receivedBytes, incomingBytes } = transit.links.of(peer);
-    // Later messages of the link's other lane may take three quarters of it.
-    this.#dueBytes = receivedBytes + 4 * incomingBytes;
-  }
-
-  /**
-   * Whether the message can still be on its way. True once more after its last byte, because it is then being
-   * verified.
-   */
-  isPending(): boolean {
-    const transit = this.#transit;
-    const waited = transit.links.now() - this.#since;
-    if (waited >= ARRIVAL_MICROS_MAX || (waited >= this.#patience && !transit.isCrowded)) return false;
-    const wasInTransit = this.#wasInTransit;
-    this.#wasInTransit =
-      transit.isSending(this.#peer) && transit.links.of(this.#peer).receivedBytes < this.#dueBytes;
-    return this.#wasInTransit || wasInTransit;
-  }
-}
-
-/** Puts off the work of a timer for a limited number of consecutive expiries. */
-export class Postponement {
-  readonly #timesMax: number;
-  /** The consecutive expiries that were skipped. */
-  times = 0;
-
-  constructor(timesMax: number) {
-    this.#timesMax = timesMax;
-  }
-
-  /** Whether this expiry is skipped. */
-  skips(hasReason: boolean | undefined): boolean {
-    this.times = hasReason === true && this.times < this.#timesMax ? this.times + 1 : 0;
-    return this.times > 0;
-  }
-
-  reset(): void {
-    this.times = 0;
   }
 }

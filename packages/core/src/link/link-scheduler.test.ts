@@ -104,7 +104,26 @@ test("a link whose round trip rises from 1 to 200 ms returns to its full rate, a
   uplink.roundTrip = 200_000;
   uplink.run(10);
   expect(Math.abs(uplink.links.of(0).rate - 10e6)).toBeLessThan(1e6);
-  expect(uplink.links.of(0).roundTrip / 1e6).toBeCloseTo(0.3, 1);
+  expect(Math.abs(uplink.links.of(0).roundTrip - 275_000)).toBeLessThan(75_000);
+});
+
+test("18 links fill an uplink of 1 Mbit/s, and votes wait less than a second from the start", () => {
+  const uplink = new Uplink(1, 1);
+  const peers = Array.from({ length: 18 }, () => uplink.addPeer({ bulk: BULK }));
+  uplink.run(0.001);
+  expect(peers.reduce((sum, peer) => sum + peer.inFlightBytes, 0)).toBeLessThan(135_000);
+  uplink.returnDelay = 200_000;
+  const { shares, voteMillis } = uplink.run(30);
+  expect(shares["bulk"]).toBeGreaterThan(0.85);
+  expect(voteMillis).toBeLessThan(600);
+});
+
+test("links that have never been full reach their rate behind another program's queue of 600 ms", () => {
+  const uplink = new Uplink(20, 1);
+  for (let peer = 0; peer < 3; peer += 1) uplink.addPeer({ bulk: BULK });
+  uplink.roundTrip = 600_000;
+  uplink.run(30);
+  expect(uplink.run(20).shares["bulk"]).toBeGreaterThan(0.8);
 });
 
 test("a queue on the way back does not lower the rate", () => {

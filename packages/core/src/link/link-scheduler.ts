@@ -3,8 +3,9 @@ import type { LinkState } from "../kernel/peer-links.ts";
 import type { BackgroundShare } from "./background-share.ts";
 import { count, LaneQueue, type QueuedMessage } from "./lane-queue.ts";
 import { LinkLoad } from "./link-load.ts";
-import { CHUNK_BYTES_MIN, LinkWindow } from "./link-window.ts";
+import { LinkWindow } from "./link-window.ts";
 import { Lane, type Traffic } from "./traffic.ts";
+import type { WindowCeiling } from "./window-ceiling.ts";
 
 /** The most messages in one lane, and the most unacknowledged chunks. */
 const MESSAGES_MAX = 16_384;
@@ -54,6 +55,8 @@ export interface LinkHost {
   /** Whether the replica's processor is so busy that it delays messages. */
   readonly isBusy: () => boolean;
   readonly background: BackgroundShare;
+  readonly ceiling: WindowCeiling;
+  readonly linkCount: number;
 }
 
 interface SentChunk {
@@ -76,7 +79,7 @@ export class LinkScheduler<Item> {
   readonly #host: LinkHost;
   readonly #bytesMax: number;
   readonly #lanes = [new LaneQueue<Item>(), new LaneQueue<Item>()] as const;
-  readonly #window = new LinkWindow();
+  readonly #window: LinkWindow;
   readonly #load: LinkLoad;
   readonly #sent: SentChunk[] = [];
   /** The names of the queued and the unacknowledged messages, with their numbers. */
@@ -105,6 +108,7 @@ export class LinkScheduler<Item> {
   constructor(host: LinkHost, bytesMax: number) {
     this.#host = host;
     this.#bytesMax = bytesMax;
+    this.#window = new LinkWindow(host);
     this.#load = new LinkLoad(host.now());
   }
 
@@ -202,6 +206,8 @@ export class LinkScheduler<Item> {
     const { sentAt, queuedAt, inFlightBytes } = newest;
     const [oneWay, waited] = [ack.arrivedAt - sentAt, sentAt - queuedAt];
     this.#window.onSample({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }, now);
+    this.#host.ceiling.onAcknowledged(ackedBytes, roundTrip - this.#window.leastRoundTrip, now);
+    this.#window.limitTo(this.#host.ceiling.bytesFor(this.#window, now));
     this.#load.onAcknowledged(ackedBytes, now);
     const age = now - bulkQueuedAt - ack.heldMicros;
     const isExcused = isBusy || this.#window.isStartingUp;
@@ -244,7 +250,7 @@ export class LinkScheduler<Item> {
     const { lane } = traffic;
     const { offset } = this.#lanes[lane];
     const unsent = message.bytes - offset;
-    const usual = measuresBase ? CHUNK_BYTES_MIN : this.#window.chunkBytes;
+    const usual = measuresBase ? this.#window.chunkBytesMin : this.#window.chunkBytes;
     // A short rest is not worth a chunk of its own.
     const bytes = unsent < 1.5 * usual ? unsent : usual;
     this.#lanes[lane].advance(bytes);

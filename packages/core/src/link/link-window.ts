@@ -1,4 +1,5 @@
 import type { Micros } from "../kernel/ids.ts";
+import { chunkBytesMinOf } from "../kernel/peer-links.ts";
 import { StartUp } from "./start-up.ts";
 
 /**
@@ -17,11 +18,12 @@ const LAG = { share: 1 / 16, microsMax: 50_000 };
  * delay.
  */
 const BUSY_QUEUE_MICROS: Micros = 300_000;
-/** Smaller chunks would spend too much of a link on headers and acknowledgements. */
-export const CHUNK_BYTES_MIN = 4_096;
 const CHUNK_BYTES_MAX = 1_048_576;
-const WINDOW_BYTES_MIN = 2 * CHUNK_BYTES_MIN;
-const FIRST_WINDOW_BYTES = 32_768;
+/**
+ * The first windows of all links are sent before the uplink's rate is known. Beyond this many links their sum
+ * shrinks, because more votes share that uplink.
+ */
+const FIRST_WINDOW = { bytes: 32_768, links: 6 };
 const WINDOW_BYTES_MAX = 67_108_864;
 /** The window grows to at most this multiple of the bytes that were in flight. */
 const GROWTH_MAX = 4;
@@ -56,7 +58,9 @@ export interface WindowSample {
  * is full and its buffers hold little. The delay on the way back is due to other traffic.
  */
 export class LinkWindow {
-  bytes: number = FIRST_WINDOW_BYTES;
+  readonly #host: { readonly linkCount: number };
+  /** Null until bytes are acknowledged, because the first window depends on the links that open meanwhile. */
+  #bytes: number | null = null;
   /** The round trip without any queue of this link's own bytes. */
   base: Micros = Number.POSITIVE_INFINITY;
   /** From this time on, the link sends one short chunk at a time, until the base is measured again. */
@@ -72,6 +76,20 @@ export class LinkWindow {
   #exceededAt: Micros = Number.NEGATIVE_INFINITY;
   readonly #startUp = new StartUp();
 
+  constructor(host: { readonly linkCount: number }) {
+    this.#host = host;
+  }
+
+  get bytes(): number {
+    if (this.#bytes !== null) return this.#bytes;
+    const share = Math.min(1, FIRST_WINDOW.links / this.#host.linkCount);
+    return Math.max(2 * this.chunkBytesMin, share * share * FIRST_WINDOW.bytes);
+  }
+
+  get chunkBytesMin(): number {
+    return chunkBytesMinOf(this.#host.linkCount);
+  }
+
   /** Whether a delay may still be due to TCP's slow start. */
   get isStartingUp(): boolean {
     return this.leastRoundTrip >= DISTANT_MICROS && this.#startUp.windowBytes > 0;
@@ -80,7 +98,7 @@ export class LinkWindow {
   get chunkBytes(): number {
     // The time that a chunk takes to send counts as waiting, so it must not exceed the time that is allowed.
     const chunks = Math.max(3, this.roundTrip / QUEUE_MICROS);
-    return Math.min(Math.max(Math.floor(this.bytes / chunks), CHUNK_BYTES_MIN), CHUNK_BYTES_MAX);
+    return Math.min(Math.max(Math.floor(this.bytes / chunks), this.chunkBytesMin), CHUNK_BYTES_MAX);
   }
 
   /**
@@ -112,10 +130,16 @@ export class LinkWindow {
       this.baseExpiresAt = Math.ceil(now / period + 0.5) * period;
       this.#measuresUntil = null;
     }
-    this.#resize(sample, now);
+    if (this.#bytes !== null || sample.ackedBytes > 0) this.#resize(sample, now);
+  }
+
+  /** Lowers the window to `bytes`, but not below its minimum. */
+  limitTo(bytes: number): void {
+    if (bytes < this.bytes) this.#bytes = Math.max(bytes, 2 * this.chunkBytesMin);
   }
 
   #resize({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
+    const { chunkBytesMin } = this;
     const queued = oneWay - this.#leastOneWay;
     const allowed = isBusy ? BUSY_QUEUE_MICROS : QUEUE_MICROS + Math.min(LAG.share * waited, LAG.microsMax);
     const factor = 1 + (ROUND_TRIP_SHARE * (roundTrip - queued) + allowed - queued) / roundTrip;
@@ -125,13 +149,13 @@ export class LinkWindow {
     const isEmpty = queued < BASE_TOLERANCE_MICROS;
     const growth = isEmpty ? GROWTH_MAX : Math.min(factor, GROWTH_MAX);
     // The constant term makes links that share a bottleneck converge to equal windows.
-    const fitting = Math.min(inFlightBytes, this.bytes) * growth + CHUNK_BYTES_MIN;
+    const fitting = Math.min(inFlightBytes, this.bytes) * growth + chunkBytesMin;
     const step = ((isCautious ? CAUTIOUS.growth : GROWTH_MAX) - 1) * ackedBytes;
-    if (fitting > this.bytes) this.bytes = Math.min(fitting, this.bytes + step, WINDOW_BYTES_MAX);
+    if (fitting > this.bytes) this.#bytes = Math.min(fitting, this.bytes + step, WINDOW_BYTES_MAX);
     // One late acknowledgement may be due to a pause or a lost packet, so a round trip at most halves the window.
-    else if (factor < 1) this.bytes = Math.max(fitting, this.bytes - ackedBytes / 2, WINDOW_BYTES_MIN);
+    else if (factor < 1) this.#bytes = Math.max(fitting, this.bytes - ackedBytes / 2, 2 * chunkBytesMin);
     if (this.leastRoundTrip < DISTANT_MICROS) return;
     this.#startUp.onSample((inFlightBytes * this.leastRoundTrip) / roundTrip, factor < 1 ? ackedBytes : 0);
-    this.bytes = Math.max(this.bytes, Math.min(this.#startUp.windowBytes, WINDOW_BYTES_MAX));
+    this.#bytes = Math.max(this.bytes, Math.min(this.#startUp.windowBytes, WINDOW_BYTES_MAX));
   }
 }

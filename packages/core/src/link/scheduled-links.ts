@@ -2,12 +2,14 @@ import type { Micros, ReplicaId } from "../kernel/ids.ts";
 import { type LinkState, type PeerLinks, UNMEASURED_LINKS } from "../kernel/peer-links.ts";
 import { BackgroundShare } from "./background-share.ts";
 import { type LinkHost, LinkScheduler } from "./link-scheduler.ts";
+import { WindowCeiling } from "./window-ceiling.ts";
 
 /** The schedulers of one replica's connections, and their measurements. */
 export class ScheduledLinks<Item> implements PeerLinks, LinkHost {
   readonly now: () => Micros;
   readonly isBusy: () => boolean;
   readonly background: BackgroundShare = new BackgroundShare(this);
+  readonly ceiling: WindowCeiling = new WindowCeiling(this);
   readonly #schedulers = new Map<ReplicaId, LinkScheduler<Item>>();
   /** The bytes of bulk that arrived on each peer's closed connections. */
   readonly #receivedBytes = new Map<ReplicaId, number>();
@@ -17,6 +19,10 @@ export class ScheduledLinks<Item> implements PeerLinks, LinkHost {
     this.isBusy = isBusy;
   }
 
+  get linkCount(): number {
+    return this.#schedulers.size;
+  }
+
   /** More than half of the links must be saturated, so that one slow or lying peer does not decide. */
   get areSaturated(): boolean {
     const now = this.now();
@@ -24,6 +30,11 @@ export class ScheduledLinks<Item> implements PeerLinks, LinkHost {
     for (const scheduler of this.#schedulers.values())
       if (scheduler.hasCarriedBulk) lead += scheduler.isSaturated(now) ? 1 : -1;
     return lead > 0;
+  }
+
+  get areMostWaiting(): boolean {
+    const waiting = [...this.#schedulers.values()].filter(({ waitingBytes }) => waitingBytes > 0);
+    return 2 * waiting.length > this.linkCount;
   }
 
   of(peer: ReplicaId): LinkState {

@@ -1,7 +1,8 @@
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
-import { Arrival, type Transit } from "../../kernel/transit.ts";
+import type { Transit } from "../../kernel/transit.ts";
+import { Arrival } from "../../kernel/transit-waits.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import { pullPause } from "./pull-pause.ts";

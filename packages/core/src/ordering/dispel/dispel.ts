@@ -9,7 +9,7 @@ import {
 } from "../../kernel/ids.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import { proposalWindowOf } from "../../kernel/slot-ring.ts";
-import { Postponement } from "../../kernel/transit.ts";
+import { Postponement } from "../../kernel/transit-waits.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { noop } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";

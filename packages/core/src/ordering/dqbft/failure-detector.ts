@@ -121,9 +121,7 @@ export class FailureDetector {
     const { transit } = context;
     // A full uplink is shared unevenly, so a long queue then says nothing about the peer's link.
     const hasSlowLink = transit?.isFarSlower(from) === true && !transit.links.areSaturated;
-    const areLinksFull = transit?.isQueueing || transit?.isBacklogged;
-    if (this.#primaryLag.onReport(status.executed, due, hasSlowLink, areLinksFull))
-      this.complainOfSlowOrder();
+    if (this.#primaryLag.onReport(status.executed, due, hasSlowLink, transit)) this.complainOfSlowOrder();
   }
 
   /** Called at each tick of the timer that drives the stopwatches of all instances. */

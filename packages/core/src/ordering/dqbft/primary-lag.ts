@@ -1,10 +1,11 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
+import type { Transit } from "../../kernel/transit.ts";
 
 /** An execution that is behind by a status period and this many slots is late. */
 const LAG_SLOTS = 8;
 /**
- * The periods while links are full. Any replica outside the fastest quorum is then some seconds behind at
- * times.
+ * The periods while links are full, for each second that a batch takes. Any replica outside the fastest quorum
+ * is then some batches behind at times.
  */
 const BUSY_LAG_PERIODS = 6;
 /**
@@ -31,11 +32,17 @@ export class PrimaryLag {
     executed: SequenceNumber,
     due: SequenceNumber,
     hasSlowLink: boolean,
-    areLinksFull = false,
+    {
+      isQueueing,
+      isBacklogged,
+      batchSeconds = 1,
+    }: Partial<Pick<Transit, "isQueueing" | "isBacklogged" | "batchSeconds">> = {},
   ): boolean {
-    const dueBefore = this.#dueBefore[areLinksFull ? BUSY_LAG_PERIODS - 1 : 0] ?? 0;
+    const areLinksFull = isQueueing || isBacklogged || batchSeconds > 1;
+    const busyPeriods = BUSY_LAG_PERIODS * batchSeconds;
+    const dueBefore = this.#dueBefore[areLinksFull ? busyPeriods - 1 : 0] ?? 0;
     const isLate = hasSlowLink || executed + LAG_SLOTS < dueBefore;
-    this.#dueBefore = [due, ...this.#dueBefore].slice(0, BUSY_LAG_PERIODS);
+    this.#dueBefore = [due, ...this.#dueBefore].slice(0, busyPeriods);
     this.#lateReports = Math.max(0, Math.min(LATE_REPORTS + 0.5, this.#lateReports + (isLate ? 1 : -0.25)));
     return this.#lateReports >= LATE_REPORTS;
   }

@@ -7,7 +7,8 @@ import {
   type SequenceNumber,
   type TimerId,
 } from "../../kernel/ids.ts";
-import { Postponement, type Transit } from "../../kernel/transit.ts";
+import type { Transit } from "../../kernel/transit.ts";
+import { Postponement } from "../../kernel/transit-waits.ts";
 import type { Chain, ChainedBlock } from "./chain.ts";
 import { answerWith, type HotStuffBlock, type HotStuffBlocks, HotStuffFetch } from "./messages.ts";
 

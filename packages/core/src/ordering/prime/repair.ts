@@ -1,7 +1,8 @@
 import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import { peersOf, type ReplicaId, type SequenceNumber } from "../../kernel/ids.ts";
-import { Postponement, type Transit } from "../../kernel/transit.ts";
+import type { Transit } from "../../kernel/transit.ts";
+import { Postponement } from "../../kernel/transit-waits.ts";
 import { covers, type Numbers, numberOf } from "./eligibility.ts";
 import { ACKS_MAX, type BatchAck, type BatchName, PrimeAcks, PrimePull } from "./messages.ts";
 import type { PreOrdering } from "./pre-ordering.ts";

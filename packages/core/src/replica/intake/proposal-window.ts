@@ -1,11 +1,9 @@
 import type { Digest, Micros } from "../../kernel/ids.ts";
-import type { PeerLinks } from "../../kernel/peer-links.ts";
+import { BATCH_BYTES_MIN, type PeerLinks } from "../../kernel/peer-links.ts";
 import type { Value } from "../../wire/value.ts";
 
 /** The time for which proposed bytes may wait in queues, beyond the latency of a batch on idle links. */
 const QUEUE_MICROS: Micros = 200_000;
-/** Smaller batches would spend too much of a link on votes and certificates. */
-const BATCH_BYTES_MIN = 32_768;
 /**
  * This many batches may always be under way, so that the links carry one while another waits for its votes.
  */

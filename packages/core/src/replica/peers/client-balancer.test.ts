@@ -11,7 +11,7 @@ class Stage {
     areSaturated: true,
     of: (peer: number) => ({ ...UNMEASURED_LINKS.of(peer), isUp: peer !== this.down, incomingBytes: 1 }),
   };
-  readonly transit = { isBacklogged: false, recentSenders: [] as number[] };
+  readonly transit = { isBacklogged: false, batchSeconds: 1, recentSenders: [] as number[] };
   readonly away: number[] = [];
   readonly unheard = new Set<number>();
   readonly pinned = new Set<string>();
@@ -161,4 +161,12 @@ test("before anything has executed, two coordinators send their clients to diffe
   const stage = new Stage([3, 3, 0, 0, 0, 0, 0]);
   stage.transit.recentSenders = [0, 1];
   expect(stage.run(1, false)).toEqual([1, 1, 1, 1, 1, 1, 0]);
+});
+
+test("where a batch takes 5 s, a replica keeps its clients until it is two batches behind", () => {
+  const stage = new Stage([2, 2, 2]);
+  stage.transit.batchSeconds = 5;
+  stage.stalled = 0;
+  expect(stage.run(10)).toEqual([2, 2, 2]);
+  expect(stage.run(1)).toEqual([0, 3, 3]);
 });

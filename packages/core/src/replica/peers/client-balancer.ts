@@ -39,7 +39,7 @@ export interface BalancerParts {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly links: Pick<PeerLinks, "of" | "areSaturated">;
-  readonly transit?: Pick<Transit, "isBacklogged" | "recentSenders"> | undefined;
+  readonly transit?: Pick<Transit, "isBacklogged" | "recentSenders" | "batchSeconds"> | undefined;
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly orderer: Pick<Orderer, "executed"> & { readonly routing: Pick<Routing, "away"> };
   readonly status: Pick<StatusExchange, "peers">;
@@ -114,7 +114,8 @@ export class ClientBalancer {
   /** Ends a status period. */
   renew(): void {
     const { self, links, transit, status, orderer } = this.#parts;
-    this.#laggards.renew([...status.peers, { peer: self, executed: orderer.executed }]);
+    const batchSeconds = transit?.batchSeconds ?? 1;
+    this.#laggards.renew([...status.peers, { peer: self, executed: orderer.executed }], batchSeconds);
     const isLimited =
       links.areSaturated ||
       transit?.isBacklogged === true ||
@@ -122,7 +123,7 @@ export class ClientBalancer {
     const heldBytes = isLimited ? this.#countHeld() : 0;
     if (isLimited) this.#advise();
     // Behind long queues a busy session is served rarely, and must not be forgotten in between.
-    this.#age(DECAY * Math.min(1, (this.#servedBytes + 1) / (heldBytes + 1)));
+    this.#age((DECAY / batchSeconds) * Math.min(1, (this.#servedBytes + 1) / (heldBytes + 1)));
     this.#servedBytes = 0;
     this.#period += 1;
   }

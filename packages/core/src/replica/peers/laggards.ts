@@ -21,12 +21,18 @@ export class Laggards {
     this.#faults = faults;
   }
 
-  /** Ends a status period, with the last executed slot of each replica that has reported one. */
-  renew(reports: readonly { readonly peer: ReplicaId; readonly executed: SequenceNumber }[]): void {
+  /**
+   * Ends a status period, with the last executed slot of each replica that has reported one. `batchSeconds`
+   * multiplies the allowed lag.
+   */
+  renew(
+    reports: readonly { readonly peer: ReplicaId; readonly executed: SequenceNumber }[],
+    batchSeconds: number,
+  ): void {
     this.#period += 1;
     const descending = reports.map(({ executed }) => executed).sort((a, b) => b - a);
     this.#frontiers.push(descending[this.#faults.oneCorrect - 1] ?? 0);
-    const due = this.#frontiers.length > LAG_PERIODS ? (this.#frontiers.shift() ?? 0) : 0;
+    const due = this.#frontiers.splice(0, this.#frontiers.length - LAG_PERIODS * batchSeconds).at(-1) ?? 0;
     for (const { peer, executed } of reports) if (executed < due) this.#laggedIn.set(peer, this.#period);
   }
 

@@ -1,6 +1,7 @@
 import type { Port } from "../../../effects/port.ts";
 import type { Digest, ReplicaId, View } from "../../../kernel/ids.ts";
-import { Postponement, type Transit } from "../../../kernel/transit.ts";
+import type { Transit } from "../../../kernel/transit.ts";
+import { Postponement } from "../../../kernel/transit-waits.ts";
 import { FetchBodies, FetchNewView } from "../../../wire/catch-up.ts";
 import { type Message, type Proposal, Pull } from "../../../wire/messages.ts";
 

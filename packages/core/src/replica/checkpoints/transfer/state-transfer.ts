@@ -1,7 +1,8 @@
 import type { Port } from "../../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
-import { Arrival, type Transit } from "../../../kernel/transit.ts";
+import type { Transit } from "../../../kernel/transit.ts";
+import { Arrival } from "../../../kernel/transit-waits.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
 import { StateDigests, type StatePages } from "../../../wire/state-transfer.ts";
 import type { Collecting, Task } from "./collecting.ts";
