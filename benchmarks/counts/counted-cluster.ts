@@ -39,6 +39,8 @@ export interface Counts {
 
 /** The output of `bench:counts --json`. */
 export interface CountsRecord {
+  /** The commit. */
+  readonly version: string;
   readonly node: string;
   readonly idlePerSecond: Work;
   readonly loads: readonly (Omit<Counts, "coordinator" | "backup" | "gateway"> & {

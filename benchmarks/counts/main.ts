@@ -1,7 +1,9 @@
 // Counts the work of a cluster for one command. Usage: npm run bench:counts -- --help
+
 import { whole } from "@destiny/cli/commands/options";
 import { formatTable, printJson, printLine } from "@destiny/cli/output/print";
 import { Command, Option } from "commander";
+import { measuredCommit } from "../cluster/commit.ts";
 import { rounded, sumOf } from "../cluster/statistics.ts";
 import { CountedCluster, type Counts, type CountsRecord, type Work } from "./counted-cluster.ts";
 import { parseLoad } from "./loads.ts";
@@ -78,7 +80,7 @@ function recordOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): Co
     ...sums,
     ...(/^(gateway|grpc)-/.test(load) && { gatewayCalls: callsOf(gateway) }),
   }));
-  return { node: process.version, idlePerSecond, loads };
+  return { version: measuredCommit(), node: process.version, idlePerSecond, loads };
 }
 
 function summaryOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): string {

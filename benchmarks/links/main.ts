@@ -18,8 +18,8 @@ import { lineOf } from "./report.ts";
 
 const RECORD = join(import.meta.dirname, "../results/links.json");
 const PLOT = join(import.meta.dirname, "../../docs/images/links.svg");
-/** Two cores fill links of this rate for 7 replicas. 19 replicas that all propose need more cores. */
-const MBIT = 4;
+/** Two cores fill links of this rate for 13 replicas. 19 replicas need more cores even at half of it. */
+const MBIT = 2;
 /** A run that takes this much longer than planned is ended. */
 const SPARE_SECONDS = 300;
 

@@ -4,7 +4,7 @@ const DEFAULTS: Record<
   Scenario,
   { readonly systems: readonly string[]; readonly replicas: readonly number[] }
 > = {
-  throughput: { systems: SYSTEMS, replicas: [4, 7, 13, 19] },
+  throughput: { systems: SYSTEMS, replicas: [4, 7, 10, 13] },
   gateway: { systems: ["destiny", "etcd"], replicas: [7] },
   overload: { systems: ["destiny"], replicas: [7] },
 };
@@ -39,7 +39,7 @@ function loadOf(
 ): Pick<Plan, "clients" | "calls" | "warmup" | "seconds"> {
   if (scenario === "gateway")
     return { clients: 1, calls: hasOneLeader(system) ? 32 : 128, warmup: 10, seconds: 15 };
-  const seconds = scenario === "overload" ? 60 : 6 + Math.round(replicas / 2);
-  if (hasOneLeader(system)) return { clients: 4, calls: 8, warmup: 2 + Math.round(replicas / 6), seconds };
-  return { clients: 2 * replicas, calls: 12, warmup: 5 + Math.round(replicas ** 2 / 10), seconds };
+  const seconds = scenario === "overload" ? 60 : 8 + replicas;
+  if (hasOneLeader(system)) return { clients: 4, calls: 8, warmup: 2 + Math.round(replicas / 2), seconds };
+  return { clients: 2 * replicas, calls: 12, warmup: 6 + Math.round(replicas ** 2 / 7), seconds };
 }

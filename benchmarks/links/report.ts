@@ -40,7 +40,9 @@ export function conditionsOf(points: readonly Run[]): string {
     `All processes shared ${all(({ machine }) => machine)}.`,
     ...(busy.length > 0
       ? [`From ${Math.min(...busy)} replicas on, the processors may be the limit instead of the links.`]
-      : []),
+      : [
+          `The processors were at most ${percent(Math.max(...points.map(({ busyShare }) => busyShare)))} busy.`,
+        ]),
     ...(failed > 0 ? [`Failed puts, warm-ups included: ${failed}.`] : []),
   ].join(" ");
 }
