@@ -37,6 +37,8 @@ function loadOf(
   system: string,
   replicas: number,
 ): Pick<Plan, "clients" | "calls" | "warmup" | "seconds"> {
+  // With more calls etcd is slower on these links, and its puts time out.
+  if (system === "etcd" && scenario !== "overload") return { clients: 1, calls: 4, warmup: 5, seconds: 15 };
   if (scenario === "gateway")
     return { clients: 1, calls: hasOneLeader(system) ? 32 : 128, warmup: 10, seconds: 15 };
   const seconds = scenario === "overload" ? 60 : 8 + replicas;
