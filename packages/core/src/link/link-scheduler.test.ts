@@ -104,7 +104,7 @@ test("a link whose round trip rises from 1 to 200 ms returns to its full rate, a
   uplink.roundTrip = 200_000;
   uplink.run(10);
   expect(Math.abs(uplink.links.of(0).rate - 10e6)).toBeLessThan(1e6);
-  expect(Math.abs(uplink.links.of(0).roundTrip - 275_000)).toBeLessThan(75_000);
+  expect(uplink.links.of(0).roundTrip / 1e6).toBeCloseTo(0.25, 1);
 });
 
 test("18 links fill an uplink of 1 Mbit/s, and votes wait less than a second from the start", () => {
