@@ -20,7 +20,7 @@ function changeBalances(accounts: Collection<Account>, { from, to, amount }: Tra
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "payments",
-  rules: "0.6",
+  rules: "0.7",
   collections: {
     accounts: collection<Account>(),
     payments: collection<Payment>().withIndexes({ byPayer: ({ from, at }) => [from, at] }),

@@ -13,7 +13,7 @@ const assignment = z.object({ key: z.string(), team: z.string(), text: z.string(
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "tickets",
-  rules: "0.6",
+  rules: "0.7",
   collections: {
     tickets: collection<Ticket>().withIndexes({ byTeam: ({ handling }) => [handling.team, handling.since] }),
   },

@@ -4,7 +4,7 @@ import { collection, defineService } from "destiny";
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "bank",
-  rules: "0.6",
+  rules: "0.7",
   collections: { accounts: collection<number>() },
   commands: {
     pay: ({ accounts }, parties: number[]) =>

@@ -67,9 +67,9 @@ interface Naming<Names extends PropertyKey, Rules> {
   readonly commands: Record<Names, unknown>;
 }
 
-/** The names that `schedule` takes. A definition without the newest rules may pass any text, as released versions allow. */
-type Schedulable<Names, Rules> = [Rules, "0.6"] extends ["0.6", Rules]
-  ? [Names] extends [never]
+/** The names that `schedule` takes. A definition with rules before "0.6" may pass any text, as released versions allow. */
+type Schedulable<Names, Rules> = [Rules] extends ["0.6" | "0.7"]
+  ? [Rules extends never ? never : Names] extends [never]
     ? string
     : Names
   : string;

@@ -14,7 +14,7 @@ const Tender = z.object({
 
 const service = defineService({
   name: "tenders",
-  rules: "0.6",
+  rules: "0.7",
   collections: { tenders: collection(Tender) },
 
   // `callerName` is the organisation whose key signed the call. A command that throws changes nothing.

@@ -51,8 +51,8 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
    */
   readonly version?: string | number;
   /**
-   * The release of Destiny whose behaviour this version's functions get. Name the newest, `"0.6"`, which needs
-   * feature level 6. Without a name, a version keeps the behaviour under which it came into force.
+   * The release of Destiny whose behaviour this version's functions get. Name the newest, `"0.7"`, which needs
+   * feature level 7. Without a name, a version keeps the behaviour under which it came into force.
    */
   readonly rules?: RulesName;
   /**

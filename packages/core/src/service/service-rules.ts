@@ -8,8 +8,8 @@ import { type Rules, rulesOf } from "../kernel/rules.ts";
  * All sets of rules, the oldest first. `"unnamed"` is for a version that names none and comes into force at
  * feature level 6 or higher: such a version may have been written for any release up to 0.5.0.
  */
-const RULE_SETS = ["0.1", "0.2", "0.3", "0.4", "0.5", "unnamed", "0.6"] as const;
-const NAMES = ["0.4", "0.5", "0.6"] as const;
+const RULE_SETS = ["0.1", "0.2", "0.3", "0.4", "0.5", "unnamed", "0.6", "0.7"] as const;
+const NAMES = ["0.4", "0.5", "0.6", "0.7"] as const;
 
 /** A set of rules under which a version can run. */
 export type RuleSet = (typeof RULE_SETS)[number];
@@ -82,10 +82,11 @@ export function rulesInForce({ featureLevel, serviceLevel }: ServiceLevels, name
 }
 
 /** Throws a `ConfigurationError` for rules that the replicas of a released level would not follow. */
-export function checkLevelFits({ set, level, versionRules }: ServiceRules): void {
-  if (versionRules || set === ruleSetAt(level)) return;
+export function checkLevelFits({ set, level }: ServiceRules): void {
+  const needed = set === "0.7" ? 7 : 6;
+  if (level >= needed || set === ruleSetAt(level)) return;
   throw new ConfigurationError(
-    `the service names the rules "${set}", for which the cluster needs feature level 6 and has ${level}: ` +
+    `the service names the rules "${set}", for which the cluster needs feature level ${needed} and has ${level}: ` +
       "first raise the level alone, with destiny upgrade",
   );
 }
