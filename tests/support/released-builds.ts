@@ -14,6 +14,7 @@ export const RELEASES = [
   { version: "0.3.0", commit: "b55b126" },
   { version: "0.4.0", commit: "140c7c1" },
   { version: "0.5.0", commit: "87bb41d" },
+  { version: "0.6.0", commit: "f5a7fcf" },
 ] as const;
 
 /**
