@@ -1,11 +1,10 @@
 import { defineConfig } from "vitest/config";
 import { SIMULATION_OPTIONS } from "./tests/support/simulation-options.ts";
-import { omittedFiles } from "./tools/tests-outside-ci.ts";
 
 /** Unit tests run from the sources: the "source" condition of every package's exports leads there. */
 const FROM_SOURCES = { resolve: { conditions: ["source"] }, ssr: { resolve: { conditions: ["source"] } } };
 
-const IGNORED = ["**/node_modules/**", "**/dist/**", ...omittedFiles()];
+const IGNORED = ["**/node_modules/**", "**/dist/**"];
 /** Long tests that only compute, so that a busy machine cannot change their outcome: random simulations and damaged stores. */
 const CAMPAIGNS = ["tests/long/campaigns.test.ts", "packages/node/src/store/store-sweep.test.ts"];
 /** Long tests with real processes: faults under load, and browsers. */
@@ -28,7 +27,11 @@ const NATIVE_MODULES = {
 };
 
 /** Tests of real processes use the built packages, as those processes do. */
-const OF_PROCESSES = { ...ONE_FILE_AT_A_TIME, server: { deps: { external: [/\/dist\//] } } };
+const OF_PROCESSES = {
+  ...ONE_FILE_AT_A_TIME,
+  setupFiles: ["tests/support/port-range.ts"],
+  server: { deps: { external: [/\/dist\//] } },
+};
 
 /** A cluster often waits for one process or a timer, and a second file uses that time. */
 const TWO_FILES_AT_A_TIME = {

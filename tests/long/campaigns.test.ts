@@ -5,6 +5,8 @@ import { SIMULATION_OPTIONS } from "../support/simulation-options.ts";
 
 /** In CI a campaign has the lowest priority, and may wait for all tests of clusters. */
 const HANG_MILLIS = 3_000_000;
+/** `npm run test:all` chooses a new one for each run. */
+const FIRST_SEED = Number(process.env["DESTINY_FIRST_SEED"] ?? 1);
 const LARGER_SEEDS = IS_FULL_RUN ? 10 : 1;
 
 function linkSeedsOf(protocol: string): number {
@@ -14,13 +16,21 @@ function linkSeedsOf(protocol: string): number {
 
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
 async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
-  const command = ["check", "--protocol", protocol, "--seeds", `1..${seeds}`, ...options, "--json"];
+  const command = [
+    "check",
+    "--protocol",
+    protocol,
+    "--seeds",
+    `${FIRST_SEED}..${FIRST_SEED + seeds - 1}`,
+    ...options,
+    "--json",
+  ];
   const { code, stdout, stderr } = await new Command(
     [...command, "--jobs", "1"],
     "pipe",
     SIMULATION_OPTIONS,
   ).end();
-  expect(code, stderr).toBe(0);
+  expect(code, `destiny ${command.join(" ")}\n${stdout}${stderr}`).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ protocol, seeds, violations: 0 });
 }
 

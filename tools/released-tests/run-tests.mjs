@@ -31,8 +31,8 @@ function configurationOf(files, skipped) {
  */
 export function runTests(folder, files, skipped) {
   writeFileSync(join(folder, "vitest.config.mjs"), configurationOf(files, skipped));
-  const reporter = "--reporter=./tools/released-tests/reporter.mjs";
-  spawnSync(process.execPath, ["node_modules/vitest/vitest.mjs", "run", reporter], {
+  const reporters = ["released-tests", "all-tests"].map((tool) => `--reporter=./tools/${tool}/reporter.mjs`);
+  spawnSync(process.execPath, ["node_modules/vitest/vitest.mjs", "run", ...reporters], {
     cwd: folder,
     stdio: ["ignore", "inherit", "inherit"],
   });

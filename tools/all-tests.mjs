@@ -1,0 +1,65 @@
+// Runs every test of the repository in pieces, and continues where an earlier run has stopped.
+import { parseArgs } from "node:util";
+import { currentCommit, Journal } from "./all-tests/journal.mjs";
+import { allPieces } from "./all-tests/pieces.mjs";
+import { runPieces } from "./all-tests/run-pieces.mjs";
+import { durationsOf, lineOf, summaryOf } from "./all-tests/summary.mjs";
+
+const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--missing] [--this-commit] [--status] [--durations] [--folder PATH]
+
+Runs the pieces that have failed or have not run yet. Delete the folder to begin a new run, with new seeds.
+  PATTERN        only the pieces whose names match these regular expressions, in this order
+  --jobs         pieces at a time, 1 if absent
+  --missing      do not repeat the pieces that have failed
+  --this-commit  disregard the outcomes of other commits
+  --status       run nothing, and list the pieces
+  --durations    run nothing, and list the test files, the slowest first
+  --folder       where outcomes and logs are kept, test-results if absent`;
+
+const { values: flags, positionals: patterns } = parseArgs({
+  allowPositionals: true,
+  options: {
+    jobs: { type: "string", default: "1" },
+    missing: { type: "boolean" },
+    "this-commit": { type: "boolean" },
+    status: { type: "boolean" },
+    durations: { type: "boolean" },
+    folder: { type: "string", default: "test-results" },
+    help: { type: "boolean" },
+  },
+});
+
+function refuse(reason) {
+  console.error(reason);
+  process.exit(2);
+}
+
+function chosenOf(pieces) {
+  const matching = patterns.flatMap((pattern) => {
+    const found = pieces.filter(({ name }) => new RegExp(pattern).test(name));
+    return found.length > 0 ? found : refuse(`No piece matches ${pattern}. --status lists the pieces.`);
+  });
+  return patterns.length === 0 ? pieces : [...new Set(matching)];
+}
+
+async function main() {
+  if (!/^[1-9]\d*$/.test(flags.jobs)) refuse("--jobs takes a whole number from 1 on.");
+  const journal = new Journal(flags.folder, currentCommit(), flags["this-commit"]);
+  const pieces = await allPieces(journal.firstSeed);
+  const chosen = chosenOf(pieces);
+  const outcomes = () => chosen.map((piece) => journal.outcomeOf(piece));
+  if (flags.durations) return console.log(durationsOf(outcomes()));
+
+  console.log(`The campaigns begin at seed ${journal.firstSeed} (DESTINY_FIRST_SEED).`);
+  if (flags.status) console.log(outcomes().map(lineOf).join("\n"));
+  else {
+    const repeated = flags.missing ? ["missing"] : ["missing", "failed"];
+    const open = chosen.filter((piece) => repeated.includes(journal.outcomeOf(piece).status));
+    await runPieces(open, Number(flags.jobs), journal);
+  }
+  console.log(summaryOf(outcomes(), pieces.length, journal.commit));
+  process.exitCode = outcomes().every(({ status }) => status === "passed") ? 0 : 1;
+}
+
+if (flags.help) console.log(USAGE);
+else await main();

@@ -1,0 +1,53 @@
+// The folder in which a run keeps its first seed, and the outcome and the log of each piece.
+import { execFileSync } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** The commit of the checkout. It ends with "+edits" if files differ from that commit. */
+export function currentCommit() {
+  const git = (...args) => execFileSync("git", args, { encoding: "utf8" }).trim();
+  return `${git("rev-parse", "--short=8", "HEAD")}${git("status", "--porcelain") === "" ? "" : "+edits"}`;
+}
+
+/** The outcomes of all attempts, one line of JSON for each. */
+export class Journal {
+  #folder;
+  #file;
+  #outcomes;
+
+  constructor(folder, commit, onlyThisCommit = false) {
+    this.#folder = folder;
+    this.#file = join(folder, "outcomes.jsonl");
+    this.commit = commit;
+    mkdirSync(join(folder, "logs"), { recursive: true });
+    const seedFile = join(folder, "first-seed");
+    if (!existsSync(seedFile)) writeFileSync(seedFile, `${randomInt(1_000, 1_000_000) * 1_000}\n`);
+    this.firstSeed = Number(readFileSync(seedFile, "utf8"));
+    const lines = existsSync(this.#file) ? readFileSync(this.#file, "utf8").split("\n").filter(Boolean) : [];
+    this.#outcomes = lines
+      .map((line) => JSON.parse(line))
+      .filter((outcome) => !onlyThisCommit || outcome.commit === commit);
+  }
+
+  /** The last outcome of a piece. A piece that has gained a file or a planted bug since it passed is missing again. */
+  outcomeOf({ name, parts = [] }) {
+    const attempts = this.#outcomes.filter((outcome) => outcome.name === name);
+    const last = attempts.at(-1);
+    if (last === undefined || (last.status === "passed" && parts.some((part) => !last.parts.includes(part))))
+      return { name, status: "missing", files: [] };
+    const failures = attempts.filter(({ status }) => status === "failed").length;
+    return { ...last, failures };
+  }
+
+  /** The path for the log of a new attempt. */
+  newLogOf({ name }) {
+    return join(this.#folder, "logs", `${name.replaceAll(/[^\w.]+/g, "-")}-${Date.now()}.log`);
+  }
+
+  record({ name, parts = [] }, result) {
+    const outcome = { name, commit: this.commit, ended: new Date().toISOString(), ...result, parts };
+    this.#outcomes.push(outcome);
+    appendFileSync(this.#file, `${JSON.stringify(outcome)}\n`);
+  }
+}

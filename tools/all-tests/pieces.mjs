@@ -1,0 +1,98 @@
+// Divides all tests into pieces. A piece has a `name` and a `command`, and may have `env`, its `parts`, and `alone`.
+import { relative } from "node:path";
+import { createVitest } from "vitest/node";
+import { CATALOGUE } from "../../packages/core/dist/catalogue.js";
+import { PLANTED_BUGS } from "../../packages/testkit/dist/mutants/catalogue.js";
+import { RELEASES } from "../released-tests/suites.mjs";
+
+const CAMPAIGNS = "tests/long/campaigns.test.ts";
+/** Projects whose outcome a busy machine cannot change. */
+const COMPUTING = ["unit", "campaigns"];
+/** Files that measure time, or that listen on fixed ports which another file uses too. */
+const ALONE =
+  /^tests\/(long\/auction|full\/(released-upgrade|slow-replica.*|viewer-speed|wan|manual-examples))\.test\.ts$/;
+
+function groupsOf(items, nameOf) {
+  const groups = new Map();
+  for (const item of items) groups.set(nameOf(item), [...(groups.get(nameOf(item)) ?? []), item]);
+  return [...groups].sort(([one], [other]) => (one < other ? -1 : 1));
+}
+
+/** Unit tests share a process, because loading the sources takes longer than most files. Large packages are divided. */
+function folderOf(file) {
+  const [, name, , folder, ...rest] = file.split("/");
+  return ["check", "testkit"].includes(name) && rest.length > 0 ? `${name}/${folder}` : name;
+}
+
+function vitestPiece(name, project, files, ...options) {
+  const vitest = [process.execPath, "node_modules/vitest/vitest.mjs", "run", "--maxWorkers=1"];
+  const reporters = ["--reporter=verbose", "--reporter=./tools/all-tests/reporter.mjs"];
+  return {
+    name,
+    project,
+    parts: files,
+    command: [...vitest, ...reporters, `--project=${project}`, ...options, ...files],
+    env: { DESTINY_FULL_TESTS: "1", VITEST_MAX_WORKERS: "1" },
+    alone: files.some((file) => ALONE.test(file)),
+  };
+}
+
+async function testFilePieces() {
+  const vitest = await createVitest("test", { watch: false });
+  const tests = (await vitest.globTestSpecifications())
+    .map(({ project, moduleId }) => ({ project: project.name, file: relative(".", moduleId) }))
+    .filter(({ file }) => file !== CAMPAIGNS);
+  await vitest.close();
+  const nameOf = ({ project, file }) => `${project}:${project === "unit" ? folderOf(file) : file}`;
+  return groupsOf(tests, nameOf).map(([name, group]) =>
+    vitestPiece(
+      name,
+      group[0].project,
+      group.map(({ file }) => file),
+    ),
+  );
+}
+
+function campaignPieces(firstSeed) {
+  return CATALOGUE.map(({ name }) => {
+    const options = ["--maxConcurrency=1", `--testNamePattern=^'?${name}'?: `];
+    const piece = vitestPiece(`campaigns:${name}`, "campaigns", [CAMPAIGNS], ...options);
+    return { ...piece, env: { ...piece.env, DESTINY_FIRST_SEED: `${firstSeed}` } };
+  });
+}
+
+/** Bugs that the same file has to notice are in one piece, which runs that file only once without a bug. */
+function plantedBugPieces() {
+  const nameOf = ({ test, protocol }) => (test === undefined ? `simulation/${protocol}` : folderOf(test[0]));
+  return groupsOf(PLANTED_BUGS, nameOf).map(([name, bugs]) => {
+    const parts = bugs.map(({ id }) => id);
+    const command = ["npm", "run", "--silent", "mutants", "--", "--jobs=1", `--only=${parts.join(",")}`];
+    return { name: `bugs:${name}`, parts, command };
+  });
+}
+
+function releasedPieces(name, ...filters) {
+  return Object.keys(RELEASES).map((version) => ({
+    name: `released:${version}/${name}`,
+    command: [process.execPath, "tools/released-tests.mjs", `--release=${version}`, ...filters],
+  }));
+}
+
+/** All pieces: first those that only compute, then those with real processes, and last those that run alone. */
+export async function allPieces(firstSeed) {
+  const files = await testFilePieces();
+  const withProcesses = files.filter(({ project }) => !COMPUTING.includes(project));
+  return [
+    ...["check:sources", "check:structure", "reference:check"].map((script) => ({
+      name: `static:${script}`,
+      command: ["npm", "run", "--silent", script],
+    })),
+    ...files.filter(({ project }) => COMPUTING.includes(project)),
+    ...plantedBugPieces(),
+    ...campaignPieces(firstSeed),
+    ...releasedPieces("unit", "packages/"),
+    ...releasedPieces("processes", "tests/", "examples/"),
+    ...withProcesses.filter(({ alone }) => !alone),
+    ...withProcesses.filter(({ alone }) => alone),
+  ];
+}
