@@ -1,6 +1,6 @@
 import { PlainDataError } from "./canonical-json.ts";
 import type { Growth } from "./growth.ts";
-import type { InheritedMembers } from "./inherited-members.ts";
+import { type InheritedMembers, takeMark } from "./inherited-members.ts";
 import type { Path } from "./plain-data.ts";
 import type { StateObserver } from "./state-observer.ts";
 
@@ -107,12 +107,13 @@ export abstract class Draft<Target extends object = object> {
   protected abstract contains(child: object, key: string): boolean;
 
   has(target: Target, key: string | symbol): boolean {
+    const isMarked = takeMark(this.proxy);
     this.owner.checkReadable();
     if (Array.isArray(target)) return key in target;
     this.owner.observer?.read(this.nameOf(key));
     return (
       Object.hasOwn(target, key) ||
-      (typeof key === "string" && this.owner.inherited?.has(key, this.has) === true)
+      (typeof key === "string" && this.owner.inherited?.has(key, this.has, isMarked) === true)
     );
   }
 

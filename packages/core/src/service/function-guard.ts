@@ -13,6 +13,8 @@ export interface FunctionGuard {
   call<Result>(run: () => Result): Result;
   /** Runs a function that changes nothing, perhaps twice. */
   pure<Result>(run: () => Result): Result;
+  /** Whether the caller of `callee` is Node's deep comparison. */
+  readonly isComparedByNode?: (callee: Callee) => boolean;
   /** Where the caller of `callee` is executing. Undefined for a built-in function and for code that `eval` has made. */
   readonly locateCaller?: (callee: Callee) => SourcePlace | undefined;
 }

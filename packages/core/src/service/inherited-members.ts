@@ -1,4 +1,4 @@
-import type { Callee, SourcePlace } from "./function-guard.ts";
+import { type Callee, functionGuard } from "./function-guard.ts";
 
 /** The standard members of `Object.prototype`. A list, because a program may add others. */
 export const INHERITED_NAMES: ReadonlySet<string> = new Set([
@@ -14,48 +14,29 @@ export interface InheritedMembers {
   /** Notes a text that the call has read from the state. */
   noteText?(text: string): void;
   /** `trap` is the running function of the proxy's handler. */
-  has(name: string, trap: Callee): boolean;
+  has(name: string, trap: Callee, isMarked: boolean): boolean;
 }
 
-/** `object.name`, `object?.name`, `{ name } = object` and `object["name"]`. */
-const READ = /^(?:\??\.\s*)?(?:([\w$]+)|\[\s*["'`](\w+)["'`]\s*\])/;
-/** What precedes the place in `"name" in object`, and in `{ name: alias } = object`. */
-const BEFORE_IN = /["'`](\w+)["'`]\s*$/;
-const BEFORE_ALIAS = /[{,]\s*(\w+)\s*:\s*$/;
-const END_OF_KEY = /(?:[^[\];]|\[[^[\];]*\])*\][\s)]*/.source;
-const UPDATE = /(?:\+\+|--|(?:[-+*/%&|^?]+|<<|>>+)=)/.source;
-/**
- * The reads in `table[key] += 1` and `{ [key]: value } = table` have no place of their own. V8 reports the place
- * before, which spells a name in `table[id.toString()] += 1` and in `cars.constructor[key] += 1`.
- */
-const BEFORE_COMPUTED_READ = new RegExp(
-  `^(?!\\??\\.\\w)(?:(?:[\\s()]*\\[)?${END_OF_KEY}${UPDATE}|${END_OF_KEY}:)`,
-);
+let marked: unknown;
 
-/** Gives an inherited member to code that spells its name, and never to a computed key. */
-export class SpelledMembers implements InheritedMembers {
-  readonly #locate: (callee: Callee) => SourcePlace | undefined;
-  readonly #isHidden: ((place: SourcePlace) => boolean) | undefined;
-
-  constructor(
-    locate: (callee: Callee) => SourcePlace | undefined,
-    isHidden?: (place: SourcePlace) => boolean,
-  ) {
-    this.#locate = locate;
-    this.#isHidden = isHidden;
-  }
-
-  has(name: string, trap: Callee): boolean {
-    const place = INHERITED_NAMES.has(name) ? this.#locate(trap) : undefined;
-    return place !== undefined && spells(place, name) && this.#isHidden?.(place) !== true;
-  }
+/** Compiled code passes an object through this function directly before it reads a member that it spells. */
+export function markObject(object: unknown): unknown {
+  marked = object;
+  return object;
 }
 
-function spells({ before, after }: SourcePlace, name: string): boolean {
-  const [read = "", word, quoted] = READ.exec(after) ?? [];
-  const rest = after.slice(read.length);
-  if (BEFORE_COMPUTED_READ.test(rest)) return false;
-  if ((word ?? quoted) === name) return true;
-  if (word === "in") return BEFORE_IN.exec(before)?.[1] === name;
-  return /^\s*[,}]/.test(rest) && BEFORE_ALIAS.exec(before)?.[1] === name;
+/** Whether the running lookup in this object is a marked one. A mark holds for one lookup. */
+export function takeMark(object: object): boolean {
+  const isMarked = marked === object;
+  marked = undefined;
+  return isMarked;
 }
+
+/** The rule `markedMembers`. */
+export const MARKED_MEMBERS: InheritedMembers = {
+  // Some versions of Node compare two objects' prototypes, and others their constructors.
+  has: (name, trap, isMarked) =>
+    isMarked
+      ? INHERITED_NAMES.has(name)
+      : name === "constructor" && functionGuard().isComparedByNode?.(trap) === true,
+};

@@ -1,5 +1,6 @@
 import { checkKey } from "./canonical-json.ts";
 import { Draft, isIndex } from "./draft.ts";
+import { takeMark } from "./inherited-members.ts";
 
 type Members = Record<string, unknown>;
 
@@ -23,11 +24,12 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
   }
 
   get(target: Members, key: string | symbol): unknown {
+    const isMarked = takeMark(this.proxy);
     this.owner.checkReadable();
     if (typeof key !== "string") return key === Symbol.toPrimitive ? toPrimitive : undefined;
     this.owner.observer?.read(this.nameOf(key));
     if (Object.hasOwn(target, key)) return this.owner.expose(target[key], this, key);
-    return this.owner.inherited?.has(key, this.get) === true ? target[key] : undefined;
+    return this.owner.inherited?.has(key, this.get, isMarked) === true ? target[key] : undefined;
   }
 
   /**

@@ -34,6 +34,10 @@ const FIRST_SET = {
   frozenValues: "0.6",
   /** An upgrade to the version waits until all entries, indexes and scheduled commands fit. */
   fitData: "0.6",
+  /** The definition promises that its queries keep no data of the state, so their text costs none of them a slot. */
+  declaredQueries: "0.7",
+  /** An object of a plain state inherits a member only at the places that the realm's compiler has marked. */
+  markedMembers: "0.7",
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */

@@ -27,11 +27,8 @@ export interface Service {
   readonly allow?: readonly Resource[] | undefined;
   /** The rules that the service's definition names. */
   readonly rules?: RulesName | undefined;
-  /**
-   * Set by the replica's host if queries may rely on running among the commands. Then verified reads are
-   * ordered, or all linearizable reads.
-   */
-  readonly orderedReads?: "verified" | "current" | undefined;
+  /** Set by the replica's host if queries may rely on running among the commands. */
+  readonly orderedReads?: OrderedReads | undefined;
   /**
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
    * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the
@@ -53,6 +50,14 @@ export interface Service {
    * should forward this method.
    */
   describe?(): ServiceDescription;
+}
+
+/** The reads of a service that take a slot. A local read never does for these reasons. */
+export interface OrderedReads {
+  /** Whether all reads of clients that verify their results do. */
+  readonly verified: boolean;
+  /** Whether every linearizable read of this query does. */
+  includes?(question: Uint8Array): boolean;
 }
 
 /** State cut into numbered pages, so that a checkpoint hashes and saves only what changed. */

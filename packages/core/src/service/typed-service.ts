@@ -10,12 +10,12 @@ import { describeService } from "./describe-service.ts";
 import { type Beginning, foundState } from "./founding.ts";
 import { functionGuard } from "./function-guard.ts";
 import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
-import { type InheritedMembers, SpelledMembers } from "./inherited-members.ts";
+import { type InheritedMembers, MARKED_MEMBERS } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { plainContext } from "./plain-context.ts";
 import { dataText } from "./plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "./refusal.ts";
-import { GuessedMembers, isTestForField } from "./released/guessed-members.ts";
+import { releasedMembers } from "./released/spelled-members.ts";
 import {
   InvalidArguments,
   MalformedOperation,
@@ -113,11 +113,7 @@ export class TypedService<State> implements Service {
   }
 
   #inheritedIn(call: Uint8Array): InheritedMembers | undefined {
-    const { ordinaryObjects, spelledMembers, noGuesses } = this.#rules;
-    // Replicas and `testService` have a guard. A bare `create()` has none, and keeps its released behaviour.
-    const locate = spelledMembers ? functionGuard().locateCaller : undefined;
-    if (locate !== undefined) return new SpelledMembers(locate, noGuesses ? undefined : isTestForField);
-    return ordinaryObjects ? new GuessedMembers(call) : undefined;
+    return this.#rules.markedMembers ? MARKED_MEMBERS : releasedMembers(this.#rules, call);
   }
 
   describe(): ServiceDescription {

@@ -172,7 +172,10 @@ export class ServiceVersions {
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
       const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
       service = this.#indexes?.wrap(service, mayRefuse) ?? service;
-      service = { ...service, orderedReads: made instanceof RealmService ? made.orderedReads : "verified" };
+      service = {
+        ...service,
+        orderedReads: made instanceof RealmService ? made.orderedReads : { verified: true },
+      };
     }
     this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses };
     this.#conversionFailure = null;

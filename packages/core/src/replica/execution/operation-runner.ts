@@ -164,18 +164,20 @@ export class OperationRunner {
   }
 
   /**
-   * Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed.
+   * Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed,
+   * or if the service orders the query and the read is not local.
    */
-  runUnordered(operation: Uint8Array, caller: Digest): Outcome | null {
-    const outcome = this.runBorrowed(operation, caller);
+  runUnordered(operation: Uint8Array, caller: Digest, isLocal = false): Outcome | null {
+    const outcome = this.runBorrowed(operation, caller, isLocal);
     // The result is copied, because a service may use its buffer again before the answer has left.
     return outcome?.ok === true ? { ok: true, result: new Uint8Array(outcome.result) } : outcome;
   }
 
   /** Like {@link runUnordered}, but the result is valid only until the service runs again. */
-  runBorrowed(operation: Uint8Array, caller: Digest): Outcome | null {
+  runBorrowed(operation: Uint8Array, caller: Digest, isLocal = false): Outcome | null {
     this.work.units = 0;
     if (operation[0] !== OperationKind.Query) return MALFORMED;
+    if (!isLocal && this.#options.service.orderedReads?.includes?.(operation.subarray(1))) return null;
     const occasion = { caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
     this.#invocation?.begin(occasion, 0);
     const outcome = this.#call(operation, occasion);

@@ -101,7 +101,7 @@ export class StateQueries {
   #createUnanimous(): UnanimousReads | undefined {
     const { parameters = {}, state, self, jobs, faults, hash, outbox, port, runId } = this.#options;
     if (runId === undefined || !rulesOf(parameters).unanimousReads) return undefined;
-    if (this.#options.service.orderedReads !== undefined) return undefined;
+    if (this.#options.service.orderedReads?.verified === true) return undefined;
     // Outside the realm, a query shares the variables of its modules with the commands.
     if (parameters.uncountedCollections === true || faults.n > VOUCHING_MEMBERS_MAX) return undefined;
     return new UnanimousReads({
@@ -169,8 +169,7 @@ export class StateQueries {
     const finished = this.#finishedSlot;
     const { seq, entry } =
       this.#lastEntry.seq < finished ? { seq: finished, entry: END_OF_SLOT } : this.#lastEntry;
-    const needsSlot = this.#options.service.orderedReads === "current" && query.isLocal !== true;
-    const outcome = needsSlot ? null : this.#runner.runUnordered(query.operation, query.caller);
+    const outcome = this.#runner.runUnordered(query.operation, query.caller, query.isLocal);
     // The state may rest on an own vote that is not durable yet, so the answer waits like a reply.
     this.#options.outbox.push({
       type: "answer",

@@ -4,7 +4,8 @@
 import type { FunctionGuard } from "@destiny/core/service/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { currentScope, inScope } from "../built-ins/command-scope.ts";
-import { locateCaller } from "./call-sites.ts";
+import { isCalledFrom } from "./call-sites.ts";
+import { locateCaller } from "./released/locate-caller.ts";
 
 /** How the guard treats violations that a service catches. */
 export interface ViolationPolicy {
@@ -72,6 +73,7 @@ export function placeholderTime(message: string): number {
 export const VIOLATION_GUARD: FunctionGuard = {
   call: (code) => (policy.runner ? policy.runner.call(code) : runChecked({}, code)),
   pure: (code) => (policy.runner ? policy.runner.pure(code) : runChecked({}, code)),
+  isComparedByNode: (callee) => isCalledFrom(/^node:internal\/util\/comparisons$/, callee),
   locateCaller,
 };
 

@@ -1,21 +1,19 @@
 import { readFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { pathToFileURL } from "node:url";
-import { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
 import { IS_OWN_MODULE } from "../guard/call-sites.ts";
 import { isEsModule, sourceOf } from "../loading/import-copy.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
-import { ProgramText, type Use } from "./program-text.ts";
-import { hasStatelessQueries } from "./stateless-queries.ts";
+import { ModuleScript } from "./mark-members.ts";
 
 /** A module whose script gives a function that runs the module. `es` is absent for CommonJS and JSON. */
 export interface CompiledModule {
-  readonly script: Script;
+  readonly script: ModuleScript;
   readonly es?: EsModule;
   /** For CommonJS: the script in strict mode, where a change to a frozen value throws. */
-  readonly strictScript?: () => Script;
+  readonly strictScript?: () => ModuleScript;
 }
 
 /** Where an imported value is: the index of a getter in an ES module, a member of another module, or with null the namespace. */
@@ -51,20 +49,6 @@ export class ModuleGraph {
         if (/^\w+ (?!.*node_modules)([./#]|file:)/.test(name)) own.add(target);
     for (const path of this.#modules.keys())
       for (const file of [path, pathToFileURL(path).href]) IS_OWN_MODULE.set(file, own.has(path));
-  }
-
-  /** False also if CommonJS, a namespace or a package could hide a definition or the use of a variable. */
-  hasStatelessQueries(): boolean {
-    const code = [...this.#modules.values()].filter(({ path }) => !path.endsWith(".json"));
-    const isOpaque = ({ path, es, content }: (typeof code)[number]): boolean =>
-      IS_OWN_MODULE.get(path) ? es?.stars.length !== 0 : /["']@?destiny["'/]/.test(content);
-    if (code.some(isOpaque)) return false;
-    const own = code.filter(({ path }) => IS_OWN_MODULE.get(path));
-    const texts = new Map(own.map((module) => [module.path, sourceOf(module)]));
-    const text = new ProgramText(texts, (importer, name) => this.resolve(importer, "import", name));
-    const isNamespace = ({ origin }: Use): boolean =>
-      origin?.name === "*" && "from" in origin && (DESTINY.test(origin.from) || text.has(origin.from));
-    return ![...text.uses.values()].some(isNamespace) && hasStatelessQueries(text);
   }
 
   /** Undefined for a module of Node or Destiny. */
@@ -159,19 +143,22 @@ function compile(module: ProgramModule): CompiledModule {
   const text = sourceOf(module).replace(/^#!/, "//");
   if (isEsModule(module)) {
     const es = compileEsModule(text);
-    return { es, script: new Script(es.source, { filename: pathToFileURL(path).href, lineOffset: -1 }) };
+    return {
+      es,
+      script: new ModuleScript(es.source, { filename: pathToFileURL(path).href, lineOffset: -1 }),
+    };
   }
   const body = path.endsWith(".json") ? `module.exports = JSON.parse(${JSON.stringify(text)});` : text;
   const source = `(function (exports, require, module, __filename, __dirname) {\n${body}\n})`;
   const options = { filename: path, lineOffset: -1 };
-  let strict: Script | undefined;
-  const strictScript = (): Script => {
+  let strict: ModuleScript | undefined;
+  const strictScript = (): ModuleScript => {
     try {
-      strict ??= new Script(`"use strict"; ${source}`, options);
+      strict ??= new ModuleScript(`"use strict"; ${source}`, options);
       return strict;
     } catch (error) {
       throw new SyntaxError(`${path} is not valid in strict mode: ${(error as Error).message}`);
     }
   };
-  return { script: new Script(source, options), strictScript };
+  return { script: new ModuleScript(source, options), strictScript };
 }

@@ -6,6 +6,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { OWN_FILE } from "../guard/call-sites.ts";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
 import { currentLoading } from "./loading.ts";
+import type { ModuleScript } from "./mark-members.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
 
 type Exports = Record<string, unknown>;
@@ -39,6 +40,7 @@ export class ModuleInstances {
   readonly #graph: ModuleGraph;
   readonly #realm: ModuleRealm;
   readonly #isStrict: boolean;
+  readonly #hasMarks: boolean;
   readonly #linked = new Map<string, Linked>();
   readonly #commonJs = new Map<string, { exports: Exports }>();
   readonly #namespaces = new Map<string, Exports>();
@@ -49,7 +51,8 @@ export class ModuleInstances {
   /** Node copies the named exports of a CommonJS module when an ES module first imports that module. */
   readonly #copied = new Map<string, PropertyDescriptorMap>();
 
-  constructor(graph: ModuleGraph, realm: ModuleRealm, isStrict = false) {
+  constructor(graph: ModuleGraph, realm: ModuleRealm, isStrict = false, hasMarks = false) {
+    this.#hasMarks = hasMarks;
     this.#isStrict = isStrict;
     this.#graph = graph;
     this.#realm = realm;
@@ -121,9 +124,13 @@ export class ModuleInstances {
     const linked: Linked = { getters: [], steps: undefined };
     this.#linked.set(id, linked);
     const access = this.#accessOf(id, present(es, "an ES module"), linked);
-    linked.steps = this.#realm.functionOf(script)(access) as Iterator<unknown>;
+    linked.steps = this.#functionOf(script)(access) as Iterator<unknown>;
     void linked.steps.next();
     return linked;
+  }
+
+  #functionOf(script: ModuleScript): (...args: unknown[]) => unknown {
+    return this.#realm.functionOf(this.#hasMarks ? script.marked : script);
   }
 
   #accessOf(id: string, { imports }: EsModule, linked: Linked): ModuleAccess {
@@ -204,7 +211,7 @@ export class ModuleInstances {
     const { require } = Object.assign(module, { require: this.requireAt(id) });
     try {
       const script = (this.#isStrict && OWN_FILE.test(id) && compiled.strictScript?.()) || compiled.script;
-      this.#realm.functionOf(script).call(exports, exports, require, module, id, module.path);
+      this.#functionOf(script).call(exports, exports, require, module, id, module.path);
     } catch (error) {
       this.#commonJs.delete(id);
       throw error;

@@ -122,12 +122,12 @@ function place(source: ModuleSource, version: ServiceVersion, levels?: ServiceLe
   const place = found.line.findIndex((each) => isSameService(each, version));
   if (place < 0) return "it defines other versions each time that it loads";
   const { program } = found;
-  const { guardedResources, strictLoading } = rulesFor(version, levels);
+  const { guardedResources, strictLoading, markedMembers } = rulesFor(version, levels);
   if (!guardedResources && program.hasMachineModule)
     return "it imports a module of Node that reaches the machine, which its rules let commands use";
   if (!strictLoading) return { program, place, rules: LENIENT };
   const rules = { isStrict: true, allowsEnvironment: version.allow?.includes("environment") === true };
-  return strictRefusal(found, rules) ?? { program, place, rules };
+  return strictRefusal(found, rules) ?? { program, place, rules: { ...rules, markedMembers } };
 }
 
 function strictRefusal({ program, refusals }: Compiled, rules: LoadingRules): string | null {

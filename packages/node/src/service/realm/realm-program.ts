@@ -12,7 +12,9 @@ import { ModuleInstances, StillWaiting } from "./module-instances.ts";
 import { Realm } from "./realm.ts";
 
 /** What the rules of the running version let a program do while it loads. */
-export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment">;
+export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> & {
+  readonly markedMembers?: boolean;
+};
 
 /** One evaluation of a program in the realm. */
 export interface Evaluation {
@@ -31,8 +33,7 @@ export class RealmProgram {
   readonly realm: Realm;
   /** Whether the program imports a module of Node that reaches the machine. */
   readonly hasMachineModule: boolean;
-  /** If false, queries may have a cache, which commands clear only in their own evaluation. */
-  readonly hasStatelessQueries: boolean;
+  readonly modules: readonly ProgramModule[];
   readonly #graph: ModuleGraph;
   readonly #wanted: ServiceId | undefined;
   readonly #readings = new Map<string, unknown>();
@@ -41,7 +42,7 @@ export class RealmProgram {
   constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
     this.#wanted = wanted;
     this.#graph = new ModuleGraph(modules);
-    this.hasStatelessQueries = this.#graph.hasStatelessQueries();
+    this.modules = modules;
     // Outside strict mode, a change to a frozen built-in would be lost without an error.
     const trial = new Realm(true);
     withOwnPromises(trial, () => this.#evaluateIn(trial, LENIENT));
@@ -67,7 +68,7 @@ export class RealmProgram {
   }
 
   #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
-    const instances = new ModuleInstances(this.#graph, realm, rules.isStrict);
+    const instances = new ModuleInstances(this.#graph, realm, rules.isStrict, rules.markedMembers);
     const variables = inScope("replica", firstEnvironment);
     const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
     const load = (): unknown => {

@@ -4,22 +4,30 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { BackgroundWork } from "@destiny/core/service/background-work";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { Invocation } from "@destiny/core/service/invocation";
-import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
+import type { OrderedReads, PagedState, Service, ServiceId } from "@destiny/core/service/service";
 import type { ServiceDescription } from "@destiny/core/service/service-description";
-import type { ServiceLevels } from "@destiny/core/service/service-rules";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
+import type { Contract } from "@destiny/core/service/versions/contract";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { WORK } from "@destiny/core/service/work";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
+import type { OrderedQuery, QueryReport } from "../../observability/query-report.ts";
 import { inScope } from "../built-ins/command-scope.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { describeError } from "../output/error-description.ts";
 import { withoutOutput } from "./machine-modules.ts";
+import { queryNameOf } from "./query-name.ts";
 import type { Evaluation, LoadingRules, RealmProgram } from "./realm-program.ts";
+import { orderedQueriesOf } from "./released/ordered-queries.ts";
+import { StaleQueries } from "./stale-queries.ts";
 
 /** `ordered` runs only what all replicas run, in the same order. `local` runs everything else. */
 type Role = "ordered" | "local";
 
 /** A larger first state would take too long to make at each checkpoint. */
 const REPEATED_STATE_BYTES_MAX = 65_536;
+/** Reads cause no checkpoint, so the local evaluation also ends after this much work. That limits its caches. */
+export const LOCAL_UNITS_MAX = 2_000_000;
 
 /** A version of a program that can run in the realm. */
 export interface RealmVersion {
@@ -38,6 +46,7 @@ export class RealmService implements Service {
   readonly allow: Service["allow"];
   readonly rules: Service["rules"];
   readonly state: PagedState;
+  readonly contract: Contract;
   /** How many checkpoints the replica has taken or continued from. */
   checkpoints = 0;
   /** What `setFeatureLevel` has been told. */
@@ -47,6 +56,12 @@ export class RealmService implements Service {
   readonly #inner: Service;
   #evaluations: Partial<Record<Role, Evaluation>>;
   #used: Evaluation;
+  readonly #orderedQueries: readonly OrderedQuery[];
+  readonly #stale: StaleQueries | undefined;
+  /** The work of the reads in the local evaluation. */
+  #localUnits = 0;
+  /** Whether an ordered query may find a cache of an earlier state in the local evaluation. */
+  #isLocalOutdated = false;
   /** The released versions ran `initial` at each start, so a program may fill its modules' tables there. */
   readonly #repeatsInitial: boolean;
   /** The founding data with which `initial` is repeated. */
@@ -61,6 +76,11 @@ export class RealmService implements Service {
     this.id = { ...present(this.#inner.id, "the id of a defined service") };
     this.allow = this.#inner.allow;
     this.rules = this.#inner.rules;
+    this.contract = present(this.#versionIn(this.#used).contract, "the contract of a defined service");
+    this.#orderedQueries = this.hasDeclaredQueries
+      ? []
+      : orderedQueriesOf(version.program.modules, this.contract);
+    this.#stale = this.hasDeclaredQueries ? new StaleQueries(this.contract) : undefined;
     this.state = this.#wrapState(this.#inner.state);
   }
 
@@ -68,11 +88,22 @@ export class RealmService implements Service {
     return this.#version;
   }
 
-  /** Under released rules, verified reads are ordered, as in the released versions. */
-  get orderedReads(): Service["orderedReads"] {
-    const { program, rules } = this.#version;
-    if (!program.hasStatelessQueries) return "current";
-    return rules.isStrict ? undefined : "verified";
+  /** Whether the version's rules promise that its queries keep no data of the state. */
+  get hasDeclaredQueries(): boolean {
+    return rulesInForce({ featureLevel: NEWEST_FEATURE_LEVEL }, this.rules).declaredQueries;
+  }
+
+  /** Under rules before "0.6", verified reads are ordered, as in the released versions. */
+  get orderedReads(): OrderedReads {
+    const { length } = this.#orderedQueries;
+    return {
+      verified: !this.#version.rules.isStrict || (length > 0 && length === this.contract.queries.size),
+      includes: (question) => this.#isOrdered(question),
+    };
+  }
+
+  get queryReport(): QueryReport {
+    return { ordered: this.#orderedQueries, stale: [...(this.#stale?.names ?? [])] };
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
@@ -80,23 +111,50 @@ export class RealmService implements Service {
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
-    const role = invocation?.isOrdered === true ? "ordered" : "local";
-    return this.#run(role, () => this.#inner.query(question, invocation));
+    const run = (): Uint8Array => this.#inner.query(question, invocation);
+    if (invocation?.isOrdered === true) return this.#run("ordered", run);
+    if (this.#localUnits >= LOCAL_UNITS_MAX || (this.#isLocalOutdated && this.#isOrdered(question)))
+      this.#endLocal();
+    const before = invocation?.work?.units ?? 0;
+    try {
+      const result = this.#run("local", run);
+      this.#localUnits += result.length / WORK.scannedBytesPerUnit;
+      this.#stale?.compare(question, result, (ended) => this.#runIn(ended, run));
+      return result;
+    } finally {
+      this.#localUnits += (invocation?.work?.units ?? 0) - before;
+    }
+  }
+
+  #isOrdered(question: Uint8Array): boolean {
+    if (this.#orderedQueries.length === 0) return false;
+    const called = queryNameOf(this.contract, question);
+    return this.#orderedQueries.some(({ name }) => name === called);
+  }
+
+  #endLocal(): void {
+    const { local } = this.#evaluations;
+    if (local !== undefined && this.#localUnits > 0) this.#stale?.onEnded(local);
+    delete this.#evaluations.local;
+    this.#localUnits = 0;
+    this.#isLocalOutdated = false;
   }
 
   describe(): ServiceDescription {
     return this.#run("local", () => present(this.#inner.describe?.(), "a description"));
   }
 
-  /** A cache of the local evaluation must not outlast the state from which it was filled. */
   #change<Result>(run: () => Result): Result {
-    if (!this.#version.program.hasStatelessQueries) delete this.#evaluations.local;
+    this.#isLocalOutdated = this.#orderedQueries.length > 0;
     return this.#run("ordered", run);
   }
 
   #run<Result>(role: Role, run: () => Result): Result {
     this.#evaluations[role] ??= this.evaluate();
-    const evaluation = this.#evaluations[role];
+    return this.#runIn(this.#evaluations[role], run);
+  }
+
+  #runIn<Result>(evaluation: Evaluation, run: () => Result): Result {
     evaluation.enter();
     if (evaluation !== this.#used) this.#versionIn(evaluation).lendFunctions?.(this.#inner);
     this.#used = evaluation;
@@ -149,6 +207,7 @@ export class RealmService implements Service {
     const own: Partial<PagedState> = {
       onCheckpoint: () => {
         this.checkpoints += 1;
+        this.#endLocal();
         this.#evaluations = {};
       },
       load: this.#local(state.load.bind(state)),
@@ -172,7 +231,10 @@ export class RealmService implements Service {
   }
 
   #local<Given extends unknown[], Result>(run: (...given: Given) => Result): (...given: Given) => Result {
-    return (...given) => this.#run("local", () => run(...given));
+    return (...given) => {
+      if (this.#isLocalOutdated) this.#endLocal();
+      return this.#run("local", () => run(...given));
+    };
   }
 }
 

@@ -11,6 +11,7 @@ import { adopterInto } from "./adopt-value.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
 import { MACHINE_MODULES } from "./machine-modules.ts";
+import { MARKS } from "./mark-members.ts";
 import { DESTINY } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { NodeModules } from "./node-modules.ts";
@@ -66,6 +67,9 @@ export class Realm implements ModuleRealm {
       (name: string) => own[name] ?? this.#node.get(name),
       Uint8Array,
     );
+    // A script's constant is no member of the global object, so programs list the same globals under all rules.
+    Object.assign(global, { marks: this.inside.MEMBER_MARKS });
+    vm.runInContext(`const ${MARKS} = marks; delete globalThis.marks;`, global);
     this.checkBuiltIns = this.inside.prepareBuiltIns(globalThis, isTrial);
     this.#node.freeze();
     Object.defineProperties(global, this.#node.sharedGlobals);

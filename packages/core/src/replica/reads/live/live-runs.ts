@@ -24,7 +24,7 @@ export interface WatchedQuery {
 }
 
 export interface LiveRunsOptions {
-  readonly service: Pick<Service, "state" | "orderedReads">;
+  readonly service: Pick<Service, "state">;
   readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
   readonly runner: Pick<OperationRunner, "runUnordered" | "work">;
   readonly hash: Hash;
@@ -85,8 +85,7 @@ export class LiveRuns<Query extends WatchedQuery> {
   }
 
   #run(query: Query): Digest {
-    const { runner, hash, service } = this.#options;
-    if (service.orderedReads === "current") return NEEDS_SLOT;
+    const { runner, hash } = this.#options;
     const { client, operation } = query;
     runner.work.units = 0;
     const { result, readCount } = this.dependencies.record(query, () =>

@@ -14,8 +14,17 @@ import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";
 import { afterCall, prepareBuiltIns } from "./built-ins.ts";
+import { MEMBER_MARKS } from "./member-marks.ts";
 
-export { afterCall, convertCollections, convertSnapshot, entryInspector, flawOfCommand, prepareBuiltIns };
+export {
+  afterCall,
+  convertCollections,
+  convertSnapshot,
+  entryInspector,
+  flawOfCommand,
+  MEMBER_MARKS,
+  prepareBuiltIns,
+};
 
 /** After a failed match, `RegExp.$1` would show what an earlier call has matched, perhaps at this replica alone. */
 export function forgetLastMatch(): void {

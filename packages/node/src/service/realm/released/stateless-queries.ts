@@ -1,5 +1,5 @@
 // Accepts a few forms of code in which nothing lasts from one call to the next. Every other form may hold a cache.
-import type { AnyNode, CallExpression } from "acorn";
+import type { AnyNode, CallExpression, Class, Property } from "acorn";
 import type { Variable } from "eslint-scope";
 import { childrenOf, type ProgramText, type Use } from "./program-text.ts";
 
@@ -19,9 +19,19 @@ const READING_METHOD =
 const PRIMITIVE = /^(TemplateLiteral|UnaryExpression|BinaryExpression)$/;
 const FUNCTION = /^(Arrow)?Function/;
 
-/** Whether the text shows that no query can reach a value that an earlier call has left outside the state. */
-export function hasStatelessQueries(text: ProgramText): boolean {
-  return new StatelessCheck(text).holds();
+/** Code through which a query may reach a value that an earlier call has left outside the state. */
+export interface Doubt {
+  /** Undefined if the code concerns all queries. */
+  readonly query: string | undefined;
+  readonly node: AnyNode;
+}
+
+/** Which part of a definition an object is. */
+type Level = "definition" | "queries" | "other";
+
+/** The doubts about all definitions of a program; undefined if the text shows no definition. */
+export function doubtsIn(text: ProgramText): Doubt[] | undefined {
+  return new StatelessCheck(text).findDoubts();
 }
 
 class StatelessCheck {
@@ -29,32 +39,43 @@ class StatelessCheck {
   /** One failure decides the whole check, so a node that is met again can count as accepted. */
   readonly #seenCode = new Set<AnyNode>();
   readonly #seenSchemas = new Set<AnyNode>();
+  /** Each query has a check of its own, whose failure is noted here. */
+  readonly #doubts: Doubt[] = [];
+  /** The innermost node of the failure. */
+  #refused: AnyNode | undefined;
 
   constructor(text: ProgramText) {
     this.#text = text;
   }
 
-  holds(): boolean {
+  findDoubts(): Doubt[] | undefined {
     const roots = [...this.#text.uses.values()].filter(({ node }) => DEFINING.test(this.#apiName(node)));
     const isAccepted = ({ node, isInFunction }: Use): boolean => {
       const call = this.#text.parentOf(node);
       if (isInFunction || call?.type !== "CallExpression" || call.callee !== node) return false;
-      return this.#isPart(call.arguments.at(-1), READING_MEMBER);
+      return this.#isPart(call.arguments.at(-1), "definition");
     };
-    return roots.length > 0 && roots.every(isAccepted);
+    const failed = roots.find((root) => !isAccepted(root));
+    if (failed !== undefined) return [{ query: undefined, node: this.#refused ?? failed.node }];
+    return roots.length > 0 ? this.#doubts : undefined;
+  }
+
+  #refuse(node: AnyNode | undefined): false {
+    this.#refused ??= node;
+    return false;
   }
 
   /** Accepts a part of a definition: functions as they are written, `query(…)`, and objects of those. */
-  #isPart(node: AnyNode | undefined, members = /^/): boolean {
-    switch (node?.type) {
-      case undefined:
-        return false;
+  #isPart(node: AnyNode | undefined, level: Level = "other"): boolean {
+    return (node !== undefined && this.#hasKnownForm(node, level)) || this.#refuse(node);
+  }
+
+  #hasKnownForm(node: AnyNode, level: Level): boolean {
+    switch (node.type) {
       case "ObjectExpression":
-        return node.properties.every((each) => {
-          if (each.type === "SpreadElement") return this.#isPart(each.argument, members);
-          if (!each.computed && each.key.type === "Identifier" && !members.test(each.key.name)) return true;
-          return each.kind === "init" && this.#isPart(each.value);
-        });
+        return node.properties.every((each) =>
+          each.type === "SpreadElement" ? this.#isPart(each.argument, level) : this.#isMember(each, level),
+        );
       case "CallExpression": {
         const [schema, run] = node.arguments;
         return this.#apiName(node.callee) === "query" && this.#isSchema(schema) && this.#isPart(run);
@@ -64,11 +85,23 @@ class StatelessCheck {
         if (value?.type === "Identifier") return false;
         const isUnchanged =
           value?.type !== "ObjectExpression" || uses.every((use) => this.#isPassedOn(use.node));
-        return isUnchanged && this.#isPart(value, members);
+        return isUnchanged && this.#isPart(value, level);
       }
       default:
-        return FUNCTION.test(node?.type ?? "") ? this.#isCode(node as AnyNode) : isPrimitive(node);
+        return FUNCTION.test(node.type) ? this.#isCode(node) : isPrimitive(node);
     }
+  }
+
+  #isMember(member: Property, level: Level): boolean {
+    const name = nameOf(member);
+    const isPartFor = (check: StatelessCheck, inner?: Level): boolean =>
+      member.kind === "init" && check.#isPart(member.value, inner);
+    if (name === undefined || level === "other") return isPartFor(this);
+    if (level === "definition")
+      return !READING_MEMBER.test(name) || isPartFor(this, name === "queries" ? name : "other");
+    const own = new StatelessCheck(this.#text);
+    if (!isPartFor(own)) this.#doubts.push({ query: name, node: own.#refused ?? member });
+    return true;
   }
 
   /** Whether an object is only exported, or put into a definition. */
@@ -91,7 +124,7 @@ class StatelessCheck {
     if (use === undefined) return childrenOf(node).every((child) => this.#isSchema(child));
     if (use.origin !== undefined && "from" in use.origin) return !this.#text.has(use.origin.from);
     return use.isInFunction || !use.origin
-      ? this.#isHarmless(use)
+      ? this.#isHarmless(use) || this.#refuse(node)
       : this.#isSchema(this.#constantOf(node).value);
   }
 
@@ -99,9 +132,11 @@ class StatelessCheck {
   #isCode(node: AnyNode): boolean {
     if (this.#seenCode.has(node)) return true;
     this.#seenCode.add(node);
-    if (/^(ThisExpression|Super|MetaProperty|ImportExpression)$/.test(node.type)) return false;
+    if (/^(ThisExpression|Super|MetaProperty|ImportExpression)$/.test(node.type)) return this.#refuse(node);
     const use = this.#text.uses.get(node);
-    return use ? this.#isHarmless(use) : childrenOf(node).every((child) => this.#isCode(child));
+    return use
+      ? this.#isHarmless(use) || this.#refuse(node)
+      : childrenOf(node).every((child) => this.#isCode(child));
   }
 
   #isHarmless({ node, origin }: Use): boolean {
@@ -109,10 +144,36 @@ class StatelessCheck {
     if ("from" in origin) return STATELESS_MODULE.test(origin.from);
     const { value, uses } = this.#constantOf(node);
     if (value === undefined) return false;
+    if (value.type === "ClassDeclaration" || value.type === "ClassExpression")
+      return uses.every((use) => this.#isConstructed(use.node)) && this.#isClass(value);
     if (FUNCTION.test(value.type)) return this.#isCalled(node) && this.#isCode(value);
     if (value.type === "CallExpression" && this.#apiName(value.callee) === "refusal")
       return this.#isCalled(node);
     return isPrimitive(value) || (isTable(value) && uses.every((use) => this.#isOnlyRead(use.node)));
+  }
+
+  /** Accepts a class such as that of an error: its only code is a constructor, which sets the new object's fields. */
+  #isClass({ superClass, body }: Class): boolean {
+    const acceptOwnObject = (node: AnyNode): void => {
+      if (node.type === "CallExpression" && node.callee.type === "Super") this.#seenCode.add(node.callee);
+      const field = node.type === "AssignmentExpression" ? node.left : undefined;
+      if (field?.type === "MemberExpression" && field.object.type === "ThisExpression")
+        this.#seenCode.add(field.object);
+      if (node.type !== "FunctionExpression") childrenOf(node).forEach(acceptOwnObject);
+    };
+    for (const member of body.body) {
+      if (member.type === "MethodDefinition" && member.kind === "constructor")
+        acceptOwnObject(member.value.body);
+      else if (member.type !== "PropertyDefinition" || member.static) return false;
+    }
+    return (!superClass || this.#isCode(superClass)) && this.#isCode(body);
+  }
+
+  /** Any other use of a class could give it, or its prototype, a member that holds a cache. */
+  #isConstructed(name: AnyNode): boolean {
+    const parent = this.#text.parentOf(name);
+    if (parent?.type === "NewExpression") return parent.callee === name;
+    return /^(BinaryExpression|ExportSpecifier|Class(Declaration|Expression))$/.test(parent?.type ?? "");
   }
 
   /** Any other use of a function could reach a member that holds a cache. */
@@ -160,6 +221,11 @@ function declaredValue({ defs }: Variable): AnyNode | undefined {
   const node = defs.length === 1 ? (defs[0]?.node as AnyNode) : undefined;
   if (node?.type !== "VariableDeclarator") return node;
   return node.id.type === "Identifier" ? (node.init ?? undefined) : undefined;
+}
+
+function nameOf({ key, computed }: Property): string | undefined {
+  if (key.type === "Literal") return String(key.value);
+  return key.type === "Identifier" && !computed ? key.name : undefined;
 }
 
 function methodOf({ callee }: CallExpression): string {

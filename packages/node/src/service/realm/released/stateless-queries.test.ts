@@ -1,21 +1,33 @@
-import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { ModuleGraph } from "./module-graph.ts";
+import { ModuleGraph } from "../module-graph.ts";
+import { orderedQueriesOf } from "./ordered-queries.ts";
 
-function isStateless(top: string, queries: string, other = ""): boolean {
+/** The ordered ones of the queries `read` and `size`, with their causes. `queries` begins on line 2. */
+function ordered(top: string, queries: string, other = ""): string[] {
   const content = `import { defineService, query, refusal } from "destiny"; import library from "library"; ${top};
     export default defineService({ commands: { write: library(() => library.count++) }, queries: ${queries} });`;
-  return new ModuleGraph([
-    { path: "/app/main.mjs", content, exports: null, imports: { "import ./other": "/app/other.mjs" } },
-    { path: "/app/other.mjs", content: other, exports: null, imports: {} },
-  ]).hasStatelessQueries();
+  const modules = [
+    { path: "/app/main.mjs", content, exports: null, imports: { "import ./other": "/app/other.mts" } },
+    { path: "/app/other.mts", content: other, exports: null, imports: {} },
+  ];
+  // The graph notes which modules are the program's own.
+  new ModuleGraph(modules);
+  const contract = { queries: new Map(["read", "size"].map((name) => [name, null as never])) };
+  return orderedQueriesOf(modules, contract).map(({ name, cause }) => `${name}: ${cause}`);
 }
+
+const isStateless = (top: string, queries: string, other = ""): boolean =>
+  ordered(top, queries, other).length === 0;
 
 test.each([
   ["", "(state) => { let sum = 0; for (const each of Object.values(state)) sum += each; return sum; }"],
   ["const MAX = 2 ** 8; function down(n) { return n > MAX ? down(n - 1) : n; }", "(all) => all.map(down)"],
   ['const RATES = { a: 1 }, KINDS = new Set(["a"])', "(_, key) => KINDS.has(key) && RATES[key]"],
+  ["class Invalid extends Error {}", "() => { throw new Invalid(); }"],
+  [
+    "class Own extends Error { name = 'Own'; constructor(code) { super(); this.code = code; } } class Late extends Own {}",
+    "() => new Late(1) instanceof Own",
+  ],
   ['const absent = refusal("ABSENT")', "() => { throw absent(); }"],
   ["const id = library.string().refine((text) => text > 1)", "query({ argument: id }, (state) => state.a)"],
 ])("with %j, %s is stateless", (top, read) => {
@@ -34,6 +46,11 @@ test.each([
   ["", "function () { return this.kept; }"],
   ["", "function own() { return own.kept; }"],
   ["function total() {}", "() => total.kept"],
+  ["class Totals { static kept }", "() => new Totals()"],
+  ["class Totals {} Totals.prototype.kept = []", "() => new Totals()"],
+  ["class Totals { constructor(a) { this.constructor.kept ??= a; } }", "(state) => new Totals(state.a)"],
+  ["let kept; class Totals { sum = kept }", "() => new Totals()"],
+  ["class Totals extends library {}", "() => new Totals()"],
   ["class Totals { static kept }", "() => Totals.kept"],
   ["const kept = { a: 0 }; const alias = kept", "() => kept.a"],
   ["const kept = { a: 0 }; () => ({ b: kept.a } = {})", "() => kept.a"],
@@ -61,16 +78,19 @@ test.each([
 });
 
 test.each([
-  ["accounts", ["service"]],
-  ["ledger", ["service"]],
-  ["auction", ["service", "seal"]],
-  ["shipments", ["v2", "v1", "common"]],
-])("the example %s is stateless", (example, names) => {
-  const pathOf = (name: string) =>
-    fileURLToPath(new URL(`../../../../../examples/${example}/${name}.ts`, import.meta.url));
-  const imports = Object.fromEntries(names.map((name) => [`import ./${name}.ts`, pathOf(name)]));
-  const modules = names
-    .map(pathOf)
-    .map((path) => ({ path, content: readFileSync(path, "latin1"), exports: null, imports }));
-  expect(new ModuleGraph(modules).hasStatelessQueries()).toBe(true);
+  ["{ size: () => 1,\n 'read': () => library.get() }", ["read: library at main.mjs:3"]],
+  ["{ ...{ read: library() }, size: () => 1 }", ["read: the code at main.mjs:2"]],
+  [
+    "{ read: () => total(), size: () => total() }",
+    ["read: kept at other.mts:5", "size: kept at other.mts:5"],
+  ],
+  ["{ size: () => 1, ...library }", ["read: library at main.mjs:2", "size: library at main.mjs:2"]],
+  ["{ size: () => 1, [name]: () => total() }", ["read: kept at other.mts:5", "size: kept at other.mts:5"]],
+])("of %j, these are ordered: %j", (queries, expected) => {
+  const other = "interface Kept {\n a: 1\n}\nlet kept: Kept;\nexport const total = () => kept;";
+  expect(ordered('import { total } from "./other"', queries, other)).toEqual(expected);
+});
+
+test("export * could hide the use of a variable", () => {
+  expect(ordered('export * from "./other"', "{}")[0]).toBe("read: export * at main.mjs:1");
 });

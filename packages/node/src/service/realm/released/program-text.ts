@@ -1,6 +1,7 @@
+import { basename } from "node:path";
 import type { AnyNode, Identifier, Literal, Program } from "acorn";
 import type { Reference, Variable } from "eslint-scope";
-import { analyzeScopes, parse } from "./syntax.ts";
+import { analyzeScopes, parse } from "../syntax.ts";
 
 /** An export of a module whose text is not read. The name of a namespace is `*`. */
 export interface Foreign {
@@ -20,6 +21,7 @@ export interface Use {
 }
 
 interface Parsed {
+  readonly text: string;
   readonly program: Program;
   readonly variables: ReadonlyMap<string, Variable> | undefined;
   readonly references: readonly Reference[];
@@ -42,10 +44,15 @@ export class ProgramText {
       const { scopes } = analyzeScopes(program, "module");
       const references = scopes.flatMap((scope) => scope.references);
       const variables = scopes.find(({ type }) => type === "module")?.set;
-      this.#modules.set(path, { program, references, variables });
+      this.#modules.set(path, { text, program, references, variables });
     }
     for (const [path, { references }] of this.#modules)
       for (const reference of references) this.#note(path, reference);
+  }
+
+  /** The statements at the top levels of all modules. */
+  get statements(): AnyNode[] {
+    return [...this.#modules.values()].flatMap(({ program }) => program.body);
   }
 
   has(path: string): boolean {
@@ -54,6 +61,15 @@ export class ProgramText {
 
   parentOf(node: AnyNode): AnyNode | undefined {
     return this.#parents.get(node);
+  }
+
+  /** The file and the line of a node, as in `service.ts:12`. */
+  placeOf(node: AnyNode): string {
+    const rootOf = (inner: AnyNode, parent = this.parentOf(inner)): AnyNode =>
+      parent ? rootOf(parent) : inner;
+    const root = rootOf(node);
+    const [path = "", parsed] = [...this.#modules].find(([, { program }]) => program === root) ?? [];
+    return `${basename(path)}:${parsed?.text.slice(0, node.start).split("\n").length}`;
   }
 
   usesOf(variable: Variable): Use[] {
