@@ -7,13 +7,13 @@ const FROM_SOURCES = { resolve: { conditions: ["source"] }, ssr: { resolve: { co
 const IGNORED = ["**/node_modules/**", "**/dist/**"];
 /** Long tests that only compute, so that a busy machine cannot change their outcome: random simulations and damaged stores. */
 const CAMPAIGNS = ["tests/long/campaigns.test.ts", "packages/node/src/store/store-sweep.test.ts"];
-/** Long tests with real processes: faults under load, and browsers. */
+/** Long tests with real processes: faults under load, browsers, and rolling upgrades. */
 const LONG = ["tests/long/**/*.test.ts"];
 /** Long tests with deadlines of a few seconds on the real clock. No other file runs beside them. */
 const DEADLINES = ["tests/long/auction.test.ts"];
-/** Tests that only `npm run test:full` runs: slow loads, the installed package, and upgrades from released versions. */
+/** Tests that CI does not run: slow loads, the installed package, and raises of old clusters. */
 const FULL = ["tests/full/**/*.test.ts"];
-/** Tests that only `npm run test:programs` runs: other projects' programs that use etcd. */
+/** Tests of `npm run test:programs`: other projects' programs that use etcd. */
 const PROGRAMS = ["tests/programs/*.test.ts"];
 
 /** For files that keep a small machine busy by themselves. */

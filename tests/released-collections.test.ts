@@ -1,14 +1,13 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
-import { type Connection, connect, verifyReceipt } from "destiny";
+import { verifyReceipt } from "destiny";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test } from "vitest";
-import { Command, destiny } from "./support/command.ts";
+import { Command } from "./support/command.ts";
 import { startGateway, untilReady } from "./support/gateway-process.ts";
 import { CURRENT } from "./support/released-builds.ts";
-import { samplesOf, withCluster } from "./support/released-samples.ts";
+import { done, programOf, releaseOf, withCluster } from "./support/released-samples.ts";
 import { Program } from "./support/shell.ts";
 import { until } from "./support/until.ts";
 
@@ -19,29 +18,11 @@ const HANG_MILLIS = 150_000;
 const [STORE, TASKS, ORDERS] = ["kv-dqpbft-4", "tasks-destiny-3", "orders-destiny-3"];
 const [v4, v5] = [await releaseOf("0.4.0"), await releaseOf("0.5.0")];
 
-async function releaseOf(version: string) {
-  const folder = await samplesOf(version);
-  const at = (name: string): string => join(folder, name);
-  const read = (name: string) => JSON.parse(readFileSync(at(name), "utf8"));
-  async function connectAs(directory: string, key: string): Promise<Connection> {
-    const db = await connect(directory, { key: at(key), timeoutMillis: HANG_MILLIS });
-    onTestFinished(() => db.close());
-    return db;
-  }
-  return { version, folder, at, read, connectAs, contents: read("contents.json") };
-}
-
 /** What `contents.json` lists of a cluster or of its export. */
 interface Expected {
   readonly entries: readonly { readonly key: string }[];
   readonly version: string;
   readonly added: object;
-}
-
-async function done(...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await destiny(...args);
-  expect(code, stdout + stderr).toBe(0);
-  return stdout;
 }
 
 async function checkStore(directory: string, expected: Expected): Promise<void> {
@@ -134,7 +115,6 @@ const SAMPLES = [
   { ...v4, name: TASKS, check: checkTasks, service: v4.at("tasks.mjs") },
   { ...v5, name: ORDERS, check: checkOrders, service: v5.at("orders.mjs") },
 ];
-const programOf = (service?: string): string[] => (service === undefined ? [] : ["--program", service]);
 
 test.for(SAMPLES)(
   "the receipts of $name of $version hold for the first and the newest client.json",

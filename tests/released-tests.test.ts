@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
-import { CURRENT } from "./support/released-builds.ts";
+import { CURRENT, RELEASES } from "./support/released-builds.ts";
 import { run } from "./support/shell.ts";
 
-test("the recorded tests of 0.4.0 and 0.5.0 pass, or differ as listed", async () => {
+test("the recorded tests of the releases from 0.4.0 on pass, or differ as listed", async () => {
   const printed = await run(CURRENT, process.execPath, "tools/released-tests.mjs", "--recorded");
-  expect(printed.match(/^ {2}[1-9]\d+ pass$/gm)).toHaveLength(2);
+  expect(printed.match(/^ {2}[1-9]\d+ pass$/gm)).toHaveLength(
+    RELEASES.filter(({ version }) => version >= "0.4.0").length,
+  );
 });
 
 test.each([

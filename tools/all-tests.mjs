@@ -5,11 +5,12 @@ import { allPieces } from "./all-tests/pieces.mjs";
 import { runPieces } from "./all-tests/run-pieces.mjs";
 import { durationsOf, lineOf, summaryOf } from "./all-tests/summary.mjs";
 
-const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--missing] [--this-commit] [--status] [--durations] [--folder PATH]
+const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--seeds N] [--missing] [--this-commit] [--status] [--durations] [--folder PATH]
 
 Runs the pieces that have failed or have not run yet. Delete the folder to begin a new run, with new seeds.
   PATTERN        only the pieces whose names match these regular expressions, in this order
   --jobs         pieces at a time, 1 if absent
+  --seeds        at most this many seeds for each campaign; such pieces have names of their own
   --missing      do not repeat the pieces that have failed
   --this-commit  disregard the outcomes of other commits
   --status       run nothing, and list the pieces
@@ -20,6 +21,7 @@ const { values: flags, positionals: patterns } = parseArgs({
   allowPositionals: true,
   options: {
     jobs: { type: "string", default: "1" },
+    seeds: { type: "string" },
     missing: { type: "boolean" },
     "this-commit": { type: "boolean" },
     status: { type: "boolean" },
@@ -43,9 +45,10 @@ function chosenOf(pieces) {
 }
 
 async function main() {
-  if (!/^[1-9]\d*$/.test(flags.jobs)) refuse("--jobs takes a whole number from 1 on.");
+  for (const name of ["jobs", "seeds"])
+    if (!/^[1-9]\d*$/.test(flags[name] ?? "1")) refuse(`--${name} takes a whole number from 1 on.`);
   const journal = new Journal(flags.folder, currentCommit(), flags["this-commit"]);
-  const pieces = await allPieces(journal.firstSeed);
+  const pieces = await allPieces({ first: journal.firstSeed, max: flags.seeds });
   const chosen = chosenOf(pieces);
   const outcomes = () => chosen.map((piece) => journal.outcomeOf(piece));
   if (flags.durations) return console.log(durationsOf(outcomes()));
@@ -58,6 +61,7 @@ async function main() {
     await runPieces(open, Number(flags.jobs), journal);
   }
   console.log(summaryOf(outcomes(), pieces.length, journal.commit));
+  if (flags.seeds !== undefined) console.log(`  each campaign is limited to ${flags.seeds} seeds`);
   process.exitCode = outcomes().every(({ status }) => status === "passed") ? 0 : 1;
 }
 

@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { copyFileSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
 import { FoundingPage, ORGANISATIONS, STEPS } from "../support/founding-page.ts";
 import { openHosts } from "../support/hosted-cluster.ts";
@@ -33,7 +34,9 @@ test("three organisations found the ledger for listed clients, and their adminis
   const outsider = hosts.named("admin3");
   copyFileSync(at("cluster/client.json"), join(outsider.folder, "client.json"));
   const status = (): Promise<string> => outsider.destiny("status", "--connect", "client.json").end();
-  expect(await status()).toContain("Epoch 0: feature level 6, service ledger version 1");
+  expect(await status()).toContain(
+    `Epoch 0: feature level ${NEWEST_FEATURE_LEVEL}, service ledger version 1`,
+  );
 
   const [where, asClient] = [
     ["--dir", "cluster"],

@@ -7,6 +7,7 @@ import { SIMULATION_OPTIONS } from "../support/simulation-options.ts";
 const HANG_MILLIS = 3_000_000;
 /** `npm run test:all` chooses a new one for each run. */
 const FIRST_SEED = Number(process.env["DESTINY_FIRST_SEED"] ?? 1);
+const SEEDS_MAX = Number(process.env["DESTINY_SEEDS_MAX"] ?? Infinity);
 const LARGER_SEEDS = IS_FULL_RUN ? 10 : 1;
 
 function linkSeedsOf(protocol: string): number {
@@ -15,7 +16,8 @@ function linkSeedsOf(protocol: string): number {
 }
 
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
-async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
+async function expectNoViolation(protocol: string, wanted: number, ...options: string[]): Promise<void> {
+  const seeds = Math.min(wanted, SEEDS_MAX);
   const command = [
     "check",
     "--protocol",

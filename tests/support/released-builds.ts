@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { run } from "./shell.ts";
 
@@ -17,6 +17,9 @@ export const RELEASES = [
   { version: "0.6.0", commit: "f5a7fcf" },
 ] as const;
 
+/** The newest released version. */
+export const LAST_RELEASE = RELEASES.at(-1) ?? RELEASES[0];
+
 /**
  * A built checkout of a released commit. DESTINY_RELEASED_BUILDS may name a folder that has one under the name of each commit.
  * Otherwise the commit is built from the git history, once for each version of Node, into ~/.cache/destiny.
@@ -28,12 +31,30 @@ export async function releasedBuild(commit: string): Promise<string> {
   const checkout = join(homedir(), ".cache/destiny/released", `${commit}-node-${process.versions.modules}`);
   const complete = join(checkout, ".built");
   if (existsSync(complete)) return checkout;
-  rmSync(checkout, { recursive: true, force: true });
-  mkdirSync(checkout, { recursive: true });
-  await run(CURRENT, "git", "archive", "--output", join(checkout, "sources.tar"), commit);
-  await run(checkout, "tar", "-xf", "sources.tar");
-  await run(checkout, "npm", "ci", "--include=dev", "--no-audit", "--no-fund");
-  await run(checkout, "npm", "run", "build");
-  writeFileSync(complete, "");
-  return checkout;
+  mkdirSync(dirname(checkout), { recursive: true });
+  // Another test may build the same commit at the same time.
+  const draft = mkdtempSync(`${checkout}-`);
+  try {
+    await build(commit, draft);
+    if (existsSync(complete)) return checkout;
+    rmSync(checkout, { recursive: true, force: true });
+    renameSync(draft, checkout);
+    return checkout;
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+}
+
+async function build(commit: string, folder: string): Promise<void> {
+  await run(CURRENT, "git", "cat-file", "-e", commit).catch((cause) => {
+    const advice = "run git fetch --unshallow, or name a folder with its build in DESTINY_RELEASED_BUILDS";
+    throw new Error(`the git history lacks the released commit ${commit}: ${advice}`, { cause });
+  });
+  await run(CURRENT, "git", "archive", "--output", join(folder, "sources.tar"), commit);
+  await run(folder, "tar", "-xf", "sources.tar");
+  const certificates = process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"] ?? "";
+  const npm = ["env", `NODE_EXTRA_CA_CERTS=${certificates}`, "npm"];
+  await run(folder, ...npm, "ci", "--include=dev", "--no-audit", "--no-fund");
+  await run(folder, ...npm, "run", "build");
+  writeFileSync(join(folder, ".built"), "");
 }

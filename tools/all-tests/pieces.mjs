@@ -53,11 +53,13 @@ async function testFilePieces() {
   );
 }
 
-function campaignPieces(firstSeed) {
+function campaignPieces({ first, max }) {
+  const seeds = { DESTINY_FIRST_SEED: `${first}`, DESTINY_SEEDS_MAX: max ?? "Infinity" };
+  const limit = max === undefined ? "" : `/${max}-seeds`;
   return CATALOGUE.map(({ name }) => {
     const options = ["--maxConcurrency=1", `--testNamePattern=^'?${name}'?: `];
-    const piece = vitestPiece(`campaigns:${name}`, "campaigns", [CAMPAIGNS], ...options);
-    return { ...piece, env: { ...piece.env, DESTINY_FIRST_SEED: `${firstSeed}` } };
+    const piece = vitestPiece(`campaigns:${name}${limit}`, "campaigns", [CAMPAIGNS], ...options);
+    return { ...piece, env: { ...piece.env, ...seeds } };
   });
 }
 
@@ -79,7 +81,7 @@ function releasedPieces(name, ...filters) {
 }
 
 /** All pieces: first those that only compute, then those with real processes, and last those that run alone. */
-export async function allPieces(firstSeed) {
+export async function allPieces(seeds) {
   const files = await testFilePieces();
   const withProcesses = files.filter(({ project }) => !COMPUTING.includes(project));
   return [
@@ -89,7 +91,7 @@ export async function allPieces(firstSeed) {
     })),
     ...files.filter(({ project }) => COMPUTING.includes(project)),
     ...plantedBugPieces(),
-    ...campaignPieces(firstSeed),
+    ...campaignPieces(seeds),
     ...releasedPieces("unit", "packages/"),
     ...releasedPieces("processes", "tests/", "examples/"),
     ...withProcesses.filter(({ alone }) => !alone),

@@ -15,10 +15,15 @@ function endGroup({ pid }) {
   }
 }
 
+const quoted = (word) => (/^[\w=/.,:-]+$/.test(word) ? word : JSON.stringify(word));
+
 async function run({ command, env = {} }, log) {
   const report = resolve(`${log}.files`);
   writeFileSync(report, "");
-  writeFileSync(log, `${[...Object.entries(env).map((pair) => pair.join("=")), ...command].join(" ")}\n`);
+  writeFileSync(
+    log,
+    `${[...Object.entries(env).map((pair) => pair.join("=")), ...command.map(quoted)].join(" ")}\n`,
+  );
   const output = openSync(log, "a");
   const begin = performance.now();
   const child = spawn(command[0], command.slice(1), {

@@ -1,7 +1,7 @@
 // Which tests of which releases are compared with the current build.
 
 /** The commit of each release. */
-export const RELEASES = { "0.4.0": "140c7c16", "0.5.0": "87bb41d5" };
+export const RELEASES = { "0.4.0": "140c7c16", "0.5.0": "87bb41d5", "0.6.0": "f5a7fcf1" };
 
 /** The folders whose tests describe what a service or a client observes. */
 const FOLDERS = [
@@ -9,6 +9,7 @@ const FOLDERS = [
   "packages/client/src(?!/links)",
   "packages/core/src/service",
   "packages/destiny/src",
+  "packages/gateway/src",
   "packages/node/src/(gateway|service)",
 ];
 
@@ -17,7 +18,10 @@ const WITH_PROCESSES =
   `client-commands client-names conversion edited-index edited-service endless-function etcd
   event-readers events failing-service founding-version frozen-built-ins gateway gateway-reads holding-on
   key-value powers program-digest proven-entry raised-level receipts service-mistakes service-output shared-key
-  short-lived-clients start-cluster typescript-service waiting-client watched-service`.split(/\s+/);
+  short-lived-clients start-cluster typescript-service waiting-client watched-service
+  event-job history-readers live-queries module-variables module-variables-named service-rules stored-schema`.split(
+    /\s+/,
+  );
 
 /** Matches the paths of the compared test files. */
 export const COMPARED = new RegExp(

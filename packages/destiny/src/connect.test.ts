@@ -1,18 +1,26 @@
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { describeCluster } from "./cluster.ts";
 import { connect } from "./connect.ts";
+
+/** A port at which no replica answers. */
+const closing = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+await once(closing, "listening");
+afterAll(() => void closing.close());
+const { port } = closing.address() as AddressInfo;
 
 const scripted = new ScriptedCluster(3);
 const address = { clientHost: "127.0.0.1", fingerprint: "00".repeat(32) };
 const description = scripted.description(
-  [0, 1, 2].map((id) => ({ id, clientPort: 9, ...address })),
+  [0, 1, 2].map((id) => ({ id, clientPort: port, ...address })),
   true,
 );
 const json = clusterDescriptionToJson(description);
@@ -26,6 +34,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   vi.unstubAllEnvs();
+  vi.unstubAllGlobals();
   rmSync(folder, { recursive: true });
 });
 
@@ -48,7 +57,7 @@ test("connect refuses an invalid description of a cluster with its name and with
   await expect(connect(join(folder, "none.json"))).rejects.toThrow(
     /none\.json is missing: name the client\.json/,
   );
-  await expect(connect("localhost:7001")).rejects.toThrow("an address is not enough");
+  await expect(connect(`localhost:${port}`)).rejects.toThrow("an address is not enough");
   await expect(connect({ replicas: [] })).rejects.toThrow(
     /the object does not describe a cluster: "replicas"/,
   );
@@ -57,7 +66,9 @@ test("connect refuses an invalid description of a cluster with its name and with
   await expect(connect(folder)).rejects.toThrow(/client\.json is not JSON: line 1/);
   rmSync(file);
   await expect(connect(folder)).rejects.toThrow(/client\.json is missing/);
-  await expect(connect("http://example.com/client.json")).rejects.toThrow("use https");
+  vi.stubGlobal("fetch", vi.fn());
+  await expect(connect("http://cluster.invalid/client.json")).rejects.toThrow("use https");
+  expect(fetch).not.toHaveBeenCalled();
 });
 
 test("options that are none, and a cluster that is not there", async () => {

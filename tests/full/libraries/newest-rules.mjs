@@ -1,4 +1,4 @@
 import { defineService } from "destiny";
 import { members } from "./plain.mjs";
 
-export const service = defineService({ ...members, name: "newest-rules", rules: "0.6" });
+export const service = defineService({ ...members, name: "newest-rules", rules: "0.7" });

@@ -111,7 +111,7 @@ test("named rules give the outcomes of their release, whatever the cluster has k
 });
 
 test("unknown rules are refused, and below level 6 so are those of another level", () => {
-  expect(() => released({ rules: 0.6 as never })).toThrow('"0.6", not 0.6');
+  expect(() => released({ rules: 0.6 as never })).toThrow('"0.7", not 0.6');
   expect(() => released({ rules: "0.6", featureLevel: 5 })).toThrow("needs feature level 6 and has 5");
   expect(released({ rules: "0.5", featureLevel: 5 })).toEqual(released({ featureLevel: 5 }));
 });

@@ -2,22 +2,25 @@ import { join } from "node:path";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { INIT, MixedCluster, STEP_MILLIS } from "../support/mixed-cluster.ts";
 import { installParcels, PARCELS_QUOTA } from "../support/parcels.ts";
-import { CURRENT, RELEASES, releasedBuild } from "../support/released-builds.ts";
+import { CURRENT, LAST_RELEASE, RELEASES, releasedBuild } from "../support/released-builds.ts";
 import { run } from "../support/shell.ts";
 
 // A cluster that a released version made is upgraded one replica at a time, while clients of both versions write and read.
-// From 0.4.0 on, its feature level is then raised under the same load.
+// From 0.4.0 on, its feature level is then raised under the same load. Only a full run begins at every release.
 
 const HANG_MILLIS = 1_800_000;
 const CLUSTERS = [
   { protocol: "destiny", n: 3 },
   { protocol: "dqpbft", n: 4 },
 ];
-const CASES = RELEASES.flatMap((release) => CLUSTERS.map((cluster) => ({ ...release, ...cluster })));
+const CASES = RELEASES.flatMap((release) => CLUSTERS.map((cluster) => ({ ...release, ...cluster }))).filter(
+  ({ version, protocol }) => IS_FULL_RUN || (version === LAST_RELEASE.version && protocol === "destiny"),
+);
 
 function statusesOf(cluster: LocalCluster) {
   return Promise.all(cluster.genesis.replicas.map(({ id }) => cluster.status(id)));
