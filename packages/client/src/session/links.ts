@@ -43,9 +43,9 @@ export class Links {
     this.#states.set(replica, state);
   }
 
-  /** Takes the time from a hello to the replica's welcome. */
+  /** Takes the time from a hello to the replica's welcome, or 0 for a welcome that answers no hello. */
   onRoundTrip(replica: ReplicaId, micros: Micros): void {
-    this.#roundTrips.set(replica, Math.min(micros, this.#roundTrips.get(replica) ?? micros));
+    if (micros > 0) this.#roundTrips.set(replica, Math.min(micros, this.#roundTrips.get(replica) ?? micros));
   }
 
   /** The shortest round trip that was measured to a replica; 0 if none was. */

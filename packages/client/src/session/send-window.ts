@@ -54,6 +54,7 @@ export class SendWindow {
   #leastLatency: Micros = Number.POSITIVE_INFINITY;
   #report: QueueReport | undefined;
   #reportedAt: Micros = 0;
+  #answeredAt: Micros = 0;
 
   constructor(pipeline: number, distantPipeline: number = pipeline) {
     this.places = pipeline;
@@ -79,10 +80,11 @@ export class SendWindow {
 
   /**
    * How long a long request would wait at the coordinator now. The coordinator is believed only as far as its
-   * replies were slow.
+   * replies were slow, and only as long after the last one: refused calls would bring no new measurement.
    */
   coordinatorWait(now: Micros): Micros {
-    return Math.max(0, Math.min(this.#report?.wait ?? 0, this.#latency) - (now - this.#reportedAt));
+    const reportedEnd = this.#reportedAt + (this.#report?.wait ?? 0);
+    return Math.max(0, Math.min(reportedEnd, this.#answeredAt + this.#latency) - now);
   }
 
   /** Called for a reply that came only after all replicas were asked. */
@@ -94,6 +96,7 @@ export class SendWindow {
   /** Called for every other reply. */
   onAnswered({ bytes, sentAt, servedBefore }: Answered, now: Micros): void {
     this.servedBytes += bytes;
+    this.#answeredAt = now;
     const served = this.servedBytes - servedBefore;
     const latency = Math.max(1, now - sentAt);
     if (this.#latency === 0) this.#latency = latency;

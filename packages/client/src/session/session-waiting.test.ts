@@ -161,6 +161,9 @@ test("after replies of 1.5 s a client waits longer before it asks, and believes 
     stage.error(stage.submitAll([new Uint8Array(4_000)], millis)),
   );
   expect([hurried, patient]).toEqual([expect.any(OverloadedError), undefined]);
+  stage.pass(1_000);
+  stage.tell(0, { queue: { ...WORKING, wait: 1e9 } });
+  expect(stage.error(stage.submitAll([new Uint8Array(4_000)], 1_000))).toBeUndefined();
 });
 
 test("long requests beyond the window wait unsigned", () => {
@@ -308,11 +311,66 @@ test("a first long request waits for the coordinator's permit, and later ones on
   expect(stage.takeKinds()).toEqual(["inquire 0"]);
 });
 
-test("a call whose permit would come too late is refused unsigned, with the coordinator's wait", () => {
+const HOUR = { uploadWait: 3_600e6 };
+const ROOM = { uploadWait: 0 };
+
+/** Lets each replica answer every question for a permit. Returns who gets the request in this time, and when. */
+function answerPermits(stage: Stage, answers: readonly (Partial<Notice> | null)[], seconds: number) {
+  stage.tell(0, answers[0] ?? {});
+  for (let second = 0; second < seconds; second += 1) {
+    for (let sent = stage.sent.shift(); sent !== undefined; sent = stage.sent.shift()) {
+      const [{ to, message }, answer] = [sent, answers[sent.to]];
+      if (message.type === "submit") return { to, second };
+      if (message.type === "inquire" && message.inquiry.uploadBytes && answer) stage.tell(to, answer);
+    }
+    stage.pass(1_000);
+  }
+  return undefined;
+}
+
+test("a call is refused unsigned once f + 1 replicas state a late permit, with the shorter wait, and keeps no place", () => {
+  const [stage, ticket] = asking(30_000);
+  stage.tell(0, HOUR);
+  stage.tell(1, ROOM);
+  expect(stage.error(ticket)).toBeUndefined();
+  stage.tell(2, { uploadWait: 60e6 });
+  expect(stage.error(ticket)).toMatchObject({ name: "OverloadedError", retryAfterMillis: 60_000 });
+  const last = new Map(stage.takeSent().map(({ to, message }) => [to, message]));
+  expect([...last.values()]).toMatchObject(Array(3).fill({ inquiry: { uploadBytes: 0 } }));
+});
+
+test.each([
+  ["states an hour", HOUR, 1],
+  ["states an hour and denies that clients can choose", { ...HOUR, assigns: false }, 1],
+  ["always states a second", { uploadWait: 1e6 }, 23],
+])("if the coordinator %s, a replica with room gets the call in time", (_, lie, second) => {
+  expect(answerPermits(asking(30_000)[0], [lie, null, ROOM], 30)).toEqual({ to: 2, second });
+});
+
+test("a replica that offers room and then has none moves a client only once", () => {
   const [stage, ticket] = asking(30_000);
   stage.tell(0, { uploadWait: 60e6 });
-  expect(stage.error(ticket)).toMatchObject({ name: "OverloadedError", retryAfterMillis: 60_000 });
-  expect(stage.takeSent()).toMatchObject([{ message: { inquiry: { uploadBytes: 0 } } }]);
+  stage.tell(1, ROOM);
+  stage.pass(1_000);
+  expect(stage.session.coordinator).toBe(1);
+  stage.tell(0, ROOM);
+  stage.tell(1, HOUR);
+  expect(stage.error(ticket)).toMatchObject({ retryAfterMillis: 60_000 });
+});
+
+test("a single primary whose load no other replica sees gets the request without a permit", () => {
+  expect(answerPermits(asking(30_000, false)[0], [HOUR, ROOM, ROOM], 30)).toEqual({ to: 0, second: 0 });
+});
+
+test.each([
+  ["one replica sees its load", { ...ROOM, queue: WORKING }, 22],
+  ["only one replica denies its load", null, 26],
+])("if %s, a single primary's call waits as long as it can, and is refused without that wait", (_, third, seconds) => {
+  const [stage, ticket] = asking(30_000, false);
+  expect(answerPermits(stage, [HOUR, ROOM, third], seconds - 1)).toBeUndefined();
+  expect(stage.error(ticket)).toBeUndefined();
+  stage.pass(1_000);
+  expect(stage.error(ticket)).toMatchObject({ name: "OverloadedError", retryAfterMillis: 1_000 });
 });
 
 test("a coordinator that is silent about a permit gets the request after 2 s", () => {
@@ -330,7 +388,7 @@ test.each([
     const [stage] = asking(30_000, assigns);
     let seconds = 0;
     for (; seconds < 300 && !stage.takeKinds().includes(kind); seconds += 1) {
-      stage.tell(0, { uploadWait: 1e9 });
+      stage.tell(0, { uploadWait: 1e9, assigns: false });
       stage.pass(1_000);
       stage.submitAll(LONG, 30_000);
     }

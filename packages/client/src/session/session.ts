@@ -177,7 +177,8 @@ export class Session {
     this.#coordination.hintChoice(replica, assigns);
     this.#coordinatorChoice.onNotice(replica, notice, now);
     this.#retries.onNotice(replica, notice, now);
-    if (replica === this.coordinator) this.#onCoordinatorNotice(replica, notice, now);
+    this.#permit.onNotice(replica, notice, now);
+    if (replica === this.coordinator) this.#onCoordinatorNotice(notice, now);
     this.#signer.reservation?.pass(latest);
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
@@ -186,9 +187,7 @@ export class Session {
     this.#permit.returnUnused();
   }
 
-  #onCoordinatorNotice(from: ReplicaId, notice: Notice, now: Micros): void {
-    const { crowded, queue, moveTo } = notice;
-    this.#permit.onNotice(from, notice, now);
+  #onCoordinatorNotice({ crowded, queue, moveTo }: Notice, now: Micros): void {
     if (crowded) this.#coordinatorChoice.crowded();
     if (moveTo !== undefined) this.#coordinatorChoice.advised(moveTo, now);
     if (queue !== undefined) this.window.onReport(queue, now);

@@ -1,9 +1,7 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
-import type { Coordination } from "./coordination.ts";
-import type { Links } from "./links.ts";
+import { isLate, PermitSurvey, type StatedWait, type SurveyParts } from "./permit-survey.ts";
 import { lateError } from "./queue/backlog.ts";
-import type { RequestSender } from "./request-sender.ts";
 import type { SessionOptions } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
@@ -14,20 +12,13 @@ const PROMPT_MICROS: Micros = 8_000_000;
 const MEASURED_MICROS: Micros = 10_000_000;
 /** A waiting client asks again after this time. What the coordinator has said holds as long. */
 const REPEAT_MICROS: Micros = 4_000_000;
-/** A call is refused at once if it would be late even at this multiple of the coordinator's rate. */
-const SPEED_UP_MAX = 1.5;
 /**
  * Without a permit for one to two times these multiples of `retryMaxMicros`, a client leaves its coordinator,
  * and sends anyway.
  */
 const PATIENCE = { leave: 3, send: 15 };
 
-interface PermitParts extends Pick<SessionOptions, "retryMicros" | "retryMaxMicros"> {
-  /** A byte that differs among clients. */
-  readonly seed: number;
-  readonly links: Links;
-  readonly coordination: Coordination;
-  readonly sender: RequestSender;
+interface PermitParts extends SurveyParts, Pick<SessionOptions, "retryMaxMicros"> {
   readonly submissions: Submissions;
   moveTo(replica: ReplicaId, now: Micros): void;
 }
@@ -43,13 +34,14 @@ export class UploadPermit {
   /** The size of the call that waits for a permit. */
   heldBytes = 0;
   readonly #parts: PermitParts;
+  readonly #survey: PermitSurvey;
   readonly #patience: Micros;
   #measuredUntil: Micros = 0;
   #contendedUntil: Micros = 0;
   /** The coordinator at which the client has a place. */
   #asked: ReplicaId | null = null;
   #askedAt: Micros = 0;
-  #answer: { readonly from: ReplicaId; readonly wait: Micros; readonly at: Micros } | null = null;
+  #answer: StatedWait | null = null;
   #silentSince: Micros = NEVER;
   /** Since when the client has tried to send, whichever calls were refused in between. */
   #heldSince: Micros = NEVER;
@@ -58,12 +50,13 @@ export class UploadPermit {
 
   constructor(parts: PermitParts) {
     this.#parts = parts;
+    this.#survey = new PermitSurvey(parts);
     this.#patience = Math.ceil(parts.retryMaxMicros * (1 + parts.seed / 256));
   }
 
   /**
    * Whether this submission, which is the next one, may be signed now. It is rejected if its permit would be
-   * late.
+   * late, and the survey finds no replica with room.
    */
   check(submission: Submission, now: Micros): boolean | "refused" {
     const { coordination, links, sender, submissions } = this.#parts;
@@ -83,8 +76,10 @@ export class UploadPermit {
     return this.#wait(submission, now);
   }
 
-  /** Takes a notice of the coordinator. */
-  onNotice(from: ReplicaId, { queue, uploadWait }: Notice, now: Micros): void {
+  /** Takes a notice of any replica. */
+  onNotice(from: ReplicaId, notice: Notice, now: Micros): void {
+    if (from !== this.#parts.coordination.coordinator) return this.#survey.onNotice(from, notice, now);
+    const { queue, uploadWait } = notice;
     if (queue?.isContended === true) this.#contendedUntil = now + REPEAT_MICROS;
     if (uploadWait === undefined || from !== this.#asked) return;
     this.#answer = { from, wait: uploadWait, at: now };
@@ -127,9 +122,9 @@ export class UploadPermit {
     this.#leaveAt = Math.min(this.#leaveAt, now + PATIENCE.leave * this.#patience);
   }
 
-  #wait(submission: Submission, now: Micros): false | "refused" {
-    const { bytes, deadline } = submission;
-    const { coordination, submissions, retryMaxMicros } = this.#parts;
+  #wait(submission: Submission, now: Micros): boolean | "refused" {
+    const { deadline } = submission;
+    const { coordination, submissions, retryMaxMicros, moveTo } = this.#parts;
     const answer = this.#answer;
     const isCurrent = answer?.from === coordination.coordinator && now < answer.at + REPEAT_MICROS;
     const needed = Math.max(
@@ -137,13 +132,27 @@ export class UploadPermit {
       Math.min(retryMaxMicros, (deadline - this.#heldSince) / 2),
     );
     const lastAt = isCurrent ? Math.floor(deadline - needed) : NEVER;
-    if (isCurrent && Math.max(now, answer.at + answer.wait / SPEED_UP_MAX) >= lastAt) {
-      this.#withdraw();
-      submissions.settle(submission, { ok: false, error: lateError(answer.wait) });
-      return "refused";
+    if (!isCurrent || !isLate(answer, lastAt, now)) return this.#waitUntil(lastAt, submission, now);
+
+    const verdict = this.#survey.judge(answer, submission, lastAt, now);
+    switch (verdict.type) {
+      case "wait":
+        return this.#waitUntil(verdict.until, submission, now);
+      case "send":
+        return this.#allow(submission, now);
+      case "move":
+        moveTo(verdict.to, now);
+        return this.#waitUntil(NEVER, submission, now);
+      case "refuse":
+        this.#withdraw();
+        submissions.settle(submission, { ok: false, error: lateError(verdict.wait) });
+        return "refused";
     }
+  }
+
+  #waitUntil(until: Micros, { bytes }: Submission, now: Micros): false {
     this.#ask(bytes, now);
-    this.at = Math.min(lastAt, this.#sendAt, this.#asked === null ? NEVER : this.#askedAt + REPEAT_MICROS);
+    this.at = Math.min(until, this.#sendAt, this.#asked === null ? NEVER : this.#askedAt + REPEAT_MICROS);
     return false;
   }
 
@@ -170,7 +179,7 @@ export class UploadPermit {
    */
   #leave(now: Micros): void {
     const { coordination, links, sender, moveTo } = this.#parts;
-    if (coordination.coordinator === null || !sender.mayAssignTo(coordination.coordinator)) return;
+    if (coordination.coordinator === null || coordination.hasNoChoice) return;
     const next = coordination.successor((replica) => !links.isDown(replica) && sender.mayAssignTo(replica));
     if (next === undefined) return;
     if (!links.isUp(next)) return links.dial(next);
@@ -188,6 +197,7 @@ export class UploadPermit {
     if (this.#answer?.wait !== 0) this.#withdraw();
     this.#asked = null;
     this.#answer = null;
+    this.#survey.end();
     this.heldBytes = 0;
     [this.at, this.#silentSince, this.#heldSince, this.#leaveAt] = [NEVER, NEVER, NEVER, NEVER];
   }
