@@ -58,14 +58,28 @@ test.each([
   "ReportingServiceV2:",
   '"k8s-prod-eu-west-1"',
   "alice@example.org",
-  "2026-01-31T10:00:00Z",
-  "[reporting-service]",
-  "--------------------",
   "===production===",
+  "2026-01-31T10:00:00Z",
+  "app_kadu7ramoxe2tibanulowefi",
+  ";k7Qp2vX9mL4zR8wT",
   `TOKEN=${HEX},${HEX}`,
   `${HEX},alice,1001`,
-])("the line %s beside a token is no password", (line) => {
-  expect(() => read(`${TOKEN}\n${line}`)).toThrow(/line 2, (may be a label|has a heading|has a list)/);
+])("the line %s beside a token is a token, with a warning that does not show it", (line) => {
+  const [token, log] = [read(`${TOKEN}\n${line}`), { info: vi.fn(), warn: vi.fn() }];
+  token.follow(log)();
+  expect(token.matches(line)).toBe(true);
+  expect(log.warn.mock.calls).toEqual([
+    [expect.stringContaining("line 2, is accepted as a token, but looks")],
+  ]);
+  expect(log.warn.mock.calls.join()).not.toContain(line);
+});
+
+test.each(["[reporting-service]", "--------------------"])("the line %s is refused", (line) => {
+  expect(() => read(`${TOKEN}\n${line}`)).toThrow("line 2, has a heading");
+});
+
+test("a comment revokes the last token, whatever that looks like", () => {
+  expect(read("# correct-horse-battery").matches("correct-horse-battery")).toBe(false);
 });
 
 test("generated and declared tokens are read side by side, and the log names their lines", () => {

@@ -26,6 +26,8 @@ const NON_WORDS_MIN = 3;
 export interface ListedToken {
   readonly token: string;
   readonly line: number;
+  /** Why the line may not be meant as a token. Any token can look like that by chance, so it is in force. */
+  readonly doubt: string | undefined;
 }
 
 /**
@@ -38,11 +40,18 @@ export function readTokenFile(path: string): ListedToken[] {
     .join("\n")
     .trim()
     .replace(/^bearer +/i, "");
-  if (isSoleToken(whole)) return [{ token: whole, line: lines.findIndex((line) => line !== "") + 1 }];
+  if (isSoleToken(whole))
+    return [
+      {
+        token: whole,
+        line: lines.findIndex((line) => line !== "") + 1,
+        doubt: doubtAbout(whole, whole, false),
+      },
+    ];
   const contents = lines.map(withoutComment);
   const count = contents.filter((content) => content !== "").length;
   // To comment out the last token revokes it. A refusal would keep it in force.
-  if (count === 0 && !lines.some(isCommentedToken))
+  if (count === 0 && !lines.some(isCommentWithOneToken))
     throw new ConfigurationError(`${path} has no token outside # comments: ${REMEDY}`);
   if (count > TOKENS_MAX)
     throw new ConfigurationError(`${path} has ${count} tokens, and may have ${TOKENS_MAX}`);
@@ -50,9 +59,9 @@ export function readTokenFile(path: string): ListedToken[] {
   return contents.flatMap((content, index) => {
     if (content === "") return [];
     const token = bareToken(content);
-    const fault =
-      faultOf(token, token === content) ?? (mayHaveLabels ? doubtAbout(token, content) : undefined);
-    if (fault === undefined) return [{ token, line: index + 1 }];
+    const fault = faultOf(token, token === content);
+    if (fault === undefined)
+      return [{ token, line: index + 1, doubt: doubtAbout(token, content, mayHaveLabels) }];
     throw new ConfigurationError(`${path}, line ${index + 1}, ${fault}`);
   });
 }
@@ -62,6 +71,10 @@ function withoutComment(line: string): string {
   // A token in base64 may begin with two slashes.
   const isBase64 = content.length % 4 === 0 && /^[a-z\d+/]+=*$/i.test(content);
   return isCommentedToken(content) || (/^(\/\/|;\s)/.test(content) && !isBase64) ? "" : content;
+}
+
+function isCommentWithOneToken(line: string): boolean {
+  return faultOfValue(COMMENT.exec(line)?.[1] ?? "") === undefined;
 }
 
 function isCommentedToken(line: string): boolean {
@@ -74,11 +87,13 @@ function areAlike(lines: readonly string[]): boolean {
   return lines.every((line) => line.length === lines[0]?.length && /^[a-z\d+/]+$/i.test(line));
 }
 
-/** Among several lines, one may be the label of another. */
-function doubtAbout(token: string, content: string): string | undefined {
+function doubtAbout(token: string, content: string, mayBeLabel: boolean): string | undefined {
+  if (LIST.test(token)) return "looks like a list: write each token alone on its line";
   const isDeclared = /^\W?[a-z]/i.test(content.slice(0, content.lastIndexOf(token)));
-  if (isDeclared || looksGenerated(token)) return undefined;
-  return "may be a label or a token: begin a label with #, and a token that is not random with TOKEN=";
+  if (isDeclared) return undefined;
+  const advice = "with # and a space, or a token with TOKEN=";
+  if (COMMENT.test(token)) return `looks like a comment: begin a comment ${advice}`;
+  return mayBeLabel && !looksGenerated(token) ? `looks like a label: begin a label ${advice}` : undefined;
 }
 
 function looksGenerated(token: string): boolean {
@@ -112,7 +127,6 @@ function faultOf(token: string, isWholeLine: boolean): string | undefined {
 function faultOfValue(token: string): string | undefined {
   if (PLACEHOLDER.test(token)) return `has a placeholder: ${REMEDY}`;
   if (DECORATION.test(token)) return "has a heading or a rule: begin the line with # and a space";
-  if (LIST.test(token)) return "has a list: write each token alone on its line";
   if (!hasTokenCharacters(token)) return `must have one token of ASCII without spaces: ${REMEDY}`;
   if (token.length >= TOKEN_LENGTH_MIN && token.length <= TOKEN_LENGTH_MAX) return undefined;
   const length = token.length === 1 ? "1 character" : `${token.length} characters`;
