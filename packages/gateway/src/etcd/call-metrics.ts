@@ -3,6 +3,7 @@ import { type Buckets, registerHistogram } from "../metrics/plain-histogram.ts";
 import { labelsOf, registerSampled } from "../metrics/sampled-metric.ts";
 import type { Call } from "./call.ts";
 import { Status } from "./errors.ts";
+import { grpcPathOf } from "./method-names.ts";
 
 const Code = { OK: 0, Canceled: 1, DeadlineExceeded: 4, ...Status } as const;
 const LABELS = ["grpc_service", "grpc_method", "grpc_type"];
@@ -12,6 +13,8 @@ const BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 const UNITS: Readonly<Record<string, number>> = { H: 3_600, M: 60, S: 1, m: 1e-3, u: 1e-6, n: 1e-9 };
 /** A call's time begins earlier at its client, so a call that is cancelled after this part has timed out. */
 const TIMEOUT_RATIO = 0.9;
+/** These calls last until another client lets go. Their times would set off etcd's alert for slow requests. */
+const UNTIMED_PATHS = ["Lock/Lock", "Election/Campaign"].map(grpcPathOf);
 
 export type CallType = "unary" | "server_stream" | "bidi_stream";
 
@@ -20,7 +23,7 @@ interface Series {
   started: number;
   /** The ended calls by their status. */
   readonly handled: number[];
-  readonly seconds: Buckets;
+  readonly seconds: Buckets | undefined;
 }
 
 /** Counts and times the calls of each method, over gRPC and as JSON. */
@@ -55,7 +58,7 @@ export class CallMetrics {
   /** Adds the method at a path of gRPC. */
   add(path: string, type: CallType): void {
     const labels = [...path.split("/").slice(1), type];
-    const seconds = this.#addBuckets(labelsOf(LABELS, labels));
+    const seconds = UNTIMED_PATHS.includes(path) ? undefined : this.#addBuckets(labelsOf(LABELS, labels));
     this.#series.set(path, { labels, started: 0, handled: [], seconds });
   }
 
@@ -69,7 +72,7 @@ export class CallMetrics {
       const seconds = (performance.now() - began) / 1_000;
       const code = call.status ?? codeOfCancelled(call, seconds);
       series.handled[code] = (series.handled[code] ?? 0) + 1;
-      series.seconds.add(seconds);
+      series.seconds?.add(seconds);
     });
   }
 }
