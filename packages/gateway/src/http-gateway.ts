@@ -9,6 +9,7 @@ import type { BearerToken } from "./http/bearer-token.ts";
 import { refuseConditions } from "./http/conditions.ts";
 import { ConnectionLimit, type LimitedSocket } from "./http/connection-limit.ts";
 import { CrossOrigin } from "./http/cross-origin.ts";
+import { resumeLater } from "./http/event-source.ts";
 import type { GatewayTls } from "./http/gateway-tls.ts";
 import { HostCheck, type HostOptions } from "./http/host-check.ts";
 import { HttpError, httpErrorOf } from "./http/http-error.ts";
@@ -218,7 +219,7 @@ export class HttpGateway {
       release = this.#admit(request);
       return await this.#options.answer(request);
     } catch (error) {
-      return this.#errorResponse(error);
+      return this.#errorResponse(request, error);
     } finally {
       release?.();
     }
@@ -265,10 +266,11 @@ export class HttpGateway {
     else setTimeout(drop, delay).unref();
   }
 
-  #errorResponse(error: unknown): Answer {
+  #errorResponse(request: IncomingMessage, error: unknown): Answer {
     const known = httpErrorOf(error);
     if (known === undefined) this.#options.unexpected(error);
-    return errorAnswer(known ?? new HttpError(500, "internal", "The gateway failed."));
+    const told = known ?? new HttpError(500, "internal", "The gateway failed.");
+    return resumeLater(request, told) ?? errorAnswer(told);
   }
 
   #onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {

@@ -7,7 +7,7 @@ import { UNSTATED, versionOf, withVersion } from "@destiny/core/service/versions
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { parseJson } from "@destiny/system/files/read-json";
 import type { RouteContext } from "./backend/backend.ts";
-import { resumeLater, type StreamedEvent } from "./backend/event-streams.ts";
+import type { StreamedEvent } from "./backend/event-streams.ts";
 import { callError, encodeCall, factsFor, functionOf } from "./call-routes.ts";
 import { type Answer, methodNotAllowedError } from "./http/answer.ts";
 import { HttpError } from "./http/http-error.ts";
@@ -18,18 +18,15 @@ import { statedVersionOf } from "./http/version-header.ts";
 const STREAM_ID = "live";
 
 /** `GET /subscribe/NAME?argument=JSON`: a query's result and then each new one, as server-sent events. */
-export function subscribeRoute(
+export async function subscribeRoute(
   request: IncomingMessage,
   name: string,
   context: RouteContext,
 ): Promise<Answer> {
-  return subscribe(request, name, context).catch((error: unknown) => resumeLater(request, error));
-}
-
-async function subscribe(request: IncomingMessage, name: string, context: RouteContext): Promise<Answer> {
   if (request.method !== "GET") throw methodNotAllowedError("GET");
-  // An `EventSource` cannot send the header of the version.
-  const { argument, version } = queryOf(request, ["argument", "version"]);
+  // An `EventSource` cannot send the header of the version. `after` has no effect, and lets a page reopen
+  // every kind of stream in the same way.
+  const { argument, version } = queryOf(request, ["argument", "version", "after"]);
   const stated = version || statedVersionOf(request);
   if (functionOf(await factsFor(name, context), name, stated).kind === "command")
     throw new HttpError(404, "no-such-call", `${name} is a command, and only a query can be subscribed to.`);

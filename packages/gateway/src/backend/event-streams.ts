@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
 import { AddressShares } from "../http/address-shares.ts";
 import type { Answer } from "../http/answer.ts";
+import { STREAM_HEADERS } from "../http/event-source.ts";
 import { HttpError, httpErrorOf } from "../http/http-error.ts";
 import { destroyWhenStalled } from "../http/stall.ts";
 import { StreamMemory, UNCOUNTED_BYTES } from "../http/stream-memory.ts";
@@ -22,8 +23,6 @@ const UNREAD_BYTES_MAX = 134_217_728;
  * gets an HTTP status.
  */
 const OPENING_MILLIS = 250;
-// `X-Accel-Buffering` stops nginx from buffering the stream.
-const STREAM_HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
 
 /** An event of a stream. The whole object is sent as JSON, and its cursor is also sent as the event's id. */
 export interface StreamedEvent {
@@ -63,22 +62,6 @@ interface Reservation {
 interface OpenedStream extends Reservation {
   readonly events: AsyncIterator<StreamedEvent>;
   readonly first: Promise<IteratorResult<StreamedEvent>>;
-}
-
-/** The id of the last event that a client has got, if the client resumes a stream. */
-export function lastEventIdOf({ headers }: IncomingMessage): string | undefined {
-  return headers["last-event-id"]?.toString() || undefined;
-}
-
-/**
- * Answers an `EventSource` that resumes while the cluster is busy or silent, and throws the error for any other
- * request. An `EventSource` gives up at an error status, and tries again after an empty stream.
- */
-export function resumeLater(request: IncomingMessage, error: unknown): Answer {
-  const known = httpErrorOf(error);
-  const resumes = lastEventIdOf(request) !== undefined && request.headers.accept === "text/event-stream";
-  if (!resumes || (known?.status !== 503 && known?.status !== 504)) throw error;
-  return { status: 200, headers: STREAM_HEADERS, body: `: ${known.code}\nretry: 1000\n` };
 }
 
 /**

@@ -4,19 +4,16 @@ import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
 import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
-import { lastEventIdOf, resumeLater, type StreamedEvent } from "../backend/event-streams.ts";
+import type { StreamedEvent } from "../backend/event-streams.ts";
 import { type Answer, methodNotAllowedError } from "../http/answer.ts";
+import { lastEventIdOf } from "../http/event-source.ts";
 import { HttpError } from "../http/http-error.ts";
 import { badQuery, queryOf } from "../http/target.ts";
 import { transact } from "./ask-store.ts";
 import { entryJson } from "./store-json.ts";
 
 /** `GET /watch`: the changes of a key, or of the keys with a prefix, as server-sent events. */
-export function watchRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
-  return openWatch(request, context).catch((error: unknown) => resumeLater(request, error));
-}
-
-async function openWatch(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+export async function watchRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "GET") throw methodNotAllowedError("GET");
   const { key, prefix, after: given } = queryOf(request, ["key", "prefix", "after"]);
   if (key !== undefined && prefix !== undefined) throw badQuery("Give either key or prefix.");
