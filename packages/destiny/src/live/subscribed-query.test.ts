@@ -9,13 +9,15 @@ test("a query keeps its result when one listener replaces another, and ends with
     open.add(subscriber);
     return () => void open.delete(subscriber);
   };
-  const { subscribe, getSnapshot } = new SubscribedQuery(add, ([value]) => value);
+  const { subscribe, getSnapshot, getServerSnapshot } = new SubscribedQuery(add, ([value]) => value);
+  const rendered = getServerSnapshot();
   const removeFirst = subscribe(() => {});
   for (const subscriber of open) subscriber.next({ ok: true, result: Uint8Array.of(7) });
   removeFirst();
   const removeSecond = subscribe(() => {});
   await turn();
   expect([getSnapshot().value, open.size]).toEqual([7, 1]);
+  expect(getServerSnapshot()).toBe(rendered);
   removeSecond();
   expect(getSnapshot().status).toBe("loading");
   await turn();

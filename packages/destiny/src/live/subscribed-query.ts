@@ -25,6 +25,8 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
   readonly getSnapshot: LiveQuery<T>["getSnapshot"] = () =>
     this.#listeners.size > 0 ? this.#snapshot : LOADING;
 
+  readonly getServerSnapshot: LiveQuery<T>["getServerSnapshot"] = () => LOADING;
+
   readonly subscribe: LiveQuery<T>["subscribe"] = (listener) => {
     if (typeof listener !== "function") throw badArgument("subscribe takes a function");
     let told: LiveSnapshot<T> = LOADING;

@@ -16,6 +16,8 @@ export interface LiveQuery<T> extends AsyncIterable<T> {
   readonly subscribe: (listener: (snapshot: LiveSnapshot<T>) => void) => () => void;
   /** The same object until the listeners are called again. Without listeners its status is `loading`. */
   readonly getSnapshot: () => LiveSnapshot<T>;
+  /** Always `loading`: what a server renders, and what React must see again while it hydrates. */
+  readonly getServerSnapshot: () => LiveSnapshot<T>;
   /**
    * The present result and then each new one, as `for await` on the query gives them. Throws if the query
    * fails. Ends on `break`, by its signal, and when the connection closes.
