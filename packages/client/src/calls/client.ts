@@ -104,7 +104,7 @@ export class Client {
     const links = () => new ReadLinks({ preamble: cluster, key, pool: this.#pool, timing }, this.#clientId);
     this.calls.unanimous = new UnanimousReader(
       this.calls.queue,
-      new BundleSender(this, links, parts.sources),
+      new BundleSender(this, links, parts.sources, pool),
     );
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => this.#leaveEpoch(),

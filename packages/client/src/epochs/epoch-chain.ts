@@ -177,7 +177,8 @@ function epochOf({ epoch = 0, slotsBefore = 0, administrators }: ClusterDescript
   return { number: epoch, slotsBefore, administrators: { keys, threshold: administrators.threshold } };
 }
 
-function readNextDescription({ approved: { change } }: Handover): ClusterDescription {
+/** The description of the epoch that a handover begins. Verifies nothing. Throws {@link HandoverError}. */
+export function readNextDescription({ approved: { change } }: Handover): ClusterDescription {
   const json = unlessMalformed(() => decodeJson(change.description)) as { readonly client?: unknown } | null;
   try {
     return parseClusterDescription(json?.client);

@@ -40,6 +40,8 @@ export interface LinkSource {
    * Returns one function for each machine that can be asked for handovers, the proofs that epochs have ended.
    */
   pageSources?(): readonly PageSource[];
+  /** Like `pageSources`, but only the member itself can answer. Absent if the links lead through gateways. */
+  memberSources?(): readonly PageSource[];
 }
 
 /** Options of a {@link LinkPool}. Several pools of one process may share them. */
@@ -102,6 +104,12 @@ export class LinkPool implements LinkSource {
     return this.epochs.cluster.replicas.map((address) => pagesAt(this.#locate(address), this.#openSocket));
   }
 
+  memberSources(): readonly PageSource[] {
+    return this.epochs.cluster.replicas.map((address) =>
+      pagesAt(this.#locate(address), this.#openSocket, address.fingerprint),
+    );
+  }
+
   #enterEpoch(): void {
     this.#epoch = this.epochs.epoch;
     this.#links = new Map();
@@ -159,14 +167,15 @@ export class LinkPool implements LinkSource {
 }
 
 /**
- * Returns the function that asks this address for handovers. The TLS certificate is not checked, because
- * handovers carry their own proof and the rest of the answer is not used.
+ * Returns the function that asks this address for handovers. A caller that verifies the handovers needs no
+ * `fingerprint` of the TLS certificate.
  */
 function pagesAt(
   { clientHost: host, clientPort: port }: ReplicaAddress,
   openSocket?: OpenSocket,
+  fingerprint?: string,
 ): PageSource {
-  return (after, signal) => fetchEpochPage({ host, port }, { after, signal, openSocket });
+  return (after, signal) => fetchEpochPage({ host, port }, { after, signal, openSocket, fingerprint });
 }
 
 function detachClient(links: Set<ReplicaLink>, link: ReplicaLink, client: Digest): void {

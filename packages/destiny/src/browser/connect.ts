@@ -2,6 +2,7 @@ import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
 import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
+import { mayLackHostKeys } from "@destiny/client/reads/unanimous/released/missing-host-keys";
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
@@ -10,6 +11,9 @@ import { CONNECT_OPTIONS, checkConnectOptions, openConnection } from "../open-co
 import { fetchCluster, parseCluster } from "../parse-cluster.ts";
 import { openReceipt, type ReceiptOptions } from "../receipt.ts";
 import { GatewayLinks } from "./gateway-links.ts";
+
+const NO_HOST_KEYS =
+  "client.json has no hostKeys, so every read takes a slot: if a version before 0.6.0 has saved the file, replace it with the administrator's copy";
 
 /**
  * Which cluster: what its `client.json` holds, or the address of that file. The page trusts it, and nothing
@@ -20,8 +24,8 @@ export type ClusterSource = string | URL | object;
 /** What `connect` must be told in a browser. */
 export interface ConnectOptions extends CommonOptions {
   /**
-   * Addresses of HTTP gateways of the cluster, one or several. None is trusted: it can delay calls and do
-   * nothing else. With several, the connection outlives the loss of some.
+   * Addresses of HTTP gateways of the cluster, one or several. None is trusted: it can only delay calls or
+   * make them fail. With several, the connection outlives the loss of some.
    */
   readonly gateways: string | readonly string[];
   /**
@@ -48,6 +52,7 @@ export async function connect(source: ClusterSource, options: ConnectOptions): P
       "this cluster answers without certificates, so that a page would have to trust its gateway: connect from Node, or create a cluster without --replies plain",
     );
   }
+  if (options.fastReads === true && mayLackHostKeys(cluster)) options.onWarning?.(NO_HOST_KEYS);
   const links = new GatewayLinks(addressesOf(gateways), epochs, token);
   return openConnection({ cluster, links, seed: key }, common);
 }

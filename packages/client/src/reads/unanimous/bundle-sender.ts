@@ -10,9 +10,11 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../../cluster-description.ts";
+import type { LinkSource } from "../../links/link-pool.ts";
 import type { ReadLinks } from "../read-links.ts";
 import { CollectorChoice } from "./collector-choice.ts";
 import { ReadAccount } from "./read-account.ts";
+import { MissingHostKeys } from "./released/missing-host-keys.ts";
 import { type Members, type Vouched, verifyVouches } from "./verify-vouches.ts";
 
 /** A bundle without an answer is forgotten after this time. */
@@ -45,20 +47,32 @@ export class BundleSender {
   readonly client: ReadingClient;
   readonly #openLinks: () => ReadLinks;
   readonly #cryptography: Cryptography;
+  readonly #missingKeys: MissingHostKeys;
   /** The functions that end the bundles under way. */
   readonly #underWay = new Set<() => void>();
   #epoch: (Members & { readonly links: ReadLinks }) | undefined;
   #collectors = new CollectorChoice();
   #isOrderingBarrier = false;
 
-  constructor(client: ReadingClient, openLinks: () => ReadLinks, given: Cryptography = { randomBytes }) {
+  constructor(
+    client: ReadingClient,
+    openLinks: () => ReadLinks,
+    given: Cryptography = { randomBytes },
+    pool: Pick<LinkSource, "memberSources"> = {},
+  ) {
     this.client = client;
     this.#openLinks = openLinks;
     this.#cryptography = given;
+    this.#missingKeys = new MissingHostKeys(pool, client.timing);
   }
 
   get canSend(): boolean {
-    return this.client.cluster.hostKeys !== undefined && this.client.isLinked;
+    return this.client.isLinked && this.#hostKeys !== undefined;
+  }
+
+  get #hostKeys(): readonly string[] | undefined {
+    const { cluster } = this.client;
+    return cluster.hostKeys ?? this.#missingKeys.of(cluster);
   }
 
   /** Needs {@link canSend}. Calls `done` once and later, unless {@link reset} comes first. */
@@ -93,13 +107,14 @@ export class BundleSender {
     for (const stop of this.#underWay) stop();
     this.#epoch?.links.close();
     this.#epoch = undefined;
+    this.#missingKeys.reset();
     this.#collectors = new CollectorChoice();
   }
 
   #enterEpoch(): Members & { readonly links: ReadLinks } {
     const { cluster } = this.client;
     const { verify = openEd25519().verify } = this.#cryptography;
-    const keys = (cluster.hostKeys ?? []).map((key) => fromHex(key));
+    const keys = (this.#hostKeys ?? []).map((key) => fromHex(key));
     this.#epoch = { cluster, keys, verify, links: this.#openLinks() };
     return this.#epoch;
   }
