@@ -36,9 +36,11 @@ export class Call<T> implements Promise<T> {
   }
 
   /**
-   * The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none.
+   * The value together with its proof. Rejects with the code `NO_PROOF` if the reply has none. Call this
+   * before any `await`, so that the replicas are asked again for a proof that a broken connection has lost.
    */
   async withProof(): Promise<Proven<T>> {
+    this.#order.needsProof = true;
     const answer = await this.#inSlot();
     return { value: answer.value, proof: await answer.prove() };
   }

@@ -37,6 +37,7 @@ export class ReceiptOrder implements ReceiptOption {
   isWanted = false;
   isSent = false;
   needsSlot = false;
+  needsProof = false;
   refusal: Error | undefined = undefined;
   /** The operation and its reply, once the call has its outcome. */
   answered: { readonly operation: Uint8Array; readonly reply: VerifiedReply } | undefined = undefined;

@@ -8,15 +8,20 @@ import { Cluster, commandOf } from "./cluster.ts";
 const N = 4;
 
 /**
- * A cluster that has executed a call for a receipt whose reply was lost. From now on its client gets proven
+ * A cluster that has executed a call whose reply was lost. From now on its client gets proven
  * replies only.
  */
-function afterLostReply(name: string) {
-  const cluster = Cluster.of(name, { n: N, seed: 1, parameters: { replies: "proven", checkpointPeriod: 4 } });
+function afterLostReply(
+  name: string,
+  operation = encodeOperation(OperationKind.Receipt, commandOf("alpha")),
+  featureLevel = 7,
+) {
+  const parameters = { replies: "proven", checkpointPeriod: 4, featureLevel } as const;
+  const cluster = Cluster.of(name, { n: N, seed: 1, parameters });
   const { network } = cluster.world;
   const client = cluster.addClient(1);
   const lost = network.drop(({ to }) => to >= N);
-  const submission = client.submit([encodeOperation(OperationKind.Receipt, commandOf("alpha"))]);
+  const submission = client.submit([operation]);
   cluster.settle();
   expect(cluster.executed(0)).toEqual(["alpha"]);
   lost.lift();
@@ -57,3 +62,26 @@ test("repeated requests for a receipt make a replica send only so many shares in
   cluster.settle();
   expect(cluster.count(MessageKind.ExecSig) - before).toBe((LATE_PROOFS_MAX + 1) * (N - 1));
 });
+
+test.each([
+  ["is forgotten", 7, 16, true],
+  ["has come from a peer, which may have forged it", 7, 0, true],
+  ["is forgotten", 6, 16, false],
+])(
+  "a command whose proof %s, repeated twice at level %i after %i others, is proven again: %s",
+  (_, level, others, proves) => {
+    const { cluster, client, submission } = afterLostReply("dqpbft", commandOf("alpha"), level);
+    for (let i = 0; i < others; i += 1) cluster.submit(2, `command ${i}`);
+    cluster.settle();
+    const causesShares = (): boolean => {
+      const before = cluster.count(MessageKind.ExecSig);
+      for (const replica of [0, 2, 3]) client.ask(replica);
+      cluster.settle();
+      return cluster.count(MessageKind.ExecSig) > before;
+    };
+    const lost = cluster.world.network.drop(({ to }) => to >= N);
+    expect(causesShares()).toBe(false);
+    lost.lift();
+    expect([causesShares(), submission.proven]).toEqual([proves, proves]);
+  },
+);

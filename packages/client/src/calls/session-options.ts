@@ -31,6 +31,7 @@ export function sessionOptionsOf(
     plainReplies: replyScheme.kind === "plain",
     namesPredecessors: rulesOf(cluster).predecessors,
     hasBudgets: rulesOf(cluster).resultBudgets,
+    provesAgain: rulesOf(cluster).repeatedProofs && replyScheme.kind !== "plain",
     mayBeLarge: (operation) => rulesOf(cluster).largeValues && isEtcdRequest(operation.subarray(1)),
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,

@@ -8,10 +8,12 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
  */
 export class PastTimestamps {
   readonly #faults: FaultModel;
+  readonly #patience: Micros;
   readonly #latestByReplica = new Map<ReplicaId, number>();
   #reportsDueAt: Micros = Number.POSITIVE_INFINITY;
 
-  constructor(faults: FaultModel) {
+  constructor(faults: FaultModel, patience: Micros) {
+    this.#patience = patience;
     this.#faults = faults;
   }
 
@@ -27,15 +29,19 @@ export class PastTimestamps {
   }
 
   /** Whether a replica reports this timestamp as passed while fewer than f + 1 replicas have reported. */
-  isInDoubt(timestamp: number): boolean {
+  #isInDoubt(timestamp: number): boolean {
     if (this.#latestByReplica.size >= this.#faults.oneCorrect) return false;
     for (const latest of this.#latestByReplica.values()) if (latest >= timestamp) return true;
     return false;
   }
 
-  /** Returns the deadline for further reports, which is `span` after the first call. */
-  reportDeadline(now: Micros, span: Micros): Micros {
-    if (this.#reportsDueAt === Number.POSITIVE_INFINITY) this.#reportsDueAt = now + span;
+  /**
+   * The time from which the client may sign. It waits once for further reports while it is unknown whether
+   * its clock is behind: a reused timestamp would be refused.
+   */
+  signsAt({ upcoming }: { readonly upcoming: number }, now: Micros): Micros {
+    if (!this.#isInDoubt(upcoming)) return now;
+    this.#reportsDueAt = Math.min(this.#reportsDueAt, now + this.#patience);
     return this.#reportsDueAt;
   }
 }

@@ -81,7 +81,9 @@ export class PermitSurvey {
     const answersDueAt = this.#beganAt + Math.min(retryMicros, Math.floor((deadline - this.#beganAt) / 4));
     if (!this.#askAll(bytes, now) && now < answersDueAt) return { type: "wait", until: answersDueAt };
     const until = now < lastAt ? lastAt : Math.floor((lastAt + deadline) / 2);
-    return this.#findRoom(lastAt, now) ?? (now < until ? { type: "wait", until } : { type: "refuse", wait: 0 });
+    return (
+      this.#findRoom(lastAt, now) ?? (now < until ? { type: "wait", until } : { type: "refuse", wait: 0 })
+    );
   }
 
   #begin(now: Micros): void {

@@ -63,6 +63,8 @@ export interface SessionOptions {
   readonly namesPredecessors?: boolean;
   /** Whether the cluster takes budgets for results, which needs feature level 6; false by default. */
   readonly hasBudgets?: boolean;
+  /** Whether replicas make any lost proof again, which needs feature level 7; false by default. */
+  readonly provesAgain?: boolean;
   /** Whether this operation may exceed the usual size if it is alone in its request; false by default. */
   readonly mayBeLarge?: (operation: Uint8Array) => boolean;
   /**

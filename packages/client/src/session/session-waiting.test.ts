@@ -365,13 +365,16 @@ test("a single primary whose load no other replica sees gets the request without
 test.each([
   ["one replica sees its load", { ...ROOM, queue: WORKING }, 22],
   ["only one replica denies its load", null, 26],
-])("if %s, a single primary's call waits as long as it can, and is refused without that wait", (_, third, seconds) => {
-  const [stage, ticket] = asking(30_000, false);
-  expect(answerPermits(stage, [HOUR, ROOM, third], seconds - 1)).toBeUndefined();
-  expect(stage.error(ticket)).toBeUndefined();
-  stage.pass(1_000);
-  expect(stage.error(ticket)).toMatchObject({ name: "OverloadedError", retryAfterMillis: 1_000 });
-});
+])(
+  "if %s, a single primary's call waits as long as it can, and is refused without that wait",
+  (_, third, seconds) => {
+    const [stage, ticket] = asking(30_000, false);
+    expect(answerPermits(stage, [HOUR, ROOM, third], seconds - 1)).toBeUndefined();
+    expect(stage.error(ticket)).toBeUndefined();
+    stage.pass(1_000);
+    expect(stage.error(ticket)).toMatchObject({ name: "OverloadedError", retryAfterMillis: 1_000 });
+  },
+);
 
 test("a coordinator that is silent about a permit gets the request after 2 s", () => {
   const [stage] = asking(30_000);

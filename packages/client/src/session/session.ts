@@ -5,6 +5,7 @@ import type { Notice } from "@destiny/core/wire/client-link";
 import { type PlainReply, type ProvenReply, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { ClosedError, SupersededError } from "../client-errors.ts";
 import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
+import { AwaitedProofs } from "./awaited-proofs.ts";
 import { Coordination } from "./coordination.ts";
 import { CoordinatorChoice } from "./coordinator-choice.ts";
 import { Links } from "./links.ts";
@@ -48,6 +49,7 @@ export class Session {
   readonly #retrySchedule: RetrySchedule;
   readonly #retries: Retries;
   readonly #refusals: Refusals;
+  readonly #awaitedProofs: AwaitedProofs;
   readonly #permit: UploadPermit;
   readonly #busyPause: BusyPause;
   readonly #pastTimestamps: PastTimestamps;
@@ -83,13 +85,10 @@ export class Session {
     this.#retries = new Retries({ ...parts, sender: this.#sender, witnesses: new Witnesses(options) });
     const moveTo = this.#moveTo.bind(this);
     this.#permit = new UploadPermit({ ...options, ...parts, sender: this.#sender, seed, moveTo });
-    this.#pastTimestamps = new PastTimestamps(options.faults);
-    this.#refusals = new Refusals({
-      ...parts,
-      faults: options.faults,
-      retries: this.#retries,
-      pastTimestamps: this.#pastTimestamps,
-    });
+    this.#pastTimestamps = new PastTimestamps(options.faults, options.retryMicros);
+    const judges = { faults: options.faults, retries: this.#retries, pastTimestamps: this.#pastTimestamps };
+    this.#refusals = new Refusals({ ...parts, ...judges });
+    this.#awaitedProofs = new AwaitedProofs(this.#submissions);
     const hasShortCall = (): boolean => this.#submissions.hasShortCall;
     const choice = { ...options, seed, hasShortCall, window: this.window };
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
@@ -217,11 +216,11 @@ export class Session {
   verified(job: ProofJob, aggregate: Uint8Array | null, now: Micros): void {
     if (this.#closed) return;
     job.submission.proofsUnderWay -= 1;
-    if (aggregate === null) return this.#port.report(job.from, Misbehaviour.BadCertificate);
     const { reply, root, submission } = job;
-    if (this.#submissions.byTimestamp(reply.timestamp) !== submission) return;
     const { index, count, path } = reply;
-    this.#acceptReply(submission, reply, { root, aggregate, index, count, path }, now);
+    if (aggregate === null) this.#port.report(job.from, Misbehaviour.BadCertificate);
+    else if (this.#submissions.byTimestamp(reply.timestamp) === submission)
+      this.#acceptReply(submission, reply, { root, aggregate, index, count, path }, now);
     this.advance(now);
   }
 
@@ -249,6 +248,7 @@ export class Session {
   }
 
   #onReply(replica: ReplicaId, reply: Reply, submission: Submission, now: Micros): void {
+    if (reply.type !== "proven" && this.#awaitedProofs.has(submission)) return;
     if (reply.type === "refusal") {
       if (reply.code === RefusalCode.NotCoordinator)
         return void this.#onHint(replica, reply.coordinator, now);
@@ -260,9 +260,16 @@ export class Session {
         ? this.#retries.onDisputed(submission, now)
         : this.#port.report(replica, Misbehaviour.WrongResult);
     submission.hasReply = true;
-    if (reply.type === "proven") startVerification({ from: replica, reply, submission }, this.#port);
+    if (reply.type === "proven")
+      startVerification({ from: replica, reply, submission }, this.#port, this.#options);
     else if (countPlainReply({ from: replica, reply, submission }, this.#port, this.#options))
-      this.#acceptReply(submission, reply, null, now);
+      this.#onAgreedReply(submission, reply, now);
+  }
+
+  #onAgreedReply(submission: Submission, reply: PlainReply, now: Micros): void {
+    const waits = this.#options.provesAgain === true && this.#awaitedProofs.keep(submission, reply, now);
+    if (!waits) this.#acceptReply(submission, reply, null, now);
+    else if (submission.proofsUnderWay === 0) this.#sender.broadcast();
   }
 
   /**
@@ -332,10 +339,11 @@ export class Session {
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   advance(now: Micros): void {
     if (this.#closed) return;
+    this.#awaitedProofs.release(now, (submission, reply) => this.#acceptReply(submission, reply, null, now));
     this.#refusals.leapOver(this.#submissions.resolveSkipped());
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
-    const signs = this.#mayNotSignUntil(now);
+    const signs = this.#pastTimestamps.signsAt(this.#signer.timestamps, now);
     if (now >= this.#coordinatorChoice.overdueAt || this.#coordinatorChoice.isChoosing(now))
       this.#timeOldestCall(now);
     const preferred =
@@ -352,7 +360,7 @@ export class Session {
   }
 
   #setTimer(signs: Micros, now: Micros): void {
-    const { expireAt } = this.queue;
+    const expireAt = Math.min(this.queue.expireAt, this.#awaitedProofs.at);
     const trimAt = this.#links.trim(this.#onlyLink(now), now);
     const at = Math.min(expireAt, this.#retrySchedule.at, this.#busyPause.until, this.#dialAllAt, trimAt);
     const next = Math.min(at, this.#permit.at, this.#coordinatorChoice.overdueAt, signs > now ? signs : at);
@@ -380,14 +388,5 @@ export class Session {
     )
       return null;
     return asksAll && this.#submissions.underWay ? null : this.coordinator;
-  }
-
-  /**
-   * Returns the time until which signing is suspended. The session waits briefly while it is unknown whether
-   * our clock is behind: a reused timestamp would be refused.
-   */
-  #mayNotSignUntil(now: Micros): Micros {
-    const open = this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming);
-    return open ? this.#pastTimestamps.reportDeadline(now, this.#options.retryMicros) : now;
   }
 }

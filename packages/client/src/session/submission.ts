@@ -2,15 +2,22 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { OperationKind } from "@destiny/core/service/operation";
 import { hasSession } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
-import type { PlainReply, ProvenReply, RefusalCode } from "@destiny/core/wire/reply";
+import { type PlainReply, type ProvenReply, type RefusalCode, sameBytes } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import type { ResultBudget } from "@destiny/core/wire/result-budget";
+import type { ReceiptOption } from "./queue/receipt-option.ts";
 
 /**
  * A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs
  * no room in the window.
  */
 export const SHORT_BYTES_MAX = 1_024;
+
+interface BundledCall {
+  readonly deadline: Micros;
+  readonly isSettled: boolean;
+  readonly receipt: ReceiptOption | undefined;
+}
 
 /**
  * The state of one pending submission: its operations, the signed request that currently carries them, and
@@ -21,6 +28,8 @@ export class Submission {
   readonly isClaim: boolean;
   readonly operations: readonly Uint8Array[];
   readonly deadline: Micros;
+  /** The calls whose operations share this request. */
+  calls: readonly BundledCall[] = [];
   budget: ResultBudget | undefined;
   /** The total size of the operations. */
   readonly bytes: number = 0;
@@ -64,14 +73,18 @@ export class Submission {
   /** The two maps are null while they are empty, as they stay for most submissions. */
   #refusals: Map<ReplicaId, RefusalCode> | null = null;
   #plainReplyDigests: Map<ReplicaId, Digest> | null = null;
-  /** The sender of each admitted proof. */
-  #provers: ReplicaId[] = [];
+  #admittedProofs: { readonly from: ReplicaId; readonly aggregate: Uint8Array }[] = [];
 
   constructor(operations: readonly Uint8Array[], deadline: Micros, isClaim = false) {
     this.isClaim = isClaim;
     this.operations = operations;
     this.deadline = deadline;
     for (const operation of operations) this.bytes += operation.length;
+  }
+
+  /** Whether a caller waits for the reply's proof. */
+  get needsProof(): boolean {
+    return this.calls.some(({ receipt, isSettled }) => receipt?.needsProof === true && !isSettled);
   }
 
   /** Sets the signed request that carries this submission, and discards responses to any earlier request. */
@@ -103,7 +116,7 @@ export class Submission {
   forgetResponses(): void {
     this.#refusals = null;
     this.#plainReplyDigests = null;
-    this.#provers = [];
+    this.#admittedProofs = [];
     this.sentTo = [];
     this.inquiredAt = null;
     this.hasReply = false;
@@ -136,20 +149,24 @@ export class Submission {
 
   /**
    * Returns whether to verify a proof from this replica. Only the first proof from each replica is verified,
-   * which bounds the work that forged proofs cause. A call for a receipt allows two, because a correct
-   * replica may forward a faulty collector's forged certificate before making a valid one itself.
+   * which bounds the work that forged proofs cause. If replicas prove the reply again, as they always do for a
+   * receipt, a second one is allowed: a correct replica may first forward a faulty collector's forgery.
    */
-  admitProof(from: ReplicaId): boolean {
-    const count = this.#provers.filter((prover) => prover === from).length;
-    if (count > 1 || (count === 1 && !this.operations.some(([kind]) => kind === OperationKind.Receipt)))
-      return false;
-    this.#provers.push(from);
+  admitProof(from: ReplicaId, aggregate: Uint8Array, provesAgain: boolean): boolean {
+    const [first, second] = this.#admittedProofs.filter((proof) => proof.from === from);
+    if (first !== undefined) {
+      const allowsTwo = provesAgain
+        ? !sameBytes(first.aggregate, aggregate)
+        : this.operations.some(([kind]) => kind === OperationKind.Receipt);
+      if (!allowsTwo || second !== undefined) return false;
+    }
+    this.#admittedProofs.push({ from, aggregate });
     return true;
   }
 
   /** Forgets a proof that could not be verified, so that the replica's next proof is admitted. */
   forgetProof(from: ReplicaId): void {
     this.proofsUnderWay -= 1;
-    this.#provers = this.#provers.filter((prover) => prover !== from);
+    this.#admittedProofs = this.#admittedProofs.filter((proof) => proof.from !== from);
   }
 }

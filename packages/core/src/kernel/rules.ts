@@ -265,6 +265,8 @@ const FIRST_LEVEL = {
   listableValues: 6,
   /** An epoch may close its history and name auditors. Earlier versions cannot read such a description. */
   historyReaders: 6,
+  /** Replicas make the proof of any kept reply again for a client that keeps repeating its request. */
+  repeatedProofs: 7,
 } as const;
 
 /**

@@ -92,5 +92,6 @@ export function packCalls(calls: readonly OperationCall[]): PackedCalls {
   }
   const packed = calls[0]?.pack?.(operations);
   const submission = new Submission(packed?.operations ?? operations, latest);
+  submission.calls = calls;
   return { calls, bytes, submission, positions: packed?.positions };
 }

@@ -7,6 +7,8 @@ export interface ReceiptOption {
   readonly isWanted: boolean;
   /** If true, a query that is not answered yet is ordered, because the caller wants its proof or its slot. */
   readonly needsSlot?: boolean;
+  /** If true, a reply without a proof waits for one. */
+  readonly needsProof?: boolean;
   /** If set, the operation is rejected with this error instead of being sent. */
   readonly refusal: Error | undefined;
   /** Set to true when the operation goes into a request. Changing `isWanted` has no effect after that. */

@@ -21,6 +21,8 @@ export const LATE_PROOFS_MAX = 256;
  * Limits the repeated requests of all clients in a status period, and the entries that a replica remembers.
  */
 const ALL_LATE_PROOFS_MAX = 2 * LATE_PROOFS_MAX;
+/** The requests of which a replica remembers that they were repeated. */
+const REPEATED_MAX = 16_384;
 
 export interface LateProofsOptions {
   readonly self: ReplicaId;
@@ -30,6 +32,8 @@ export interface LateProofsOptions {
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly hash: Hash;
+  /** Whether proofs are also made for replies that a client can accept without one. */
+  readonly provesAll: boolean;
   /** Called to send the proof, with their replies, to the clients of the waiting requests. */
   readonly answer: (proof: ExecProof, waiting: readonly Answered[]) => void;
 }
@@ -45,14 +49,15 @@ interface LateProof {
 }
 
 /**
- * Makes the proof of an entry again for a client that repeats its request for a receipt. A receipt needs a
- * proof, and the first proof may have been discarded, or forged by its collector. The client asks all
+ * Makes the proof of an entry again for a client that repeats its request. Receipts, browsers and
+ * `withProof()` need one, and the first may have been discarded, or forged by its collector. The client asks all
  * replicas. Each replica computes the root from its kept reply and broadcasts its share, so the correct
  * replica that was asked first gets enough shares.
  */
 export class LateProofs {
   readonly #options: LateProofsOptions;
   readonly #proofs = new BoundedMap<string, LateProof>(ALL_LATE_PROOFS_MAX);
+  readonly #repeated = new BoundedMap<string, true>(REPEATED_MAX);
   readonly #askedByIdentity = new Map<Digest, number>();
   #asked = 0;
   #hasStartedAnyProof = false;
@@ -67,7 +72,12 @@ export class LateProofs {
     this.#asked = 0;
   }
 
-  ask(client: Digest, kept: KeptReply): void {
+  /**
+   * Takes a repeated request. Unless it is known to need a proof, only its second repeat counts: after a
+   * failover most clients are content with the first answer.
+   */
+  ask(client: Digest, kept: KeptReply, needsProof: boolean): void {
+    if (!needsProof && !(this.#options.provesAll && this.#noteRepeat(client, kept))) return;
     const own = (this.#askedByIdentity.get(identityOf(client)) ?? 0) + 1;
     if (!isWithinShare(own, this.#asked + 1, ALL_LATE_PROOFS_MAX)) return;
 
@@ -86,6 +96,14 @@ export class LateProofs {
   onExecSig(from: ReplicaId, message: ExecSig): void {
     const late = this.#hasStartedAnyProof ? this.#proofs.get(keyOf(message)) : undefined;
     if (late?.shares.add(from, message.root, message.share) === true) this.#combine(late);
+  }
+
+  /** Returns whether the request was repeated before. */
+  #noteRepeat(client: Digest, { timestamp }: KeptReply): boolean {
+    const name = `${client}${timestamp}`;
+    const wasRepeated = this.#repeated.get(name) === true;
+    this.#repeated.set(name, true);
+    return wasRepeated;
   }
 
   #beginProof(client: Digest, kept: KeptReply): LateProof {

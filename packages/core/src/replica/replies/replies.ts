@@ -42,9 +42,10 @@ export function answerAgain(request: RequestName, parts: ReplySources): RefusalC
   // Receipts need a verified proof. So do replies from earlier epochs, whose proofs are gone: browsers accept
   // no plain replies.
   const needsProof = kept.results.some(isStamped) || kept.seq <= (epoch?.slotsBefore ?? 0);
-  const proof = needsProof ? proofs.verifiedProof(kept.seq, kept.entry) : proofs.proof(kept.seq, kept.entry);
+  const verified = proofs.verifiedProof(kept.seq, kept.entry);
+  const proof = needsProof ? verified : proofs.proof(kept.seq, kept.entry);
   if (proof !== null) reply(proven(request.client, kept, proof));
-  else if (needsProof) proofs.late?.ask(request.client, kept);
+  if (verified === null) proofs.late?.ask(request.client, kept, needsProof);
   // A proof received from a peer is unverified, so a plain reply is sent too: f + 1 of those also suffice.
   reply(plain(request.client, kept));
   return null;

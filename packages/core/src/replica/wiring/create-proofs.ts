@@ -29,7 +29,7 @@ export function createProofs(parts: ProofParts, responder: () => Responder): Exe
   const executed = (): number => slotsBefore + orderer.executed;
   const { lastCalls } = parts;
   const hasProofs = parts.replies === "proven";
-  const mayAsk = rulesOf(parameters).comparedResults;
+  const { comparedResults: mayAsk, repeatedProofs: provesAll } = rulesOf(parameters);
   return new ExecutionProofs({
     ...{ self, faults, port, jobs, window },
     entriesMax: entriesMaxOf(ordering, faults.n, parameters),
@@ -44,6 +44,6 @@ export function createProofs(parts: ProofParts, responder: () => Responder): Exe
     },
     relay,
     ownWait: orderer.proofWait,
-    late: hasProofs ? new LateProofs({ ...parts, answer: relay }) : undefined,
+    late: hasProofs ? new LateProofs({ ...parts, provesAll, answer: relay }) : undefined,
   });
 }
