@@ -122,7 +122,7 @@ test.runIf(CAN_MOUNT)(
 );
 
 test.runIf(CAN_MOUNT)(
-  "a cluster of level 5 whose events have filled its disks takes writes again after a raise",
+  "a cluster of level 5 whose events have filled its disks takes writes again after --limit-storage",
   { timeout: 900_000 },
   async () => {
     const { disks, directory, db } = await open({ featureLevel: 5 });
@@ -133,7 +133,7 @@ test.runIf(CAN_MOUNT)(
       expect(disks.ended).toEqual([]);
     }
 
-    expect(await destiny("upgrade", "--dir", directory)).toMatchObject({ code: 0 });
+    expect(await destiny("upgrade", "--limit-storage", "--dir", directory)).toMatchObject({ code: 0 });
     for (let round = 0; round < 400; round += 1)
       expect(await put(`key ${round % 50}`), `put ${round}`).toBe("ok");
     expect(disks.ended).toEqual([]);

@@ -143,6 +143,21 @@ export interface Parameters {
    */
   readonly serviceLevel?: number | undefined;
   /**
+   * The feature level at which the service's version entered the realm. From level 7, a version with the rules
+   * "0.5" or earlier runs outside the realm if this is absent. `destiny upgrade --enter-realm` sets it.
+   */
+  readonly realmLevel?: number | undefined;
+  /**
+   * Whether a version outside the realm runs `initial` with the founding data at each start, as in a cluster's
+   * first epoch. A raise that ends that epoch sets it.
+   */
+  readonly repeatsInitial?: boolean | undefined;
+  /**
+   * The feature level whose limits of storage a raised cluster keeps: the quota, the shares and the disks lower no
+   * retention. `destiny upgrade --limit-storage` drops it.
+   */
+  readonly storageLevel?: number | undefined;
+  /**
    * Whether accesses to collections count as no work. Founding and upgrades set it for a version that runs
    * outside its realm, where a cache lets each replica skip other accesses.
    */

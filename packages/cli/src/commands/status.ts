@@ -17,6 +17,7 @@ import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { nameReplicas } from "@destiny/node/operator/changes/change-error";
 import { realmRemarksOf } from "@destiny/node/operator/changes/realm-remarks";
+import { stepRemarksOf } from "@destiny/node/operator/changes/separate-steps";
 import { statusAddressOf } from "@destiny/node/operator/local/fetch-status";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import { isThere } from "@destiny/system/files/read-text";
@@ -152,6 +153,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     const reports = statuses.filter((each) => each !== null);
     for (const line of [
       ...realmRemarksOf(genesis, reports),
+      ...stepRemarksOf(genesis),
       ...importWarningsOf(reports),
       ...conversionRemarksOf(reports),
       ...clientWarningsOf(reports),

@@ -1,15 +1,16 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { outsideWarningsOf } from "@destiny/node/operator/changes/realm-remarks";
 import { isReportedOutside, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
+import { offersOf } from "@destiny/node/operator/changes/separate-steps";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { upgraded } from "@destiny/node/operator/changes/upgraded";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
 import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
 import { sourceDigestOf } from "@destiny/node/service/loading/source-digest";
 import { Command, Option } from "commander";
-import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
+import { type ChangeOptions, clusterWords, withDraftOptions } from "../change/change-options.ts";
 import { runChange } from "../change/run-change.ts";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
@@ -21,13 +22,18 @@ Examples:
   destiny upgrade --dir cluster --service 2
   destiny upgrade --dir cluster --program ledger.js      the newest version in this program
 
-Restart every replica with the new program or the new version of Destiny first, one at a time.`;
+Restart every replica with the new program or the new version of Destiny first, one at a time.
+
+A raise to the newest level leaves the service's results and the stored data as they are. The command then explains the
+steps that could change them, --enter-realm and --limit-storage, if the cluster has not taken them.`;
 
 interface UpgradeOptions extends ChangeOptions {
   readonly service?: string;
   readonly program?: string;
   readonly features?: number;
   readonly uncountedCollections?: true;
+  readonly enterRealm?: true;
+  readonly limitStorage?: true;
 }
 
 /** `destiny upgrade`: brings a version of the service, or a feature level, into force. */
@@ -44,26 +50,51 @@ export function upgradeCommand(): Command {
     .option(
       "--uncounted-collections",
       "let a service outside its realm cache collections; weakens the limits of work",
+    )
+    .option(
+      "--enter-realm",
+      'move a version with the rules "0.5" or earlier into the realm; can change results',
+    )
+    .option(
+      "--limit-storage",
+      "let the quota, the shares and the disks lower the retentions; can delete events",
     );
-  return withDraftOptions(command)
-    .addHelpText("after", EXAMPLES)
-    .action((options: UpgradeOptions) =>
-      runChange(options, async (survey) => {
-        const service = await serviceOf(survey, options);
-        const intent = {
-          type: "upgrade",
-          service,
-          ...digestsOf(survey, options),
-          featureLevel: options.features,
-          isOutsideRealm: options.uncountedCollections ?? isReportedOutside(survey, service?.version),
-        } as const;
-        const next = upgraded(survey.current, intent);
-        if (options.uncountedCollections && !next.parameters.uncountedCollections)
-          throw new UsageError("--uncounted-collections needs feature level 6: give --features 6");
-        for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
-        return intent;
-      }),
-    );
+  return withDraftOptions(command).addHelpText("after", EXAMPLES).action(upgrade);
+}
+
+async function upgrade(options: UpgradeOptions): Promise<void> {
+  let offers: readonly string[] = [];
+  await runChange(options, async (survey) => {
+    const service = await serviceOf(survey, options);
+    const intent = {
+      type: "upgrade",
+      service,
+      ...digestsOf(survey, options),
+      featureLevel: options.features,
+      isOutsideRealm: options.uncountedCollections ?? isOutsideRealm(survey, service, options),
+      isBeforeRealm: isReportedOutside(survey, service?.version, "beforeRealm"),
+      entersRealm: options.enterRealm,
+      limitsStorage: options.limitStorage,
+    } as const;
+    const next = upgraded(survey.current, intent);
+    if (options.uncountedCollections && !next.parameters.uncountedCollections)
+      throw new UsageError("--uncounted-collections needs feature level 6: give --features 6");
+    for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
+    offers = offersOf(next, intent, `destiny upgrade ${clusterWords(options)}`);
+    return intent;
+  });
+  for (const line of offers) note(line);
+}
+
+/** Undefined for a raise alone from level 6, which leaves the counting of collections as it is. */
+function isOutsideRealm(
+  survey: Survey,
+  service: ServiceId | undefined,
+  { features = NEWEST_FEATURE_LEVEL }: UpgradeOptions,
+): boolean | undefined {
+  const { serviceRealm, level } = rulesOf(survey.current.parameters);
+  if (service === undefined && serviceRealm && level < features) return undefined;
+  return isReportedOutside(survey, service?.version);
 }
 
 function digestsOf(

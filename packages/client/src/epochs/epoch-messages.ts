@@ -68,6 +68,8 @@ export interface MachineReport {
   readonly loadedDigest?: string | undefined;
   /** The versions that may run outside their realm from feature level 6. Absent before version 0.6.0. */
   readonly outsideRealm?: readonly string[] | undefined;
+  /** The versions whose rules are older than the realm. Absent before version 0.7.0. */
+  readonly beforeRealm?: readonly string[] | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,
    * or null if the member still has the signer that the epoch's description names.

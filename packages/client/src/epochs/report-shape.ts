@@ -32,6 +32,7 @@ const objectOf =
 
 const optionalDigest: ValueReader = (value) =>
   value === undefined || /^[0-9a-f]{64}$/.test(text(value)) ? value : refuse();
+const optionalVersions: ValueReader = (value) => (value === undefined ? value : listOf(sentence)(value));
 const address = objectOf({ host: text, port: number });
 
 const report = objectOf({
@@ -48,7 +49,8 @@ const report = objectOf({
   services: listOf(objectOf({ name: sentence, version: sentence })),
   programDigest: optionalDigest,
   loadedDigest: optionalDigest,
-  outsideRealm: (value) => (value === undefined ? value : listOf(sentence)(value)),
+  outsideRealm: optionalVersions,
+  beforeRealm: optionalVersions,
   signers: listOf(
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),

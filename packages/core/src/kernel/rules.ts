@@ -267,6 +267,11 @@ const FIRST_LEVEL = {
   historyReaders: 6,
   /** Replicas make the proof of any kept reply again for a client that keeps repeating its request. */
   repeatedProofs: 7,
+  /**
+   * An epoch records where its service runs and how its storage is limited, and a raise leaves both as they are.
+   * Earlier versions cannot read such a description.
+   */
+  separateSteps: 7,
 } as const;
 
 /**

@@ -44,9 +44,10 @@ export interface StateFunctions {
 export type StateRules = Pick<ServiceRules, "plainReferences" | "checkedOptions" | "undefinedMembers"> &
   Partial<ServiceRules>;
 
-/** The rules for `initial` and for conversions, which have plain references at every feature level. */
-export function setupRulesAt(featureLevel: number | undefined, set?: RuleSet): StateRules {
-  return { ...serviceRulesOf(featureLevel, set), plainReferences: true };
+/** The rules for conversions: those of the level, with plain references, and with collections as the named rules have them. */
+export function setupRulesAt(featureLevel: number | undefined, named?: RuleSet): StateRules {
+  const { listableValues } = serviceRulesOf(featureLevel, named);
+  return { ...serviceRulesOf(featureLevel), listableValues, plainReferences: true };
 }
 
 /** Serialization and deserialization of a state that is not plain data. */

@@ -46,11 +46,18 @@ const KEPT_RULES: readonly (keyof Rules)[] = [
   ...(["guardedResources", "caughtViolations", "ordinaryObjects"] as const),
 ];
 
+/** The rules that a version of an earlier set gets when it enters the realm. At level 6, every version has them. */
+const REALM_RULES = ["serviceRealm", "listableValues"] as const;
+
 /** The parameters of an epoch on which the rules of its service depend. */
 export interface ServiceLevels {
   readonly featureLevel?: number | undefined;
   readonly serviceLevel?: number | undefined;
+  readonly realmLevel?: number | undefined;
 }
+
+/** The levels that belong to a version, as `setFeatureLevel` takes them. */
+export type KeptLevels = [serviceLevel?: number | undefined, realmLevel?: number | undefined];
 
 /** The rules of a version, with what the cluster's feature level offers. */
 export type ServiceRules = Rules & { readonly set: RuleSet } & {
@@ -72,17 +79,25 @@ function ruleSetAt(featureLevel = 1): RuleSet {
 }
 
 /** The rules of a version in a cluster of this feature level. */
-export function serviceRulesOf(featureLevel = 1, set: RuleSet = ruleSetAt(featureLevel)): ServiceRules {
+export function serviceRulesOf(
+  featureLevel = 1,
+  set: RuleSet = ruleSetAt(featureLevel),
+  realmLevel?: number,
+): ServiceRules {
   const place = RULE_SETS.indexOf(set);
   const own = Object.entries(FIRST_SET).map(([name, first]) => [name, place >= RULE_SETS.indexOf(first)]);
   const released = rulesOf({ featureLevel: place + 1 });
-  const kept = KEPT_RULES.map((name) => [name, released[name]]);
+  const keepsPlace = rulesOf({ featureLevel }).separateSteps && realmLevel === undefined;
+  const kept = [...KEPT_RULES, ...(keepsPlace ? REALM_RULES : [])].map((name) => [name, released[name]]);
   return Object.freeze({ ...rulesOf({ featureLevel }), set, ...Object.fromEntries([...own, ...kept]) });
 }
 
 /** The rules of an epoch's version, which may name its own. */
-export function rulesInForce({ featureLevel, serviceLevel }: ServiceLevels, named?: RulesName): ServiceRules {
-  return serviceRulesOf(featureLevel, named ?? ruleSetAt(serviceLevel ?? featureLevel));
+export function rulesInForce(
+  { featureLevel, serviceLevel, realmLevel }: ServiceLevels,
+  named?: RulesName,
+): ServiceRules {
+  return serviceRulesOf(featureLevel, named ?? ruleSetAt(serviceLevel ?? featureLevel), realmLevel);
 }
 
 /** Throws a `ConfigurationError` for rules that the replicas of a released level would not follow. */

@@ -5,7 +5,7 @@ import type { Json } from "./canonical-json.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import type { Resource } from "./resources.ts";
 import type { ServiceDescription } from "./service-description.ts";
-import type { RulesName } from "./service-rules.ts";
+import type { KeptLevels, RulesName } from "./service-rules.ts";
 import type { StateObserver } from "./state-observer.ts";
 import type { StateView } from "./state-view.ts";
 
@@ -86,9 +86,9 @@ export interface PagedState {
    * Throws a `ConfigurationError` if the service cannot run with these. The method is part of the state so
    * that it also reaches a service that a program has wrapped. With `continues`, the replica loads the state
    * of an earlier epoch next, so the service need not make a first state. A replica that cannot make its
-   * service anew calls the method again when the level is raised. `serviceLevel` is the cluster's parameter.
+   * service anew calls the method again when the level is raised. The last arguments are the cluster's parameters.
    */
-  setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean, serviceLevel?: number): void;
+  setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean, ...kept: KeptLevels): void;
   /**
    * Called when the replica takes a checkpoint or continues from one. Whatever the service keeps outside its
    * state must then be as it is at a replica that starts from that checkpoint.

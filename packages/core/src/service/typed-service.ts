@@ -9,7 +9,7 @@ import { applyResultSchema, type FunctionParts, internalCommandError } from "./c
 import { describeService } from "./describe-service.ts";
 import { type Beginning, foundState } from "./founding.ts";
 import { functionGuard } from "./function-guard.ts";
-import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
+import type { HeldState, StateRules } from "./held-state.ts";
 import { type InheritedMembers, MARKED_MEMBERS } from "./inherited-members.ts";
 import type { Invocation } from "./invocation.ts";
 import { plainContext } from "./plain-context.ts";
@@ -26,6 +26,7 @@ import {
 import type { ServiceDescription } from "./service-description.ts";
 import {
   checkLevelFits,
+  type KeptLevels,
   type RulesName,
   rulesInForce,
   type ServiceRules,
@@ -201,8 +202,9 @@ export class TypedService<State> implements Service {
     return empty();
   }
 
-  #setFeatureLevel(featureLevel: number, founding?: Json, continues = false, serviceLevel?: number): void {
-    this.#rules = rulesInForce({ featureLevel, serviceLevel }, this.#parts.rules);
+  #setFeatureLevel(featureLevel: number, founding?: Json, continues = false, ...kept: KeptLevels): void {
+    const [serviceLevel, realmLevel] = kept;
+    this.#rules = rulesInForce({ featureLevel, serviceLevel, realmLevel }, this.#parts.rules);
     checkLevelFits(this.#rules);
     this.#heldState.rules = this.#rules;
     const taggedVersion = this.#rules.serviceVersions ? this.id.version : undefined;
@@ -233,12 +235,10 @@ export class TypedService<State> implements Service {
    * and under any guard against clocks and randomness that the caller has set up.
    */
   #makeFirstState(founding: Json | undefined): void {
-    const { pages } = foundState(
-      this.id.name,
-      this.#parts.beginning,
-      founding,
-      setupRulesAt(this.#rules.level, this.#rules.set),
-    );
+    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, {
+      ...this.#rules,
+      plainReferences: true,
+    });
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;
   }

@@ -222,7 +222,11 @@ export class TestReplica {
       const removePortableBuiltIns = installPortableBuiltIns();
       const wasPortable = setPortable(true);
       const { rules, allow = [] } = this.#service;
-      const restoreGuard = guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, rules), { allow, onOtherNodeEnv });
+      const realmLevel = this.#realm ? NEWEST_FEATURE_LEVEL : undefined;
+      const restoreGuard = guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, rules, realmLevel), {
+        allow,
+        onOtherNodeEnv,
+      });
       const observer = setFunctionObserver((_, error) => {
         this.#thrown = error;
       });

@@ -3,6 +3,7 @@ import { withDetails } from "@destiny/core/service/failure-details";
 import { failureText } from "@destiny/core/service/failure-text";
 import type { Invocation } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
+import { tellLevels } from "@destiny/core/service/tell-levels";
 import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
@@ -139,8 +140,7 @@ export class DependenceCheck {
       this.#service.evaluate().line[this.#service.version.place],
       "the running version",
     ).create();
-    const { featureLevel = 1, serviceLevel } = this.#service.levels;
-    copy.state.setFeatureLevel?.(featureLevel, undefined, true, serviceLevel);
+    tellLevels(copy.state, this.#service.levels, { continues: true });
     return copy;
   }
 }

@@ -1,6 +1,11 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Parameters, RETAINED_KINDS } from "@destiny/core/parameters";
+import {
+  configuredLimits,
+  hasStorageAccount,
+  type Limits,
+} from "@destiny/core/replica/state/retention/retention";
 import { type Genesis, parametersOf } from "./genesis.ts";
 
 /** The parameters that limit the size of the state. */
@@ -28,7 +33,7 @@ export function quotaOf({
   };
 }
 
-/** The parameters with `quota` in place of their limits. */
+/** The parameters with `quota` in place of their limits. A retention ends the limits of an earlier level. */
 export function withQuota(parameters: Parameters, quota: Quota): Parameters {
   const {
     quotaBytes: _q,
@@ -36,9 +41,30 @@ export function withQuota(parameters: Parameters, quota: Quota): Parameters {
     shareBytes: _e,
     shares: _s,
     retention: _r,
+    storageLevel,
     ...others
   } = parameters;
-  return { ...others, ...quotaOf(quota) };
+  const next = { ...others, ...quotaOf(quota) };
+  if (storageLevel === undefined) return next;
+  return next.retention === undefined ? { ...next, storageLevel } : withEarlierRetentions(next);
+}
+
+/** The kinds of stored bytes whose default retention is at most the quota, from feature level 6. */
+export const KINDS_IN_QUOTA = ["events", "replies", "compacted"] as const;
+
+/** The retentions on ample disks, at any feature level. */
+export function retentionsOf(parameters: Partial<Parameters>): Limits {
+  return configuredLimits(
+    hasStorageAccount(parameters) ? parameters : { ...parameters, quotaBytes: undefined },
+  );
+}
+
+/** Adds the retentions of feature level 5 that the quota would lower. */
+export function withEarlierRetentions<Given extends Partial<Parameters>>(parameters: Given): Given {
+  const [earlier, lowered] = [retentionsOf({ ...parameters, featureLevel: 5 }), retentionsOf(parameters)];
+  const kinds = KINDS_IN_QUOTA.filter((kind) => lowered[kind] < earlier[kind]);
+  const kept = Object.fromEntries(kinds.map((kind) => [kind, earlier[kind]]));
+  return { ...parameters, ...quotaOf({ retention: { ...parameters.retention, ...kept } }) };
 }
 
 /** Throws {@link ConfigurationError} for limits that the replicas would not enforce. */
@@ -46,6 +72,8 @@ export function checkQuota(genesis: Genesis): void {
   const parameters = parametersOf(genesis);
   if (parameters.retention !== undefined && !rulesOf(parameters).storageAccount)
     throw new ConfigurationError("this retention needs feature level 6: run destiny upgrade first");
+  if (parameters.retention !== undefined && parameters.storageLevel !== undefined)
+    throw new ConfigurationError('"retention" has no effect beside "storageLevel": drop one of them');
   if (Object.keys(quotaOf(parameters)).length === 0) return;
   if (rulesOf(parameters).stateQuota && parameters.treeFrom === 0) return;
   throw new ConfigurationError(

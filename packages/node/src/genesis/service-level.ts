@@ -13,11 +13,20 @@ export function keptServiceLevel(epoch: Genesis): number | undefined {
     : Math.max(parameters.featureLevel, EPOCHS_LEVEL);
 }
 
-/** Throws a {@link ConfigurationError} if a genesis has a parameter of its service that its level lacks. */
+/** The parameters that a raise records, with the lowest feature level that has each. */
+const RECORDED = [
+  ["serviceLevel", 6],
+  ["uncountedCollections", 6],
+  ["realmLevel", 7],
+  ["repeatsInitial", 7],
+  ["storageLevel", 7],
+] as const;
+
+/** Throws a {@link ConfigurationError} if a genesis has such a parameter that its level lacks. */
 export function checkServiceLevel({ parameters }: Genesis): void {
-  for (const name of ["serviceLevel", "uncountedCollections"] as const)
-    if (parameters[name] !== undefined && !rulesOf(parameters).versionRules)
+  for (const [name, level] of RECORDED)
+    if (parameters[name] !== undefined && rulesOf(parameters).level < level)
       throw new ConfigurationError(
-        `"${name}" needs feature level 6, and this cluster has a lower level: drop it`,
+        `"${name}" needs feature level ${level}, and this cluster has a lower level: drop it`,
       );
 }

@@ -114,6 +114,9 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
     )
     .optional(),
   serviceLevel: whole(3, 5).optional(),
+  realmLevel: whole(6, 7).optional(),
+  repeatsInitial: z.boolean().optional(),
+  storageLevel: z.literal(5).optional(),
   uncountedCollections: z.boolean().optional(),
   replies: z.enum(["proven", "plain"], "must be proven or plain").optional(),
 } satisfies Record<keyof Parameters, z.ZodType>);

@@ -45,7 +45,7 @@ export function reportOf(
   return {
     ...idleReportOf({ hostKey: configuration.self.hostKey, role, epoch, services: services.versions }),
     ...services.digests,
-    outsideRealm: services.outsideRealm,
+    ...services.places,
     serial: pending?.change.serial ?? own.serial,
     pending: pending && pendingReportOf(pending, own.pending?.readiness),
     unready: follower.unready,

@@ -17,7 +17,8 @@ import { inspectProgram, modulesOf } from "../service/approval/program-files.ts"
 import { EditedPrograms, type EditQuestion } from "../service/edits/edited-programs.ts";
 import { checkNoOpenEdit } from "../service/edits/edits-file.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
-import { mayRunOutsideAnywhere, noteModules } from "../service/realm/placement.ts";
+import { noteModules } from "../service/realm/placement.ts";
+import { mayBeginOutside } from "../service/running/foreseen-places.ts";
 import { hardenWhenShared, shareBuiltIns, useFeatureLevel } from "../service/running/guard-process.ts";
 import { guardService } from "../service/running/guard-service.ts";
 import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN, OUTSIDE_REALM } from "./describe-flags.ts";
@@ -170,7 +171,7 @@ async function sendServiceId(program: Program): Promise<never> {
   const continues = process.argv.includes(`--${CONTINUES_STATE}`);
   if (!continues && program !== STORE_PROGRAM) {
     noteModules(program, modulesOf(present(process.argv[1], "the program's file")));
-    if (mayRunOutsideAnywhere(program)) process.send?.(OUTSIDE_REALM);
+    if (mayBeginOutside(program)) process.send?.(OUTSIDE_REALM);
   }
   hardenWhenShared();
   if (program !== STORE_PROGRAM) shareBuiltIns();

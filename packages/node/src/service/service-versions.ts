@@ -4,7 +4,8 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
-import { rulesInForce } from "@destiny/core/service/service-rules";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
+import { tellLevels } from "@destiny/core/service/tell-levels";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -30,9 +31,10 @@ import type { ServiceEdit } from "./edits/service-edit.ts";
 import { runConversion, tryConversion } from "./guard/guarded-conversion.ts";
 import { RealmService } from "./realm/realm-service.ts";
 import { ResourceUses } from "./released/resource-uses.ts";
+import { type ForeseenPlaces, foreseePlaces } from "./running/foreseen-places.ts";
 import { guardForGenesis } from "./running/guard-service.ts";
 import { lastingState } from "./running/lasting-state.ts";
-import { createPlaced, evaluatedAnew, flawOfPlace, versionsOutside } from "./running/placed-service.ts";
+import { createPlaced, evaluatedAnew, flawOfPlace } from "./running/placed-service.ts";
 import { CallUpgrade } from "./upgrades/call-upgrade.ts";
 import { DataCheck, needsFitData, type TriedChange } from "./upgrades/data-check.ts";
 
@@ -126,10 +128,11 @@ export class ServiceVersions {
     return { programDigest: code?.sourceDigest, loadedDigest: loaded instanceof Error ? undefined : loaded };
   }
 
-  /** As `MachineReport.outsideRealm`. */
-  get outsideRealm(): string[] {
+  /** Where the running version and the later ones would run after an upgrade. */
+  get places(): ForeseenPlaces {
     const open = this.#runningEpoch;
-    return open ? versionsOutside([open.version, ...this.#line.slice(open.place + 1)], open.genesis) : [];
+    if (open === null) return { outsideRealm: [] };
+    return foreseePlaces([open.version, ...this.#line.slice(open.place + 1)], open.genesis);
   }
 
   /** Why the last conversion in this epoch has failed; null if none has. */
@@ -167,6 +170,7 @@ export class ServiceVersions {
         onUse: uses.note,
         onCaught: uses.noteCaught,
         isInRealm: made instanceof RealmService,
+        isDefined: made.state.view !== undefined,
       });
       service = watch?.(guarded, made) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
@@ -299,26 +303,25 @@ export class ServiceVersions {
    * restores the level.
    */
   #refusalOfLevel(place: number, next: Genesis): string | null {
-    const before = this.#runningEpoch?.genesis;
-    const { featureLevel, serviceLevel } = parametersOf(next);
-    const level = before && parametersOf(before).featureLevel;
-    if (place === this.#runningEpoch?.place && level === featureLevel) return null;
+    const before = this.#runningEpoch && parametersOf(this.#runningEpoch.genesis);
+    const [levels, origin] = [parametersOf(next), { founding: next.founding, continues: true }];
+    if (before && place === this.#runningEpoch?.place && this.#keepsRules(before, levels)) return null;
     try {
-      (this.#sharedState ?? this.#createService(place).state).setFeatureLevel?.(
-        featureLevel,
-        next.founding,
-        true,
-        serviceLevel,
-      );
+      tellLevels(this.#sharedState ?? this.#createService(place).state, levels, origin);
       return place === this.#runningEpoch?.place
         ? this.#runningEpoch.uses.flawAt(rulesInForce(parametersOf(next), this.#line[place]?.rules))
         : flawOfPlace(this.#line[place], next);
     } catch (error) {
       return errorText(error);
     } finally {
-      if (level !== undefined)
-        this.#sharedState?.setFeatureLevel?.(level, next.founding, true, before?.parameters.serviceLevel);
+      if (before && this.#sharedState) tellLevels(this.#sharedState, before, origin);
     }
+  }
+
+  /** Such a change needs no new service, whose `initial` could set variables that the running service reads. */
+  #keepsRules(before: ServiceLevels, next: ServiceLevels): boolean {
+    if (before.featureLevel === next.featureLevel) return true;
+    return !this.#sharedState && rulesOf(before).guardedCommands && rulesOf(next).separateSteps;
   }
 
   #createService(place: number): Service {

@@ -20,6 +20,7 @@ import { EpochState, type EpochStateOptions } from "../state/members/epoch-state
 import { type Identities, Membership } from "../state/members/membership.ts";
 import { StateQuota } from "../state/quota/state-quota.ts";
 import { KeptReplies } from "../state/retention/kept-replies.ts";
+import { hasStorageAccount } from "../state/retention/retention.ts";
 import { Shares } from "../state/retention/shares.ts";
 import type { DirectPart } from "../state/tree/tree-parts.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
@@ -172,7 +173,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
 function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuota | undefined) {
   const { faults, parameters } = options;
   const shares = new Shares(parameters);
-  const applied = rulesOf(parameters).storageAccount ? shares : undefined;
+  const applied = hasStorageAccount(parameters) ? shares : undefined;
   const replies = new KeptReplies(options.keptBytesMax, applied);
   return {
     shares,

@@ -2,6 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
+import { hasStorageAccount } from "../state/retention/retention.ts";
 import { runDueCommands, runSteps, type ScheduledParts } from "./run-scheduled.ts";
 import { Ending } from "./time/agreed-time.ts";
 import type { RoundTask } from "./time/rounds.ts";
@@ -33,7 +34,7 @@ export function roundTasks<Entry extends Delivered>(
   parts: TaskParts,
   requests: Requests<Entry>,
 ): RoundTask<Entry>[] {
-  const hasBackground = parts.operations.traits.hasBackgroundWork || rulesOf(parts.parameters).storageAccount;
+  const hasBackground = parts.operations.traits.hasBackgroundWork || hasStorageAccount(parts.parameters);
   return [
     keyExpiry(parts),
     hasBackground && conversions(parts),

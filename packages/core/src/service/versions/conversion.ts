@@ -5,6 +5,7 @@ import { CollectionsState } from "../collections/collections-state.ts";
 import { type LayoutRules, PLAIN_RULES, synchronous, withoutIndexes } from "../collections/layout-rules.ts";
 import { type Snapshots, type StateRules, setupRulesAt } from "../held-state.ts";
 import { encodeData } from "../plain-data.ts";
+import type { RulesName } from "../service-rules.ts";
 
 /**
  * Limits on one conversion of a service's data. They are needed because clients wait while a conversion runs.
@@ -80,6 +81,8 @@ export interface CollectionsUpgrade {
   readonly convert: Convert | undefined;
   /** The level of the epoch that the upgrade ends. */
   readonly featureLevel: number | undefined;
+  /** The rules that the version names. */
+  readonly named?: RulesName | undefined;
   /** Whether this is the last step of a trial, which may refuse more than the real conversion does. */
   readonly endsTrial: boolean;
 }
@@ -92,7 +95,7 @@ export interface CollectionsUpgrade {
 export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrade): void {
   type Named = Readonly<Record<string, Collection<unknown>>>;
   const { from, to, convert, featureLevel = 1 } = upgrade;
-  const rules = setupRulesAt(featureLevel);
+  const rules = setupRulesAt(featureLevel, upgrade.named);
   // The rules of `to` replace those of `from`. `convert` can see the order of the names, so that order must stay.
   const both = new Map([...[...from].map(([name, each]) => [name, withoutIndexes(each)] as const), ...to]);
   const before = new CollectionsState<Named>(from, rules, { entries });

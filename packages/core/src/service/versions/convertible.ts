@@ -44,6 +44,7 @@ const OWN_CONVERTERS: Converters = { convertCollections, convertSnapshot, entryI
 /** A version in the line of an upgrade. */
 type Step = Succession & {
   readonly version: string;
+  readonly named: ServiceVersion["rules"];
   readonly endsTrial: boolean;
   readonly converters: Converters;
 };
@@ -105,6 +106,7 @@ export class Convertible {
     const steps = line.map((each) => ({
       ...present(each.succession, "versions that defineService made"),
       version: each.version,
+      named: each.rules,
       converters: this.#converters,
       endsTrial: supervise !== UNSUPERVISED && each.version === version,
     }));
@@ -188,7 +190,7 @@ function prepareCollections(
     delete: (name) => saved.delete(name),
   });
   try {
-    for (const [index, { version, form, convert, endsTrial, converters }] of steps.entries()) {
+    for (const [index, { version, named, form, convert, endsTrial, converters }] of steps.entries()) {
       const from = steps[index - 1]?.form;
       if (from?.kind === "collections" && form.kind === "collections")
         converters.convertCollections(entries, {
@@ -197,6 +199,7 @@ function prepareCollections(
           to: rulesIn(form),
           convert,
           featureLevel,
+          named,
           endsTrial,
         });
     }

@@ -15,6 +15,7 @@ import { fingerprintOfNamed } from "./known-signers.ts";
 import type { Proposal } from "./proposal.ts";
 import { UNCOUNTED_EFFECT } from "./realm-remarks.ts";
 import { type Seat, seatsOf } from "./seats.ts";
+import { stepWarnings } from "./separate-steps.ts";
 import { hasExternalSigners } from "./signer-rules.ts";
 
 const KEY_NAMES = {
@@ -44,6 +45,7 @@ export function describeDifference(
     ...programWarnings(current, next),
     ...rulesWarnings(current, next),
     ...workWarnings(current, next),
+    ...stepWarnings(current, next),
     ...conflictsIn(current, next, conflicts).map((conflict) => addressWarning(next, conflict)),
     ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
     ...describeAdministratorChanges(current, next),

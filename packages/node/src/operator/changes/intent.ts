@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
-import type { ServiceId } from "@destiny/core/service/service";
 import type { MemberCard } from "../../configuration/member-card.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { type Quota, quotaOf } from "../../genesis/quota.ts";
+import type { UpgradeSteps } from "./kept-behaviour.ts";
 import { type ClientsIntent, nextClients } from "./next-clients.ts";
 import { upgraded } from "./upgraded.ts";
 
@@ -28,9 +28,8 @@ export type Intent =
    * An upgrade of the service or of the feature level. With neither field, the feature level rises to the
    * newest.
    */
-  | {
+  | ({
       readonly type: "upgrade";
-      readonly service?: ServiceId | undefined;
       /** The digest of the program that has this version of the service. */
       readonly programDigest?: string | undefined;
       /**
@@ -39,9 +38,7 @@ export type Intent =
        */
       readonly sourceDigest?: string | undefined;
       readonly featureLevel?: number | undefined;
-      /** Whether the replicas run this version outside its realm. If absent, as for the present version. */
-      readonly isOutsideRealm?: boolean | undefined;
-    };
+    } & UpgradeSteps);
 
 /** The addresses of a replica or of a card, without its other fields. */
 export function addressesOf({ mesh, client, http, status }: MemberAddresses): MemberAddresses {

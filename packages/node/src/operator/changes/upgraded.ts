@@ -1,17 +1,13 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
-import type { ServiceId } from "@destiny/core/service/service";
-import { isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import { EPOCHS_LEVEL, keptServiceLevel } from "../../genesis/service-level.ts";
+import { EPOCHS_LEVEL } from "../../genesis/service-level.ts";
+import { parametersAfter, type UpgradeSteps } from "./kept-behaviour.ts";
 
-interface Upgrade {
-  readonly service?: ServiceId | undefined;
+interface Upgrade extends UpgradeSteps {
   readonly programDigest?: string | undefined;
   readonly sourceDigest?: string | undefined;
   readonly featureLevel?: number | undefined;
-  readonly isOutsideRealm?: boolean | undefined;
 }
 
 /**
@@ -29,8 +25,7 @@ export function needsUpgrade(genesis: Genesis): boolean {
  */
 export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
   const { service } = wanted;
-  const { serviceLevel: _level, uncountedCollections, ...before } = parametersOf(current);
-  const { isOutsideRealm = uncountedCollections } = wanted;
+  const before = parametersOf(current);
   const lowest = Math.max(before.featureLevel, EPOCHS_LEVEL);
   const { featureLevel = service === undefined ? NEWEST_FEATURE_LEVEL : lowest } = wanted;
   if (featureLevel > NEWEST_FEATURE_LEVEL) {
@@ -55,25 +50,12 @@ export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
     ...kept,
     ...(programDigest !== undefined && { programDigest }),
     parameters: {
-      ...before,
-      ...keptRules(current, wanted, featureLevel),
-      ...(isOutsideRealm && rulesOf({ featureLevel }).serviceRealm && { uncountedCollections: true }),
-      featureLevel,
+      ...parametersAfter(current, wanted, featureLevel),
       treeFrom: 0,
       replies: before.replies ?? "proven",
     },
     ...(service !== undefined && { service: { name: service.name, version: service.version } }),
   };
-}
-
-/** The parameter by which a version that stays in force keeps its rules. */
-function keptRules(current: Genesis, { service }: Upgrade, featureLevel: number): { serviceLevel?: number } {
-  const running = current.service;
-  const stays = running === undefined || isSameService(running, service ?? running);
-  if (!stays || isSameService(running ?? null, KEY_VALUE) || !rulesOf({ featureLevel }).versionRules)
-    return {};
-  const serviceLevel = keptServiceLevel(current);
-  return serviceLevel === undefined ? {} : { serviceLevel };
 }
 
 /**

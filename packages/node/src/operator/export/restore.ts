@@ -16,7 +16,7 @@ import {
   parametersOf,
 } from "../../genesis/genesis.ts";
 import { chooseHistory } from "../../genesis/history-readers.ts";
-import { quotaOf } from "../../genesis/quota.ts";
+import { quotaOf, withEarlierRetentions } from "../../genesis/quota.ts";
 import { ExportError } from "../../host/export/format.ts";
 import { portableAccessRules } from "../init/access-file.ts";
 import {
@@ -139,6 +139,11 @@ async function serviceFor(
 
 function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
   const access = plan.access ?? portableAccessRules(old);
+  const parameters = {
+    ...quotaOf(old.parameters),
+    ...plan.parameters,
+    ...parametersFor(old, plan.program === undefined),
+  };
   return {
     ...{ ...plan, access, founding: old.founding },
     name: plan.name ?? old.name,
@@ -146,11 +151,8 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     clientNames: mergeNames(old.admission.names, plan.clientNames),
     history: chooseHistory(plan.history, old.history),
     removedClients: excludedAfter(old),
-    parameters: {
-      ...quotaOf(old.parameters),
-      ...plan.parameters,
-      ...parametersFor(old, plan.program === undefined),
-    },
+    // A restore raises the store's level.
+    parameters: rulesOf(old.parameters).storageAccount ? parameters : withEarlierRetentions(parameters),
   };
 }
 
@@ -174,13 +176,16 @@ function excludedAfter({ admission, replicas }: Genesis): string[] | undefined {
 export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
   const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance, serviceLevel } =
     parametersOf(old);
-  const { uncountedCollections } = old.parameters;
+  const { uncountedCollections, realmLevel, repeatsInitial, storageLevel } = old.parameters;
   const optional = Object.entries({
     eventsKept,
     eventBytesKept,
     clockTolerance,
     serviceLevel,
     uncountedCollections,
+    realmLevel,
+    repeatsInitial,
+    storageLevel,
   });
   return {
     ...{ pipeline, clientsMax, treeFrom: 0, featureLevel: isStore ? NEWEST_FEATURE_LEVEL : featureLevel },

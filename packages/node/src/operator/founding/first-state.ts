@@ -48,7 +48,8 @@ function changedTerms(old: Genesis, genesis: Genesis): string[] {
   const parameters = parametersOf(genesis);
   const isRaised =
     isSameService(service, KEY_VALUE) && parameters.featureLevel !== parametersOf(old).featureLevel;
-  const kept = Object.entries({ serviceLevel: undefined, ...parametersFor(old, isRaised) });
+  const absent = { serviceLevel: undefined, realmLevel: undefined, repeatsInitial: undefined };
+  const kept = Object.entries({ ...absent, ...parametersFor(old, isRaised) });
   return [
     ...(old.service === undefined || isSameService(old.service, service) ? [] : ["service"]),
     ...(isDeepStrictEqual(toPlainJson(old.founding), toPlainJson(genesis.founding)) ? [] : ["founding data"]),

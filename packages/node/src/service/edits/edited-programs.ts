@@ -6,7 +6,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { describeError } from "../output/error-description.ts";
-import { inRealm } from "../realm/placement.ts";
+import { placeOf } from "../realm/placement.ts";
 import { useFeatureLevel } from "../running/guard-process.ts";
 import { flawOfPlace } from "../running/placed-service.ts";
 import { type EditedCode, loadCode, useEnvironment } from "./edited-code.ts";
@@ -111,7 +111,7 @@ function unused(
   program: ServiceVersion,
   epoch: Genesis,
 ): { version: ServiceVersion; converters?: Converters } {
-  const placed = inRealm(program, epoch);
+  const placed = placeOf(program, parametersOf(epoch));
   if (typeof placed !== "object") return { version: program };
   const { line, enter } = placed.program.evaluate(placed.rules);
   const version = present(line[placed.place], "the newest version");

@@ -3,6 +3,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { PagedState } from "@destiny/core/service/service";
 import { joinPages } from "@destiny/core/service/snapshot-pages";
+import { tellLevels } from "@destiny/core/service/tell-levels";
 import { rulesIn, type StoredForm } from "@destiny/core/service/versions/conversion";
 import { type Converters, type Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
@@ -146,14 +147,7 @@ function createState(
 ): PagedState {
   const { state } = version.create();
   allowing(version.allow ?? [], () =>
-    runGuarded(undefined, () =>
-      state.setFeatureLevel?.(
-        parametersOf(epoch).featureLevel,
-        founding,
-        continues,
-        epoch.parameters.serviceLevel,
-      ),
-    ),
+    runGuarded(undefined, () => tellLevels(state, parametersOf(epoch), { founding, continues })),
   );
   return state;
 }

@@ -3,11 +3,10 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import promisedTimers from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { FUNCTION_GUARD } from "@destiny/core/service/function-guard";
 import { currentScope } from "../built-ins/command-scope.ts";
 import { withoutProxies } from "./clone-input.ts";
-import { type AgreedValues, agreedValues } from "./guarded-invocation.ts";
+import { type AgreedValues, agreedValues, isListableCall } from "./guarded-invocation.ts";
 import { guardResources } from "./resource-guard.ts";
 import { markRandomPool, unusableResult } from "./unusable-values.ts";
 import { isStrictRun, placeholderTime, provisionalTime, VIOLATION_GUARD, violation } from "./violations.ts";
@@ -56,7 +55,7 @@ export function guardBuiltIns(owner: "process" | "realm"): void {
   guardLocale();
   assign(Reflect, FUNCTION_GUARD, VIOLATION_GUARD);
   replaceBuiltIn(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
-    original.call(self, withoutProxies(value, rulesOf(agreedValues()).listableValues), ...rest),
+    original.call(self, withoutProxies(value, isListableCall()), ...rest),
   );
   syncBuiltinESMExports();
 }

@@ -1,4 +1,5 @@
 import type { ServiceRules } from "@destiny/core/service/service-rules";
+import { setListableValues } from "./guarded-invocation.ts";
 import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";
 import { setViolationPolicy, type ViolationPolicy } from "./violations.ts";
 
@@ -8,7 +9,7 @@ export type GuardOptions = Partial<Pick<ResourcePolicy, "allow" | "onUse" | "onO
 
 /** Makes the guard follow the rules of a version. Returns the function that undoes this. */
 export function guardBy(
-  { guardedResources, guardedNodeEnv, reportedNodeEnv, caughtViolations }: ServiceRules,
+  { guardedResources, guardedNodeEnv, reportedNodeEnv, caughtViolations, listableValues }: ServiceRules,
   { allow = [], onUse = () => undefined, onOtherNodeEnv, onCaught, runner }: GuardOptions,
 ): () => void {
   const resources = setResourcePolicy({
@@ -22,7 +23,9 @@ export function guardBy(
     onCaught,
     runner: caughtViolations ? runner : undefined,
   });
+  const wasListable = setListableValues(listableValues);
   return () => {
+    setListableValues(wasListable);
     setResourcePolicy(resources);
     setViolationPolicy(violations);
   };

@@ -1,4 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { agreedRandom } from "@destiny/core/service/agreed-random";
 import {
   cancelThrough,
@@ -22,6 +23,20 @@ let runningInvocation: GuardedInvocation | undefined;
  */
 export function agreedValues(): AgreedValues | undefined {
   return runningInvocation;
+}
+
+let hasListableValues = true;
+
+/** Says whether the running version has the rule `listableValues`. Returns what was said before. */
+export function setListableValues(isListable: boolean): boolean {
+  const before = hasListableValues;
+  hasListableValues = isListable;
+  return before;
+}
+
+/** Whether a command or query is running that has the rule `listableValues`. */
+export function isListableCall(): boolean {
+  return hasListableValues && rulesOf(runningInvocation).listableValues;
 }
 
 /**

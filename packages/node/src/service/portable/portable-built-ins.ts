@@ -106,6 +106,16 @@ export function installPortableBuiltIns(): () => void {
   };
 }
 
+/** The part of {@link installPortableBuiltIns} that a service reaches through objects, without naming a global. */
+export function installPortableMethods(): void {
+  const isInherited = (owner: object): boolean =>
+    owner === ITERATOR_PROTOTYPE || (owner !== String.prototype && Object.hasOwn(owner, "constructor"));
+  for (const [owner, members] of NEWER_MEMBERS.filter(([each]) => isInherited(each)))
+    for (const [name, portable] of Object.entries(members)) replaceMember(owner, name, portable);
+  for (const [owner, name, substitute] of DIFFERING_FUNCTIONS)
+    if (isInherited(owner)) replaceFunction(owner, name, substitute);
+}
+
 function replaceMember(owner: object, name: string, portable: unknown): () => void {
   const native = Object.getOwnPropertyDescriptor(owner, name);
   function get(this: unknown): unknown {

@@ -180,14 +180,14 @@ export class RealmService implements Service {
 
   /** Returns false if the founding data does not fit this version, or gives a large state. */
   #repeatInitial(evaluation: Evaluation): boolean {
-    const { featureLevel = NEWEST_FEATURE_LEVEL, serviceLevel } = this.levels;
+    const { featureLevel = NEWEST_FEATURE_LEVEL, serviceLevel, realmLevel } = this.levels;
     let fits = true;
     withoutOutput(() => {
       const { state } = inScope("replica", () => this.#versionIn(evaluation).create());
       if (this.#founding === undefined) return;
       try {
         runGuarded(undefined, () =>
-          state.setFeatureLevel?.(featureLevel, this.#founding, false, serviceLevel),
+          state.setFeatureLevel?.(featureLevel, this.#founding, false, serviceLevel, realmLevel),
         );
         fits = isSmall(state);
       } catch (error) {
@@ -211,10 +211,12 @@ export class RealmService implements Service {
         this.#evaluations = {};
       },
       load: this.#local(state.load.bind(state)),
-      setFeatureLevel: (featureLevel, founding, continues, serviceLevel) => {
-        this.levels = { featureLevel, serviceLevel };
+      setFeatureLevel: (featureLevel, founding, continues, ...[serviceLevel, realmLevel = featureLevel]) => {
+        this.levels = { featureLevel, serviceLevel, realmLevel };
         this.#founding = founding;
-        this.#run("local", () => setFeatureLevel?.(featureLevel, founding, continues, serviceLevel));
+        this.#run("local", () =>
+          setFeatureLevel?.(featureLevel, founding, continues, serviceLevel, realmLevel),
+        );
       },
       view: this.#local(present(state.view, "the state of a defined service")),
       background: background && this.#wrapBackground(background),

@@ -1,14 +1,16 @@
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { type RulesName, rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { setPortable } from "../built-ins/command-scope.ts";
 import { freezeBuiltIns } from "../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../built-ins/list-built-ins.ts";
 import { installDeterminismGuard, useUtc } from "../guard/determinism-guard.ts";
-import { installPortableBuiltIns } from "../portable/portable-built-ins.ts";
+import { installPortableBuiltIns, installPortableMethods } from "../portable/portable-built-ins.ts";
 import { usePortablePowers } from "../portable/portable-powers.ts";
-import { fitsRealm, type ModuleSource } from "../realm/placement.ts";
+import { loadInRealm, type ModuleSource } from "../realm/placement.ts";
 
 let hardening: "off" | "when shared" | "done" = "off";
+let hasPortableMethods = false;
 
 /** Selects the time zone and the arithmetic of an epoch's version. Returns whether commands are guarded. */
 export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): boolean {
@@ -25,7 +27,7 @@ export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): b
  */
 export function prepareForProgram(modules: ModuleSource, epoch: Genesis): void {
   useFeatureLevel(parametersOf(epoch));
-  if (!fitsRealm(modules, epoch)) installDeterminismGuard();
+  if (loadInRealm(modules, epoch) === undefined) installDeterminismGuard();
 }
 
 /**
@@ -44,4 +46,15 @@ export function shareBuiltIns(): void {
   const replaced = listBuiltIns();
   installPortableBuiltIns();
   freezeBuiltIns(new Set([...replaced, ...listBuiltIns()]));
+}
+
+/**
+ * To be called before a service runs in the realm. Node gives it values of the process, such as a `Buffer`'s iterator.
+ * Their methods must not depend on whether this process has run an earlier epoch outside the realm.
+ */
+export function shareMethods({ featureLevel, realmLevel = featureLevel }: ServiceLevels): void {
+  if (hardening !== "when shared" || hasPortableMethods) return;
+  if (!rulesOf({ featureLevel: realmLevel }).separateSteps) return;
+  hasPortableMethods = true;
+  installPortableMethods();
 }

@@ -1,8 +1,8 @@
-import type { Json } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { originalOf } from "@destiny/core/service/original-error";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
+import { type StateOrigin, tellLevels } from "@destiny/core/service/tell-levels";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
@@ -19,12 +19,6 @@ import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
 
 type Policy = Omit<GuardOptions, "runner"> & Pick<Service, "rules"> & { readonly isInRealm?: boolean };
 
-/** The arguments of `setFeatureLevel` that say where the state comes from. */
-interface Origin {
-  readonly founding?: Json | undefined;
-  readonly continues?: boolean | undefined;
-}
-
 /**
  * Tells a service the feature level and the founding data of its cluster, and returns the service that the
  * replica runs. From level 3 on, `Date` and `Math.random` give the agreed values inside commands and queries;
@@ -34,23 +28,21 @@ interface Origin {
  */
 export function guardService(
   service: Service,
-  { featureLevel = 1, serviceLevel, founding, continues }: ServiceLevels & Origin,
+  { founding, continues, ...levels }: ServiceLevels & StateOrigin,
   log: HostLog,
   { allow = service.allow ?? [], rules: named = service.rules, isInRealm, ...listeners }: Policy = {},
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
-  const isGuarded = useFeatureLevel({ featureLevel, serviceLevel }, named);
+  const isGuarded = useFeatureLevel(levels, named);
   if (isInRealm !== true) shareBuiltIns();
-  const rules = rulesInForce({ featureLevel, serviceLevel }, named);
+  const rules = rulesInForce(levels, named);
   const onOtherNodeEnv = nodeEnvWarner((message) => log("warn", message, {}));
   const twice = { allow, onOtherNodeEnv, ...listeners, runner: SECOND_RUN };
   // Outside the realm, the caches of modules differ between replicas under all rules.
   guardBy(rules, rules.noGuesses && isInRealm === true ? { ...twice, runner: undefined } : twice);
   const scope = isGuarded ? "guarded service" : "unguarded service";
-  runInitial(() =>
-    inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues, serviceLevel)),
-  );
+  runInitial(() => inScope(scope, () => tellLevels(service.state, levels, { founding, continues })));
   const enter: typeof runGuarded = isGuarded
     ? runGuarded
     : (invocation, call) => inScope(scope, () => call(invocation));
@@ -94,13 +86,20 @@ function runInitial(run: () => void): void {
 
 /**
  * The service as the cluster of this genesis runs it: at its feature level, with its founding data, and
- * guarded. Throws as {@link guardService}.
+ * guarded. `isDefined` says that `defineService` has made it. Throws as {@link guardService}.
  */
-export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog, policy?: Policy): Service {
-  const { founding, start } = genesis;
+export function guardForGenesis(
+  service: Service,
+  genesis: Genesis,
+  log: HostLog,
+  { isDefined, ...policy }: Policy & { readonly isDefined?: boolean } = {},
+): Service {
+  const { founding, start, parameters } = genesis;
+  // `initial` may set variables of its module. The replica replaces the state that it makes.
+  const repeatsInitial = parameters.repeatsInitial && isDefined && !policy.isInRealm;
   return guardService(
     service,
-    { ...parametersOf(genesis), founding, continues: start !== undefined },
+    { ...parametersOf(genesis), founding, continues: start !== undefined && !repeatsInitial },
     log,
     policy,
   );

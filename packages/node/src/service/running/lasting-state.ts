@@ -11,7 +11,7 @@ import type { Entries, TreeView } from "@destiny/core/state-tree/state-tree";
 export function lastingState(state: PagedState): PagedState {
   const switched = new SwitchedEntries();
   let hasMoved = false;
-  let level: number | undefined;
+  let levels: string | undefined;
   return {
     get pageCount() {
       return state.pageCount;
@@ -21,10 +21,11 @@ export function lastingState(state: PagedState): PagedState {
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),
-    setFeatureLevel(featureLevel, ...origin) {
-      if (featureLevel === level) return;
-      level = featureLevel;
-      state.setFeatureLevel?.(featureLevel, ...origin);
+    setFeatureLevel(featureLevel, founding, continues, ...kept) {
+      const given = [featureLevel, ...kept].join();
+      if (given === levels) return;
+      levels = given;
+      state.setFeatureLevel?.(featureLevel, founding, continues, ...kept);
     },
     ...(state.moveInto && {
       moveInto(entries: Entries) {

@@ -6,7 +6,8 @@ import { removeDeterminismGuard } from "../guard/determinism-guard.ts";
 import { noteModules } from "../realm/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
 import { ServiceVersions } from "../service-versions.ts";
-import { createPlaced, versionsOutside } from "./placed-service.ts";
+import { foreseePlaces, mayBeginOutside } from "./foreseen-places.ts";
+import { createPlaced } from "./placed-service.ts";
 
 afterAll(removeDeterminismGuard);
 
@@ -14,6 +15,8 @@ type Members = Partial<{ [Name in "rules" | "allow"]: NonNullable<Service[Name]>
 
 const log = (): void => undefined;
 const epochWith = (serviceLevel?: number) => ({ parameters: { featureLevel: 6, serviceLevel } }) as Genesis;
+const versionsOutside = (...given: Parameters<typeof foreseePlaces>) => foreseePlaces(...given).outsideRealm;
+const seventh = (parameters: object) => ({ parameters: { featureLevel: 7, ...parameters } }) as Genesis;
 const TIMER = "setInterval(() => {}, 1000);";
 const FILES = 'import "node:fs";';
 
@@ -75,4 +78,38 @@ test("a replica foresees the place under the rules that a raise keeps, and runs 
   const run = vi.fn();
   noteModules(version, Object.assign(run, { needsRun: () => true }));
   expect([outsideAfter(5), run.mock.calls]).toEqual([["1"], []]);
+});
+
+test.each<[Members, object, "realm" | "process"]>([
+  [{}, {}, "realm"],
+  [{ rules: "0.5" }, {}, "process"],
+  [{ rules: "0.5" }, { realmLevel: 6 }, "realm"],
+  [{}, { serviceLevel: 5 }, "process"],
+  [{}, { serviceLevel: 5, realmLevel: 7 }, "realm"],
+])("at level 7, a version with %j and the parameters %j runs in the %s", (members, parameters, place) => {
+  const service = createPlaced(versionOf("", members), seventh(parameters), log);
+  expect(service instanceof RealmService ? "realm" : "process").toBe(place);
+});
+
+test('the rules decide the place of "0.5" and "0.7", whatever the text', () => {
+  const [older, newest] = [versionOf("", { rules: "0.5" }), versionOf("", { rules: "0.7" })];
+  const run = vi.fn();
+  noteModules(newest, Object.assign(run, { needsRun: () => true }));
+  expect([older, newest].map(mayBeginOutside)).toEqual([true, false]);
+  expect(foreseePlaces([older, newest], seventh({}))).toEqual({ outsideRealm: [], beforeRealm: ["1"] });
+  expect(run).not.toHaveBeenCalled();
+});
+
+test("a variable that initial has set outlasts the readiness for a raise, and the raise", () => {
+  let fee: unknown;
+  const initial = (founding: unknown) => {
+    fee = founding;
+    return {};
+  };
+  const versions = new ServiceVersions(defineService({ name: "any", initial, commands: {} }), { log });
+  versions.open({ parameters: { featureLevel: 5 }, founding: 20 } as Genesis);
+  const next = { ...seventh({ serviceLevel: 5, repeatsInitial: true }), epoch: 1, founding: 20 };
+  expect([versions.readiness(next), fee]).toEqual([null, 20]);
+  versions.open({ ...next, start: { slot: 1 } } as Genesis);
+  expect(fee).toBe(20);
 });

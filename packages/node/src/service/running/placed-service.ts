@@ -7,11 +7,12 @@ import type { Converters } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import { keptServiceLevel } from "../../genesis/service-level.ts";
 import type { HostLog } from "../../observability/host-log.ts";
-import { inRealm, mayRunOutside, needsRealm, whyOutside } from "../realm/placement.ts";
+import { needsRealm, placeOf } from "../realm/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
-import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
+import { shareBuiltIns, shareMethods, useFeatureLevel } from "./guard-process.ts";
+
+const GIVEN_INSTANCE = "the program gives an instance: pass the definition itself, without create()";
 
 /** The service of a version for an epoch: in the realm if it can run there, and otherwise in the process. Throws its {@link flawOfPlace}. */
 export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Service {
@@ -19,33 +20,30 @@ export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Se
   useFeatureLevel(parametersOf(epoch), version.rules);
   const flaw = isInstance(version) ? null : flawOfPlace(version, epoch);
   if (flaw !== null) throw new ConfigurationError(flaw);
-  const placed = isInstance(version) ? undefined : inRealm(version, epoch);
-  if (typeof placed === "object") return new RealmService(placed);
-  warnOfPlace(version, epoch, log);
+  const placed = isInstance(version)
+    ? version.state.view && GIVEN_INSTANCE
+    : placeOf(version, parametersOf(epoch));
+  if (typeof placed === "object") {
+    shareMethods(parametersOf(epoch));
+    return new RealmService(placed);
+  }
+  if (placed !== undefined) warnOfPlace(placed, epoch, log);
   shareBuiltIns();
   return newestOf(version);
 }
 
-function warnOfPlace(version: Program, epoch: Genesis, log: HostLog): void {
+function warnOfPlace(why: string, epoch: Genesis, log: HostLog): void {
   const parameters = parametersOf(epoch);
-  const why = rulesOf(parameters).serviceRealm ? whyOutside(version, parameters.serviceLevel) : undefined;
-  if (why === undefined) return;
+  if (!rulesOf(parameters).serviceRealm) return;
   const risk = parameters.uncountedCollections
     ? "a result that depends on a module's variable can make replicas disagree"
     : "a module's variable can make replicas disagree: to allow caches of collections, run destiny upgrade --uncounted-collections";
   log("warn", `the service runs outside its realm, so ${risk}`, { why });
 }
 
-/** Which of an epoch's version and the later ones may run outside the realm after an upgrade. */
-export function versionsOutside([running, ...later]: readonly Program[], epoch: Genesis): string[] {
-  const outside = later.filter((each) => mayRunOutside(each));
-  if (running && mayRunOutside(running, keptServiceLevel(epoch))) outside.push(running);
-  return outside.flatMap((each) => (isInstance(each) ? each.id : each)?.version ?? []);
-}
-
 /** Why a version whose rules need the realm cannot run there; null if it can, or need not. */
 export function flawOfPlace(version: ServiceVersion | undefined, epoch: Genesis): string | null {
-  const why = version && needsRealm(version, epoch) ? inRealm(version, epoch) : undefined;
+  const why = version && needsRealm(version) ? placeOf(version, parametersOf(epoch)) : undefined;
   return typeof why === "string"
     ? `the program cannot run under the rules "${version?.rules}", because ${why}: ` +
         "remove that use from the service's modules, or name what they use of the machine in allow"
@@ -57,12 +55,13 @@ export function evaluatedAnew(
   passed: readonly ServiceVersion[],
   next: Genesis,
 ): { readonly line: readonly ServiceVersion[]; readonly converters?: Converters } {
-  const placed = passed.slice(1).map((version) => inRealm(version, next));
+  const placed = passed.slice(1).map((version) => placeOf(version, parametersOf(next)));
   if (!placed.every((each) => typeof each === "object")) {
     shareBuiltIns();
     return { line: passed };
   }
   const { program, place, rules } = present(placed.at(-1), "a later version");
+  shareMethods(parametersOf(next));
   const { line, enter } = program.evaluate(rules);
   return {
     line: line.slice(place - placed.length, place + 1),

@@ -66,7 +66,7 @@ export interface InvocationOptions {
   /** Absent below feature level 5. */
   readonly quota?: StateQuota | undefined;
   /** Feature level 1 if absent. */
-  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
+  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections" | "storageLevel">;
 }
 
 const ID_PREFIX = encodeUtf8("destiny operation id");

@@ -6,7 +6,7 @@ import type { ServiceEvent } from "../../../service/invocation.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { configuredLimits } from "../retention/retention.ts";
+import { configuredLimits, hasStorageAccount } from "../retention/retention.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
 import { EventRecords } from "./event-records.ts";
@@ -91,8 +91,8 @@ export class EventLog implements DirectPart {
 
   /** From feature level 6, the size of the log is limited by {@link trim}, and not by {@link append}. */
   constructor(parameters: Partial<Parameters>) {
-    const { groupedEvents, storageAccount } = rulesOf(parameters);
-    this.#groupsEvents = groupedEvents;
+    const storageAccount = hasStorageAccount(parameters);
+    this.#groupsEvents = rulesOf(parameters).groupedEvents;
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
     const { eventBytesKept = DEFAULT_RETENTION.eventBytesKept } = parameters;
     const bytes = storageAccount ? Number.POSITIVE_INFINITY : eventBytesKept;

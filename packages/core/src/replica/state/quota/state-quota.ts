@@ -1,7 +1,6 @@
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import { rulesOf } from "../../../kernel/rules.ts";
 import type { StateSize } from "../../../service/invocation.ts";
 import type { Service } from "../../../service/service.ts";
 import type { KeptHistory, Retention, ServiceTraits } from "../../../service/traits/service-traits.ts";
@@ -12,7 +11,7 @@ import { type Outcome, OutcomeCode } from "../../../wire/reply.ts";
 import type { Request } from "../../../wire/request.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { RETENTION_LIMITS } from "../retention/retention.ts";
+import { hasStorageAccount, RETENTION_LIMITS } from "../retention/retention.ts";
 import type { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { AMPLE, DiskReports } from "./disk-reports.ts";
@@ -105,7 +104,7 @@ export class StateQuota implements DirectPart {
     this.isPaged = service.state.moveInto === undefined;
     this.#quotaBytes = parameters.quotaBytes ?? UNLIMITED;
     const own = { bytes: () => this.#serviceBytes, history: () => this.#history() };
-    if (rulesOf(parameters).storageAccount) this.account = new StorageAccount(options, own, this.disks);
+    if (hasStorageAccount(parameters)) this.account = new StorageAccount(options, own, this.disks);
   }
 
   /** Undefined while the state is not a tree. */

@@ -91,7 +91,7 @@ test.each([
   },
 );
 
-test("a store that events have filled at level 5 takes writes after a raise, until its data fill the disks", () => {
+test("a store that events have filled at level 5 takes writes with the account, until its data fill the disks", () => {
   const old = onDisks(store({ featureLevel: 5 }), 30 * MIB);
   call(old, KEEP_HISTORY);
   expect(repeat(70, () => call(old, put("a")))).toBeLessThan(70);
@@ -103,6 +103,19 @@ test("a store that events have filled at level 5 takes writes after a raise, unt
   expect(stage.checkpoint().snapshot.bytes).toBeLessThan(16 * MIB);
   expect(accountOf(stage).totalBytes / stage.checkpoint().snapshot.bytes).toBeCloseTo(1, 1);
   expect(repeat(130, (round) => call(stage, put(`${round}`)))).toBe(Math.floor((30 * MIB) / 250_000) - 1);
+});
+
+test("with the storage of level 5, neither the quota nor full disks delete an event", () => {
+  const deleted = [5, undefined].map((storageLevel) => {
+    const old = onDisks(store({ featureLevel: 5, quotaBytes: 2 * MIB }), 12 * MIB);
+    call(old, KEEP_HISTORY);
+    repeat(40, () => call(old, put("a")));
+    const stage = store({ storageLevel, quotaBytes: 2 * MIB }, { after: old, epoch: EPOCH });
+    call(stage, GET);
+    settle(stage);
+    return stage.state.events.expired > 0;
+  });
+  expect(deleted).toEqual([false, true]);
 });
 
 test("a replica that restarts again and again drops the same bytes as one that does not", () => {

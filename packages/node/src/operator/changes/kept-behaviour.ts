@@ -1,0 +1,80 @@
+// The parameters by which an upgrade leaves the running version and the stored data as they are.
+
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import type { Parameters } from "@destiny/core/parameters";
+import { hasStorageAccount } from "@destiny/core/replica/state/retention/retention";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import type { ServiceId } from "@destiny/core/service/service";
+import { isSameService } from "../../configuration/program.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { withEarlierRetentions } from "../../genesis/quota.ts";
+import { keptServiceLevel } from "../../genesis/service-level.ts";
+
+/** What an upgrade knows about its version, and which separate steps it takes. */
+export interface UpgradeSteps {
+  readonly service?: ServiceId | undefined;
+  /** Whether the realm may be unable to run this version. If absent, as for the present version. */
+  readonly isOutsideRealm?: boolean | undefined;
+  /** Whether this version's rules are older than the realm. If absent, the version is taken to name no rules. */
+  readonly isBeforeRealm?: boolean | undefined;
+  /** Moves a version with such rules into the realm. */
+  readonly entersRealm?: boolean | undefined;
+  /** Lets the quota, the shares and the disks lower the retentions. */
+  readonly limitsStorage?: boolean | undefined;
+}
+
+type VersionRecord = Pick<Parameters, "serviceLevel" | "realmLevel" | "repeatsInitial">;
+
+/** The last feature level without the rule `storageAccount`. */
+const EARLIER_STORAGE_LEVEL = 5;
+
+/** The parameters after an upgrade. Throws {@link ConfigurationError} for a step that the level lacks. */
+export function parametersAfter(current: Genesis, steps: UpgradeSteps, featureLevel: number): Parameters {
+  const { serviceLevel: _s, realmLevel: _r, repeatsInitial: _i, ...before } = parametersOf(current);
+  const { uncountedCollections, storageLevel: _, ...others } = before;
+  const { separateSteps, serviceRealm } = rulesOf({ featureLevel });
+  if ((steps.entersRealm || steps.limitsStorage) && !separateSteps)
+    throw new ConfigurationError("--enter-realm and --limit-storage need feature level 7: give --features 7");
+
+  const kept = { ...others, ...recordOfVersion(current, steps, featureLevel), featureLevel };
+  const isHeld = isHeldOutside({ ...current, parameters: kept }, steps);
+  const isOutside = (isHeld && !steps.entersRealm) || (steps.isOutsideRealm ?? uncountedCollections);
+  const next = {
+    ...kept,
+    ...(isHeld && steps.entersRealm && { realmLevel: featureLevel }),
+    ...(isOutside && serviceRealm && { uncountedCollections: true }),
+  };
+  if (hasStorageAccount(before) || steps.limitsStorage) return next;
+  return separateSteps ? { ...next, storageLevel: EARLIER_STORAGE_LEVEL } : withEarlierRetentions(next);
+}
+
+/** Whether its rules keep an epoch's version outside the realm, until an upgrade moves it there. */
+export function isHeldOutside(
+  { parameters, service }: Genesis,
+  { isBeforeRealm }: UpgradeSteps = {},
+): boolean {
+  if (!rulesOf(parameters).separateSteps || parameters.realmLevel !== undefined) return false;
+  return isBeforeRealm ?? (service !== undefined && parameters.serviceLevel !== undefined);
+}
+
+/** Empty for a new version, which gets the behaviour of its own rules. */
+function recordOfVersion(current: Genesis, { service }: UpgradeSteps, featureLevel: number): VersionRecord {
+  const running = current.service;
+  const stays = running === undefined || isSameService(running, service ?? running);
+  const { versionRules, separateSteps } = rulesOf({ featureLevel });
+  if (!stays || isSameService(running ?? null, KEY_VALUE) || !versionRules) return {};
+  const record = { serviceLevel: keptServiceLevel(current), ...(separateSteps && recordOfPlace(current)) };
+  return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined));
+}
+
+/** An epoch below feature level 7 has no record, so its level tells how its version runs. */
+function recordOfPlace({ parameters, start }: Genesis): VersionRecord {
+  const { realmLevel, repeatsInitial, uncountedCollections } = parameters;
+  const { separateSteps, serviceRealm, level } = rulesOf(parameters);
+  if (separateSteps) return { realmLevel, repeatsInitial };
+  return {
+    ...(serviceRealm && { realmLevel: level }),
+    ...(start === undefined && (uncountedCollections || !serviceRealm) && { repeatsInitial: true }),
+  };
+}
