@@ -107,6 +107,28 @@ test("the project's test passes, its versions are exact, and it is never overwri
   await expect(shell("node_modules/.bin/destiny create .")).rejects.toThrow("not an empty folder");
 });
 
+/** The gateways do nothing with their own keys, except for the cluster's page with its key. */
+async function checkOnlyRelays(output: string): Promise<void> {
+  const { gateways } = (await (await fetch(`${SITE}/@destiny/dev`)).json()) as { gateways: string[] };
+  const statusOf = async (base: string | undefined, line: string, headers = {}): Promise<number> => {
+    const [method = "", path] = line.split(" ");
+    const { status, body } = await fetch(`${base}${path}`, { method, headers });
+    await body?.cancel();
+    return status;
+  };
+  const ofPage = ["POST /call/newest", "GET /events"];
+  const others = ["GET /subscribe/newest", "POST /receipts/call/newest", "GET /proof/a", "PUT /kv/a"];
+  for (const line of [...ofPage, ...others]) expect(await statusOf(gateways[0], line), line).toBe(403);
+  for (const path of ["/", "/status", "/live", "/call"])
+    expect(await statusOf(gateways[0], `GET ${path}`), path).toBe(200);
+  const [, page, key] = /(http:\S+)\/#key=(\S+)/.exec(output) ?? [];
+  for (const line of ofPage) {
+    expect(await statusOf(gateways[0], line, { "Destiny-Operator": "0".repeat(64) }), line).toBe(403);
+    expect(await statusOf(page, line), line).toBe(403);
+    expect(await statusOf(page, line, { "Destiny-Key": key }), line).toBe(200);
+  }
+}
+
 test("one organisation's command changes another's page, edits apply, and keys stay here", async () => {
   const dev = await startDev(SITE);
   const shown = BLOCKS.find(({ source }) => source.startsWith("Your page:"))?.source;
@@ -119,6 +141,7 @@ test("one organisation's command changes another's page, edits apply, and keys s
 
   const [acme, globex] = await Promise.all([open(SITE), open(`${SITE}/?as=globex`)]);
   await sees(globex, "No tenders yet", "empty");
+  await checkOnlyRelays(dev.output);
   await acme.getByLabel("Minutes").fill("60");
   await submit(acme, "What do you want", "40 pallets");
   await submit(globex, "Your price", "900");

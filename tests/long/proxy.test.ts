@@ -5,7 +5,7 @@ import { type RequestOptions, request } from "node:https";
 import { join } from "node:path";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { KeyValueClient } from "@destiny/client/key-value-client";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { openBrowser } from "../support/browser.ts";
 import { destiny } from "../support/command.ts";
 import { CREDENTIALS, type Nginx, startNginx } from "../support/nginx.ts";
@@ -18,6 +18,11 @@ const NGINX = readFileSync(new URL("../../deploy/nginx/destiny.conf", import.met
 const MODULE = new URL("../../packages/destiny/dist/browser.js", import.meta.url);
 /** Chromium resolves every name under localhost to this machine. */
 const NAME = "replica-0.localhost";
+const AS_USER = {
+  ignoreHTTPSErrors: true,
+  bypassCSP: true,
+  extraHTTPHeaders: { Authorization: `Basic ${btoa(CREDENTIALS)}` },
+};
 let cluster: TestCluster;
 let nginx: Nginx;
 
@@ -31,13 +36,14 @@ function adapted(text: string, changes: Readonly<Record<string, string>> = {}): 
   return block;
 }
 
-function startProxy(trustedNetwork: string): Promise<Nginx> {
+function startProxy(trustedNetwork: string, changes = {}): Promise<Nginx> {
   return startNginx(NAME, (port, folder) =>
     adapted(NGINX, {
       "127.0.0.1:7102": `127.0.0.1:${cluster.local.genesis.replicas[0]?.http?.port}`,
       "listen 443": `listen 127.0.0.1:${port}`,
       "/etc/nginx/destiny": folder,
       "10.0.0.0/8": trustedNetwork,
+      ...changes,
     }),
   );
 }
@@ -46,7 +52,16 @@ async function ask(path: string, options: RequestOptions = {}, body = "", proxy 
   const { port, certificate } = proxy;
   const headers = { host: `${NAME}:${port}`, ...options.headers };
   const tls = { ca: readFileSync(certificate), servername: NAME };
-  const sent = request({ host: "127.0.0.1", port, path, agent: false, ...tls, ...options, headers });
+  const sent = request({
+    host: "127.0.0.1",
+    port,
+    path,
+    agent: false,
+    auth: CREDENTIALS,
+    ...tls,
+    ...options,
+    headers,
+  });
   const [response] = (await once(sent.end(body), "response")) as [IncomingMessage];
   return { status: response.statusCode, text: Buffer.concat(await response.toArray()).toString() };
 }
@@ -55,7 +70,7 @@ beforeAll(async () => {
   cluster = await TestCluster.make({ protocol: "destiny", replicas: 3 });
   const file = join(cluster.local.replicaDirectory(0), "replica.json");
   const settings = { ...JSON.parse(readFileSync(file, "utf8")), ...JSON.parse(adapted(SETTINGS)) };
-  writeFileSync(file, JSON.stringify(settings));
+  writeFileSync(file, JSON.stringify({ ...settings, relayOnly: false }));
   await cluster.local.start();
   nginx = await startProxy("127.0.0.1");
 });
@@ -87,7 +102,14 @@ test("conditions, foreign pages and rebound names are refused behind nginx", asy
 test("server-sent events pass nginx as they come", async () => {
   const { port, certificate } = nginx;
   const tls = { ca: readFileSync(certificate), servername: NAME };
-  const sent = request({ host: "127.0.0.1", port, path: "/destiny/watch?key=watched", agent: false, ...tls });
+  const sent = request({
+    host: "127.0.0.1",
+    port,
+    path: "/destiny/watch?key=watched",
+    agent: false,
+    auth: CREDENTIALS,
+    ...tls,
+  });
   const [response] = (await once(sent.end(), "response")) as [IncomingMessage];
   await ask("/destiny/kv/watched", { method: "PUT" }, "the change");
   let text = "";
@@ -98,11 +120,18 @@ test("server-sent events pass nginx as they come", async () => {
   expect(text).toMatch(/\nid: \d+\ndata: \{"type":"put","key":"watched"/);
 });
 
+test("without a password, the trusted network gets only the routes of pages", async () => {
+  const statusOf = async (method: string, path: string) => (await ask(path, { method, auth: null })).status;
+  expect(await statusOf("GET", "/destiny/epochs?after=0")).toBe(200);
+  expect(await statusOf("PUT", "/destiny/kv/keyless")).toBe(401);
+  expect(await statusOf("PUT", "/destiny/kv/../relay")).toBe(404);
+});
+
 test("outside the trusted network, nginx asks for a password", async () => {
   const proxy = await startProxy("10.0.0.0/8");
   try {
-    expect((await ask("/destiny/status", {}, "", proxy)).status).toBe(401);
-    expect((await ask("/destiny/status", { auth: CREDENTIALS }, "", proxy)).status).toBe(200);
+    expect((await ask("/destiny/epochs?after=0", { auth: null }, "", proxy)).status).toBe(401);
+    expect((await ask("/destiny/epochs?after=0", {}, "", proxy)).status).toBe(200);
   } finally {
     await proxy.stop();
   }
@@ -114,8 +143,10 @@ test("get --from keeps the prefix", async () => {
     await ask("/destiny/kv/other", { method: "PUT" });
     return (await ask("/destiny/proof/proven")).text.includes("the value");
   });
-  vi.stubEnv("NODE_EXTRA_CA_CERTS", nginx.certificate);
-  const from = `https://127.0.0.1:${nginx.port}/destiny`;
+  const proxy = await startProxy("127.0.0.1", { 'auth_basic "Destiny"': "auth_basic off" });
+  onTestFinished(() => proxy.stop());
+  vi.stubEnv("NODE_EXTRA_CA_CERTS", proxy.certificate);
+  const from = `https://127.0.0.1:${proxy.port}/destiny`;
   const { stdout } = await destiny(
     "get",
     "proven",
@@ -131,7 +162,7 @@ test("get --from keeps the prefix", async () => {
 test("the live page and destiny/browser work under the prefix", async () => {
   const browser = await openBrowser();
   try {
-    const page = await browser.newPage({ ignoreHTTPSErrors: true, bypassCSP: true });
+    const page = await browser.newPage(AS_USER);
     const failed: string[] = [];
     page.on("response", (response) => response.status() >= 400 && failed.push(response.url()));
     const live = page.waitForResponse(/\/destiny\/live$/);
@@ -154,8 +185,9 @@ test("the live page and destiny/browser work under the prefix", async () => {
 test("a watch of destiny/browser resumes after nginx has answered 502", async () => {
   const browser = await openBrowser();
   try {
-    const page = await browser.newPage({ ignoreHTTPSErrors: true, bypassCSP: true });
+    const page = await browser.newPage(AS_USER);
     await page.goto(`https://${NAME}:${nginx.port}/destiny/status`);
+    await page.setExtraHTTPHeaders({ Authorization: "" });
     await page.evaluate(`(async () => {
       const source = new Blob([${JSON.stringify(readFileSync(MODULE, "utf8"))}], { type: "text/javascript" });
       const { connect } = await import(URL.createObjectURL(source));

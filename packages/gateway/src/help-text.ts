@@ -34,6 +34,13 @@ You trust this one replica: it answers reads from its own state. destiny gateway
 const STANDALONE_HELP =
   "This gateway verifies every answer of the cluster, and all its reads are linearizable.";
 
+/** The response text of `GET /` at a gateway that only relays. */
+export const RELAY_ONLY_HELP: string = `Destiny: this is one replica's gateway. It only relays calls that clients have signed with their own keys.
+
+${RELAY_ROUTE_HELP}${STATUS_ROUTES_HELP}
+For calls in plain HTTP, run destiny gateway with your own key.
+`;
+
 type Traits = Pick<GatewayBackend, "isStandalone" | "token" | "tls">;
 
 /** The response text of `GET /`. */

@@ -4,6 +4,7 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ReplicaBackend, ReplicaContext } from "./backend/backend.ts";
 import { CALL_PREFIX, dataRoute, isDataPath, OPENAPI_PATH } from "./data-routes.ts";
 import { EPOCHS_PATH, epochsRoute } from "./epochs-route.ts";
+import { RELAY_ONLY_HELP } from "./help-text.ts";
 import {
   type Answer,
   answerIfRead,
@@ -11,11 +12,13 @@ import {
   JSON_TYPE,
   json,
   methodNotAllowedError,
+  TEXT_TYPE,
 } from "./http/answer.ts";
 import { HttpError } from "./http/http-error.ts";
 import { readBody } from "./http/read-body.ts";
 import { keyOf, pathOf, refuseQuery, withoutQuery } from "./http/target.ts";
 import { pageFile, prefersPage } from "./page-files.ts";
+import { STATUS_HANDLERS } from "./status-routes.ts";
 
 const PROOF_PREFIX = "/proof/";
 const RELAY_PATH = "/relay";
@@ -35,6 +38,32 @@ export function route(request: IncomingMessage, context: ReplicaContext): Promis
   return replicaRoute(request, path, context.backend).then((answer) => answer ?? dataRoute(request, context));
 }
 
+/**
+ * As {@link route}, for a gateway that only relays. It serves what pages need, and descriptions of the replica
+ * and the service. It does nothing with its own key, and shows no data.
+ */
+export async function relayOnlyRoute(request: IncomingMessage, context: ReplicaContext): Promise<Answer> {
+  const path = pathOf(request);
+  if (isRelayPath(path) || (path === EPOCHS_PATH && context.backend.epochs !== undefined))
+    return route(request, context);
+  if (!touchesData(request)) {
+    if (STATUS_HANDLERS.has(path) || path === "/call" || path === OPENAPI_PATH)
+      return route(request, context);
+    const answer = await replicaRoute(request, path, context.backend);
+    if (answer !== null) return answer;
+    if (path === "/") return { status: 200, headers: TEXT_TYPE, body: RELAY_ONLY_HELP };
+  }
+  throw new HttpError(
+    403,
+    "relay-only",
+    'This gateway only relays calls that clients have signed ("relayOnly" in replica.json). Use your own key, with the library or with destiny gateway.',
+  );
+}
+
+function isRelayPath(path: string): boolean {
+  return path === RELAY_PATH || path.startsWith(`${RELAY_PATH}/`);
+}
+
 /** Answers the routes that need a replica, such as the live page. Resolves with null for any other path. */
 async function replicaRoute(
   request: IncomingMessage,
@@ -45,7 +74,7 @@ async function replicaRoute(
   refuseQuery(request);
   if (path.startsWith(PROOF_PREFIX))
     return answerIfRead(request, provenEntry(keyOf(path, PROOF_PREFIX), backend));
-  if (path === RELAY_PATH || path.startsWith(`${RELAY_PATH}/`)) return relayRoute(request, path, backend);
+  if (isRelayPath(path)) return relayRoute(request, path, backend);
   if (path.startsWith(SLOT_PREFIX)) return answerIfRead(request, json(backend.slot(parseSlot(path))));
   if (path === "/live")
     return answerIfRead(request, { status: 200, headers: JSON_TYPE, body: backend.live() });

@@ -16,9 +16,11 @@ export interface StreamListener {
 export class EventStream {
   readonly #url: string;
   readonly #listener: StreamListener;
+  readonly #headers: Record<string, string>;
   #after = "now";
 
-  constructor(url: string, listener: StreamListener) {
+  constructor(url: string, listener: StreamListener, headers: Record<string, string> = {}) {
+    this.#headers = headers;
     this.#url = url;
     this.#listener = listener;
   }
@@ -35,7 +37,7 @@ export class EventStream {
 
   async #read(signal: AbortSignal): Promise<void> {
     const url = `${this.#url}?after=${encodeURIComponent(this.#after)}`;
-    const { ok, status, body } = await fetch(url, { signal, cache: "no-store" });
+    const { ok, status, body } = await fetch(url, { signal, headers: this.#headers, cache: "no-store" });
     if (CURSOR_REFUSALS.includes(status)) this.#after = "now";
     if (!ok || body === null) return body?.cancel();
 

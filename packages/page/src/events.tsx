@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { EventStream } from "./event-stream.ts";
+import { EventStream, type StreamListener } from "./event-stream.ts";
+import { KEY_HEADERS } from "./server.ts";
 
 /** Events that the page shows. Older ones leave the list. */
 const SHOWN_MAX = 50;
@@ -39,10 +40,11 @@ function useEvents(): { readonly events: readonly ShownEvent[]; readonly isOpen:
   const [events, setEvents] = useState<readonly ShownEvent[]>([]);
   const [isOpen, setOpen] = useState(false);
   useEffect(() => {
-    const stream = new EventStream("./events", {
+    const listener: StreamListener = {
       onOpen: setOpen,
       onEvent: (cursor, json) => setEvents((before) => [shown(cursor, json), ...before].slice(0, SHOWN_MAX)),
-    });
+    };
+    const stream = new EventStream("./events", listener, KEY_HEADERS);
     let following = new AbortController();
     const close = (): void => following.abort();
     const open = (): void => {

@@ -29,6 +29,9 @@ const TIMEOUT_MILLIS = 5_000;
  */
 export const key: string | null = takeKey();
 
+/** The headers of every request to the server. */
+export const KEY_HEADERS: Record<string, string> = key === null ? {} : { "Destiny-Key": key };
+
 /** It leaves the address bar, and stays with this tab. */
 function takeKey(): string | null {
   const given = new URLSearchParams(location.hash.slice(1)).get("key");
@@ -104,12 +107,13 @@ async function call(
   init: RequestInit = {},
   timeout: number = TIMEOUT_MILLIS,
 ): Promise<Response> {
-  const headers = key === null ? {} : { "Destiny-Key": key };
   const signal = AbortSignal.timeout(timeout);
   // Relative to the page, which a proxy may serve under a prefix.
-  const response = await fetch(`.${path}`, { ...init, headers, signal }).catch((cause: unknown) => {
-    throw new Error("This page's server did not answer.", { cause });
-  });
+  const response = await fetch(`.${path}`, { ...init, headers: KEY_HEADERS, signal }).catch(
+    (cause: unknown) => {
+      throw new Error("This page's server did not answer.", { cause });
+    },
+  );
   if (response.ok) return response;
   const { error } = (await response.json().catch(() => ({}))) as { error?: { message?: string } };
   throw new Error(error?.message ?? `The server answered with status ${response.status}.`);

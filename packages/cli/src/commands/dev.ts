@@ -46,7 +46,12 @@ async function dev({ names, dir, port, ...given }: DevOptions): Promise<void> {
   try {
     const directory = resolve(folder.cluster);
     const options = { ...given, dir: directory, protocol: "dqpbft", watch: true } as const;
-    const founding = { clients: folder.writeKeys(), named: true, history: "auditors" } as const;
+    const founding = {
+      clients: folder.writeKeys(),
+      named: true,
+      history: "auditors",
+      relayOnly: true,
+    } as const;
     await prepare(directory, folder.hasCluster ? options : { ...options, ...founding }, signal);
     folder.allowPagesOf(vite.url);
     const announce = async (clusterPage: string): Promise<void> => {

@@ -1,4 +1,6 @@
+import { KEYLESS_ACCESS } from "@destiny/node/configuration/keyless-access";
 import { Option } from "commander";
+import { note } from "../output/print.ts";
 
 const EXPOSURES = ["loopback", "exposed", "off"];
 
@@ -12,4 +14,23 @@ export function statusOption(): Option {
   return new Option("--status <who>", "who reaches the read-only status listeners")
     .choices(EXPOSURES)
     .default(undefined, "exposed; off on 127.0.0.1, where the gateways do");
+}
+
+/** `--relay-only`: the gateways do nothing with their own keys. */
+export function relayOnlyOption(): Option {
+  return new Option("--relay-only", "the HTTP gateways only relay calls that pages have signed");
+}
+
+/** `--no-relay-only`. It must follow {@link relayOnlyOption}, so that the setting has no default. */
+export function noRelayOnlyOption(): Option {
+  return new Option("--no-relay-only", "the HTTP gateways also execute plain requests, with their own keys");
+}
+
+/** Warns if gateways were made for pages, and nobody has chosen whether they only relay. */
+export function warnOfKeylessAccess(options: {
+  readonly origin?: readonly string[];
+  readonly relayOnly?: boolean | undefined;
+}): void {
+  if (options.origin === undefined || options.relayOnly !== undefined) return;
+  note(`warning: ${KEYLESS_ACCESS}. Pages need only --relay-only, or "relayOnly": true in replica.json`);
 }

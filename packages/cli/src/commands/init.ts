@@ -10,7 +10,13 @@ import { shellWord } from "../output/command-name.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
-import { httpOption, statusOption } from "./exposure-options.ts";
+import {
+  httpOption,
+  noRelayOnlyOption,
+  relayOnlyOption,
+  statusOption,
+  warnOfKeylessAccess,
+} from "./exposure-options.ts";
 import { clientsOption, namedOption, withOption } from "./founding-options.ts";
 import { auditorOption, historyOption } from "./history-options.ts";
 import {
@@ -71,6 +77,7 @@ interface InitOptions extends TermsOptions {
   readonly http: HttpExposure;
   readonly status?: HttpExposure;
   readonly origin?: readonly string[];
+  readonly relayOnly?: boolean;
   readonly certificates?: Certificates;
   readonly json?: true;
 }
@@ -118,6 +125,8 @@ export function initCommand(): Command {
     .addOption(httpOption())
     .addOption(statusOption())
     .addOption(originOption())
+    .addOption(relayOnlyOption())
+    .addOption(noRelayOnlyOption())
     .addOption(certificatesOption())
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
@@ -141,6 +150,7 @@ async function init(options: InitOptions, command: Command): Promise<void> {
     http,
     status,
     origins: origin,
+    relayOnly: options.relayOnly,
     schemes,
   };
   const complete = { ...plan, ...(await termsOf(options, command)) };
@@ -148,6 +158,7 @@ async function init(options: InitOptions, command: Command): Promise<void> {
     from === undefined
       ? await initCluster(complete, note, interruption())
       : await (await import("../export/init-from.ts")).initFrom(complete, { ...options, from });
+  warnOfKeylessAccess(options);
   if (hostTemplate !== undefined) warnOfIntruders(genesis);
   const survives = describeSurvival(genesis);
   if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });

@@ -22,7 +22,13 @@ import { shellWord } from "../output/command-name.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
-import { httpOption, statusOption } from "./exposure-options.ts";
+import {
+  httpOption,
+  noRelayOnlyOption,
+  relayOnlyOption,
+  statusOption,
+  warnOfKeylessAccess,
+} from "./exposure-options.ts";
 import { jsonOption, originOption, portOption, programOption, protocolOption } from "./options.ts";
 
 const EXAMPLES = `
@@ -37,6 +43,7 @@ print the same fingerprint. For a new machine the cluster must be running.
 
 With --organisation, the card also names a client, an auditor and an administrator. The auditor's key stays in the replica's folder, for the
 backup of destiny install. Move the folder of --keys-dir off the machine: it has client.key, admin.key unless you give --admin, and a copy of the card.
+--organisation together with --origin implies --relay-only.
 
 With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the
 same --protocol and --certificates. Lists of signatures serve up to 32 replicas of destiny, 25 of dqpbft and 17 of dqsbft.`;
@@ -51,6 +58,7 @@ interface KeysOptions {
   readonly http: HttpExposure;
   readonly status?: HttpExposure;
   readonly origin?: readonly string[];
+  readonly relayOnly?: boolean;
   readonly program?: string;
   readonly signer?: string;
   readonly founding?: true;
@@ -97,6 +105,8 @@ export function keysCommand(): Command {
     .addOption(httpOption())
     .addOption(statusOption())
     .addOption(originOption())
+    .addOption(relayOnlyOption())
+    .addOption(noRelayOnlyOption())
     .addOption(programOption())
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
@@ -124,11 +134,14 @@ async function founder(options: KeysOptions): Promise<void> {
   const [administrator, ...more] = options.admin === undefined ? [] : idsOf(options.admin);
   if (more.length > 0) throw new UsageError("a card names one administrator: give --admin one id");
   const place = { directory, host, basePort, http, status, origins, signer: signerOf(options) };
-  const plan = { ...place, protocol, certificates, administrator };
   const { organisation, keysDir = KEYS_FOLDER } = options;
+  const relayOnly =
+    options.relayOnly ?? (organisation !== undefined && origins !== undefined ? true : undefined);
+  const plan = { ...place, relayOnly, protocol, certificates, administrator };
   const drawn = await (organisation === undefined
     ? createFounder(plan)
     : createOrganisation(plan, organisation, keysDir));
+  warnOfKeylessAccess({ ...options, relayOnly });
   if (options.json) return printJson(jsonOf(drawn, null));
   const { card } = drawn;
   printLine(
@@ -178,9 +191,11 @@ async function newMachine(options: KeysOptions): Promise<void> {
     http,
     status,
     origins,
+    relayOnly: options.relayOnly,
     program,
     signer,
   });
+  warnOfKeylessAccess(options);
   if (json) return printJson(jsonOf(drawn, null));
   const { mesh, client } = drawn.card;
   const connect = `${signerFlag(options)}--connect ${shellWord(options.cluster)}`;

@@ -40,6 +40,7 @@ import { showReports, showStuck } from "../up/show-reports.ts";
 import { allLinked } from "../wan/all-linked.ts";
 import { LocalWan } from "../wan/local-wan.ts";
 import { placementOf, wanOption } from "../wan/wan-option.ts";
+import { noRelayOnlyOption, relayOnlyOption, warnOfKeylessAccess } from "./exposure-options.ts";
 import {
   checkFoundedAlike,
   clientsOption,
@@ -91,6 +92,7 @@ interface UpOptions extends FoundingOptions {
   readonly dir?: string;
   readonly access?: string;
   readonly origin?: readonly string[];
+  readonly relayOnly?: boolean;
   readonly http?: number;
   readonly wan?: string;
   readonly watch?: true;
@@ -127,6 +129,8 @@ export function upCommand(): Command {
       ),
     )
     .addOption(originOption())
+    .addOption(relayOnlyOption())
+    .addOption(noRelayOnlyOption())
     .addOption(wanOption())
     .option("--keep", "keep the temporary folder")
     .addOption(acceptChangedResultsOption())
@@ -184,16 +188,17 @@ function restartAfterLoop(directory: string, options: UpOptions): string | undef
 /** Makes a new cluster, or checks the options against the existing one. */
 export async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
   if (isThere(join(directory, CLUSTER_FILES.genesis))) return checkExisting(directory, options);
-  const { protocol = PROTOCOL, slow = 0, http, program, origin: origins } = options;
+  const { protocol = PROTOCOL, slow = 0, http, program, origin: origins, relayOnly } = options;
   if (options.watch && program === undefined) throw noProgramError();
   const usual = findProtocol(protocol)?.faults(REPLICAS).kind === "byzantine" ? BYZANTINE_REPLICAS : REPLICAS;
   const { replicas = fewestReplicas(protocol, usual) } = options;
   const basePort = http === undefined ? undefined : http - HTTP_PLACE;
   const { service = KEY_VALUE, ...founded } = await foundingPlan(options);
   const parameters = { slowReplicas: slow, replies: options.replies };
-  const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins };
+  const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins, relayOnly };
   const access = options.access === undefined ? undefined : readAccessFile(options.access, note);
   const { genesis } = await initCluster({ ...plan, ...founded, access }, note, signal);
+  warnOfKeylessAccess(options);
   if (options.announce) return;
   for (const line of describeGrants(genesis, options).split("\n")) if (line !== "") note(line);
 }
@@ -204,6 +209,11 @@ function checkExisting(directory: string, options: UpOptions): void {
   if (origin !== undefined) {
     throw new UsageError(
       `the cluster in ${directory} exists already, so --origin cannot change it: list sites as "origins" in each replica.json`,
+    );
+  }
+  if (options.relayOnly !== undefined) {
+    throw new UsageError(
+      `the cluster in ${directory} exists already, so no option changes its gateways: set "relayOnly" in each replica.json`,
     );
   }
   const { genesis } = new LocalCluster(directory);

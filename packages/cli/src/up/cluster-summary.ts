@@ -2,6 +2,8 @@ import { join } from "node:path";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { FILES } from "@destiny/node/configuration/replica-files";
+import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { describeSurvival } from "@destiny/node/genesis/survival";
@@ -78,15 +80,9 @@ export function membersOf(
 
 /** What is printed once the cluster serves. */
 export function tableOf(cluster: LocalCluster, page: string, placement?: Placement): string {
-  const { directory, genesis } = cluster;
-  const [first, last] = [genesis.replicas[0]?.http, genesis.replicas.at(-1)?.http];
-  const isKeyValue = (genesis.service ?? KEY_VALUE).name === KEY_VALUE.name;
+  const { directory } = cluster;
   const hints = [
-    ...(isKeyValue && first ? [`  curl -X PUT ${urlOf(first)}/kv/a -d 1`] : []),
-    ...(isKeyValue && last ? [`  curl ${urlOf(last)}/kv/a`] : []),
-    ...(!isKeyValue && first ? [`  curl ${urlOf(first)}/`] : []),
-    ...(isKeyValue ? [] : [`  destiny call NAME JSON --dir ${shellWord(directory)}`]),
-    ...(isKeyValue ? [] : [`  a client of yours, with ${join(directory, CLUSTER_FILES.client)}`]),
+    ...firstCallsOf(cluster),
     `  destiny data --dir ${shellWord(directory)}`,
     `  destiny status --dir ${shellWord(directory)}`,
   ];
@@ -100,4 +96,20 @@ export function tableOf(cluster: LocalCluster, page: string, placement?: Placeme
     "",
     `  ${page}`,
   ].join("\n");
+}
+
+function firstCallsOf({ directory, genesis, machines }: LocalCluster): string[] {
+  const urls = genesis.replicas.flatMap((replica) => {
+    const folder = machines.folderOf(replica);
+    const onlyRelays = folder !== undefined && readSettings(join(folder, FILES.settings)).relayOnly;
+    return replica.http === null || onlyRelays ? [] : urlOf(replica.http);
+  });
+  if ((genesis.service ?? KEY_VALUE).name !== KEY_VALUE.name)
+    return [
+      ...urls.slice(0, 1).map((url) => `  curl ${url}/`),
+      `  destiny call NAME JSON --dir ${shellWord(directory)}`,
+      `  a client of yours, with ${join(directory, CLUSTER_FILES.client)}`,
+    ];
+  if (urls.length === 0) return [`  destiny put a 1 --dir ${shellWord(directory)}`];
+  return [`  curl -X PUT ${urls[0]}/kv/a -d 1`, `  curl ${urls.at(-1)}/kv/a`];
 }

@@ -4,6 +4,7 @@ import { pipeline } from "node:stream/promises";
 import { HEARTBEAT_MILLIS } from "@destiny/gateway/backend/event-streams";
 import { CrossOrigin } from "@destiny/gateway/http/cross-origin";
 import { HttpError } from "@destiny/gateway/http/http-error";
+import { OPERATOR_HEADER, readOperatorAccess } from "@destiny/node/data/operator-secret";
 
 /** The paths through which the page uses a user's service. */
 const SERVICE_PATH = /^\/(call|call\/[^?]+|events(\?.*)?|openapi\.json)$/;
@@ -22,18 +23,20 @@ export function isForGateway({ url = "" }: IncomingMessage): boolean {
 
 /**
  * Passes a request to a gateway, and its response back. Rejects with an {@link HttpError} if no response has
- * begun.
+ * begun. With the `folder` of the gateway's replica, a gateway that only relays serves the request too.
  */
 export async function forward(
   request: IncomingMessage,
   response: ServerResponse,
   gateway: string | undefined,
+  folder?: string,
 ): Promise<void> {
   // The origin is checked here, because the gateway does not get the browser's headers.
   OWN_ORIGIN.check(request);
   if (gateway === undefined) throw new HttpError(503, "down", "No replica with a gateway runs.");
   const passed = PASSED_HEADERS.filter((name) => name in request.headers);
   const headers = Object.fromEntries(passed.map((name) => [name, request.headers[name]]));
+  if (folder !== undefined) headers[OPERATOR_HEADER] = secretIn(folder);
   const sent = httpRequest(gateway, { method: request.method, path: request.url, headers, agent: false });
   sent.on("error", () => undefined);
   response.once("close", () => sent.destroy());
@@ -47,4 +50,13 @@ export async function forward(
   response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
   // If the gateway's response breaks off, the pipeline also closes the page's connection.
   await pipeline(answer, response).catch(() => undefined);
+}
+
+function secretIn(folder: string): string {
+  try {
+    return readOperatorAccess(folder).secret;
+  } catch {
+    // A replica that stops or disagrees has no secret, and its gateway gives the reason.
+    return "";
+  }
 }

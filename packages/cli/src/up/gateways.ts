@@ -47,9 +47,9 @@ export class Gateways {
     );
   }
 
-  /** The address of the first gateway among these replicas. */
-  firstOf(running: readonly ReplicaId[]): string | undefined {
-    return running.map((replica) => this.#urls.get(replica)).find((url) => url !== undefined);
+  /** The first of these replicas that has a gateway, and the gateway's address. */
+  firstOf(running: readonly ReplicaId[]): readonly [ReplicaId, string] | undefined {
+    return [...this.#urls].find(([replica]) => running.includes(replica));
   }
 
   /** What the running replicas know of a slot of the global order. */

@@ -34,13 +34,18 @@ export function guard({ method, headers }: Asked, { port, key }: PageAccess): vo
   if (origin !== undefined && origin.toLowerCase() !== `http://${host.toLowerCase()}`) {
     throw new HttpError(403, "origin", "Only the page itself may do this.");
   }
-  if (!sameText(String(headers[KEY_HEADER] ?? ""), key)) {
+  if (!hasKey({ headers }, key)) {
     throw new HttpError(
       403,
       "key",
       "Open the address that destiny up has printed: it holds the key to this.",
     );
   }
+}
+
+/** Whether a request has the key from the page's address. */
+export function hasKey({ headers }: Asked, key: string): boolean {
+  return sameText(String(headers[KEY_HEADER] ?? ""), key);
 }
 
 /** Whether a `Host` header names this machine and this port. */

@@ -17,7 +17,7 @@ import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { regionsOf } from "../wan/regions.ts";
 import { forward, isForGateway } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
-import { guard } from "./guard.ts";
+import { guard, hasKey } from "./guard.ts";
 import { localAdviceOf } from "./local-advice.ts";
 import { type MemberChange, MemberChanges } from "./member-changes.ts";
 import { PageClients } from "./page-clients.ts";
@@ -125,7 +125,14 @@ export class PageServer {
     guard(request, { port: this.#port, key: this.#key });
     refuseConditions(request);
     if (isForGateway(request)) {
-      await forward(request, response, this.#gateways.firstOf(this.#running));
+      const [replica, gateway] = this.#gateways.firstOf(this.#running) ?? [];
+      const isOperator = replica !== undefined && hasKey(request, this.#key);
+      await forward(
+        request,
+        response,
+        gateway,
+        isOperator ? this.#cluster.replicaDirectory(replica) : undefined,
+      );
       return null;
     }
     const { method = "", url = "" } = request;

@@ -62,6 +62,8 @@ export type GatewayErrorCode =
   | "unauthorized"
   /** A browser asks for a page of another site. List the site in `origins` in `replica.json`. */
   | "origin"
+  /** The gateway has `relayOnly` in `replica.json`. Use your own key, with the library or `destiny gateway`. */
+  | "relay-only"
   /** The cluster does not admit this gateway's key. */
   | "not-admitted"
   /** The store's access rules do not let the gateway's key do this, or the lease belongs to another key. */

@@ -49,6 +49,8 @@ export interface ReplicaConfiguration {
   readonly listen: ListenAddresses;
   /** As {@link ReplicaSettings.origins}. */
   readonly origins: readonly string[];
+  /** As {@link ReplicaSettings.relayOnly}. */
+  readonly relayOnly?: boolean | undefined;
   /** As {@link ReplicaSettings.hostNames}. */
   readonly hostNames: readonly string[];
   /** As {@link ReplicaSettings.tokenFile}, absolute. */
@@ -127,6 +129,7 @@ export function configurationIn(
     preamble: preambleOf(genesis),
     listen: listenAfterMoves(settings.listen, entries),
     origins: settings.origins,
+    relayOnly: settings.relayOnly,
     hostNames: settings.hostNames ?? [],
     refuseOldClients: settings.refuseOldClients,
     tokenFile: settings.tokenFile && resolve(directory, settings.tokenFile),

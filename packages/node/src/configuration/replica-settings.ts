@@ -45,8 +45,8 @@ export interface ListenAddresses {
   /** The listener for the client library. */
   readonly client: HostPort;
   /**
-   * The gateway, or `null` for none. Without `tokenFile`, anyone who can connect to this address can submit
-   * commands.
+   * The gateway, or `null` for none. Without `relayOnly` or `tokenFile`, anyone who can connect to this
+   * address can submit commands.
    */
   readonly http: HostPort | null;
   /** The status listener, which gives read-only access to the replica's status, or `null` for none. */
@@ -68,6 +68,11 @@ export interface ReplicaSettings {
    * `*` for all.
    */
   readonly origins: readonly string[];
+  /**
+   * Whether the gateway only relays calls that clients have signed. Otherwise it also executes plain HTTP
+   * requests with its own key; `false` ends the warning about that.
+   */
+  readonly relayOnly?: boolean | undefined;
   /** Further names under which the HTTP listeners are reached, such as that of a proxy. */
   readonly hostNames?: readonly string[] | undefined;
   /**
@@ -169,6 +174,7 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
     status: listenAddress.nullable().default(null),
   }),
   origins: z.array(originShape).max(ORIGINS_MAX).default([]),
+  relayOnly: z.boolean("must be true or false").optional(),
   hostNames: z.array(hostNameShape).max(HOST_NAMES_MAX).optional(),
   tokenFile: pathShape.optional(),
   refuseOldClients: z.boolean("must be true or false").optional(),
@@ -181,9 +187,9 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
 
 /** The content of a new `replica.json`. */
 export function newSettings(
-  chosen: Pick<ReplicaSettings, "id" | "listen" | "logLevel" | "origins">,
+  chosen: Pick<ReplicaSettings, "id" | "listen" | "logLevel" | "origins" | "relayOnly">,
 ): ReplicaSettings {
-  const { id, listen, logLevel, origins } = chosen;
+  const { id, listen, logLevel, origins, relayOnly } = chosen;
   const { genesis, data, signer } = FILES;
   return {
     format: SETTINGS_FORMAT,
@@ -194,6 +200,7 @@ export function newSettings(
     signer,
     logLevel,
     origins,
+    relayOnly,
     limits: DEFAULT_REPLICA_LIMITS,
   };
 }

@@ -1,7 +1,6 @@
 // Both ends of the connection by which an operator reads a replica's data (docs/adr/operator-data.md).
-import { randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { createServer, request as httpRequest, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -12,11 +11,11 @@ import { z } from "zod";
 import { FILES } from "../configuration/replica-files.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import { DATA_LIMITS, DATA_VIEWS, type DataQuestion, type DataReport } from "./data-report.ts";
+import { drawOperatorSecret, isOperatorSecret, readOperatorAccess } from "./operator-secret.ts";
 
 /** The most bytes of a question's JSON. */
 export const QUESTION_BYTES_MAX = 1_048_576;
 const HOST = "127.0.0.1";
-const SECRET_BYTES = 32;
 const CONNECTIONS_MAX = 16;
 const TIMEOUT_MILLIS = 10_000;
 const NOT_RUNNING = "it does not run on this machine, or its version is below 0.5.0";
@@ -43,9 +42,9 @@ export async function openDataPort(
   directory: string,
   log: HostLog,
   read: Read,
+  secret: string = drawOperatorSecret(),
 ): Promise<() => Promise<void>> {
   const file = join(directory, FILES.dataAccess);
-  const secret = randomBytes(SECRET_BYTES).toString("hex");
   const server = createServer({ requestTimeout: TIMEOUT_MILLIS }, async (request, response) => {
     const [status, body] = await answer(request, secret, read).catch(
       (error) => [400, errorText(error)] as const,
@@ -74,8 +73,7 @@ export async function openDataPort(
 }
 
 async function answer(request: IncomingMessage, secret: string, read: Read): Promise<[number, string]> {
-  const [given, expected] = [Buffer.from(request.headers.authorization ?? ""), Buffer.from(secret)];
-  if (given.length !== expected.length || !timingSafeEqual(given, expected)) return [403, ""];
+  if (!isOperatorSecret(request.headers.authorization, secret)) return [403, ""];
   if (!(Number(request.headers["content-length"]) <= QUESTION_BYTES_MAX))
     return [413, `a question may have ${QUESTION_BYTES_MAX} bytes`];
   const question = QUESTION.safeParse(await json(request));
@@ -106,7 +104,7 @@ export async function askData(
 }
 
 async function ask(directory: string, question: string | Uint8Array): Promise<DataReport> {
-  const { port, secret } = JSON.parse(readFileSync(join(directory, FILES.dataAccess), "utf8"));
+  const { port, secret } = readOperatorAccess(directory);
   const options = { method: "POST", agent: false, signal: AbortSignal.timeout(TIMEOUT_MILLIS) };
   const sent = httpRequest({ ...options, host: HOST, port, headers: { authorization: secret } });
   sent.on("error", () => undefined).end(question);

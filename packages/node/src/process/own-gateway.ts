@@ -24,11 +24,13 @@ import { refusalLog } from "@destiny/gateway/http/refusal-log";
 import { HttpGateway } from "@destiny/gateway/http-gateway";
 import { IdempotencyKeys } from "@destiny/gateway/idempotency/idempotency-keys";
 import { ownerOf } from "@destiny/gateway/idempotency/identities";
-import { route } from "@destiny/gateway/routes";
+import { relayOnlyRoute, route } from "@destiny/gateway/routes";
 import { takesEntityTags } from "@destiny/gateway/store/store-routes";
 import { REAL_TIMING } from "@destiny/system/time/running-time";
+import { keylessAccessWarning } from "../configuration/keyless-access.ts";
 import { replicaRoom } from "../configuration/open-files.ts";
 import { FILES } from "../configuration/replica-files.ts";
+import { drawOperatorSecret, isOperatorSecret, OPERATOR_HEADER } from "../data/operator-secret.ts";
 import { describeEpochs } from "../genesis/describe-cluster.ts";
 import type { RunningReplica } from "../host/running-replica.ts";
 import type { LiveView } from "../live/live-view.ts";
@@ -70,6 +72,8 @@ interface Submitter {
  * That client reaches its own replica within the process.
  */
 export class OwnGateway {
+  /** Lifts `relayOnly`. It is kept beside the gateway's key, so its holder gains no right. */
+  readonly operatorSecret: string = drawOperatorSecret();
   readonly #parts: GatewayParts;
   readonly #token: BearerToken | undefined;
   readonly #unfollowToken: (() => void) | undefined;
@@ -154,12 +158,17 @@ export class OwnGateway {
     const { replica, metrics, log } = this.#parts;
     const { configuration } = replica;
     const context = (): ReplicaContext => present(this.#submitter, "a gateway has a client").context;
+    const warning = keylessAccessWarning(configuration);
+    if (warning !== undefined) partLog(log.logger, "gateway").warn(warning);
     return HttpGateway.open({
       ...httpOptionsOf(configuration, "http"),
       refused: refusalLog(partLog(log.logger, "gateway")),
       listen: present(configuration.listen.http ?? undefined, "the gateway's address"),
       setting: "listen.http",
-      answer: (request) => route(request, context()),
+      answer: (request) =>
+        configuration.relayOnly && !isOperatorSecret(request.headers[OPERATOR_HEADER], this.operatorSecret)
+          ? relayOnlyRoute(request, context())
+          : route(request, context()),
       takesEntityTags: (request) => takesEntityTags(request, context()),
       origins: configuration.origins,
       token: this.#token,

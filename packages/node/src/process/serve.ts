@@ -6,6 +6,7 @@ import { type Program, STORE_PROGRAM } from "../configuration/program.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
 import { openDataPort } from "../data/data-port.ts";
+import type { DataQuestion, DataReport } from "../data/data-report.ts";
 import { readData } from "../data/read-data.ts";
 import { reportDependences } from "../dependence/report-dependences.ts";
 import { provesReplies } from "../genesis/check-genesis.ts";
@@ -148,7 +149,7 @@ async function serveWith(
       await gateway.follow();
     });
     parts.onStop(unwatch);
-    parts.onStop(await serveData(replica, executing, log));
+    parts.onStop(await serveData(replica, executing, log, gateway.operatorSecret));
     const { failed, ended } = replica;
     const serving = { addresses: own.addressesOf(replica), stop: () => parts.stop(), failed, ended };
     return untilDisagreement(serving, {
@@ -169,14 +170,16 @@ function serveData(
   replica: RunningReplica,
   { services, serviceLog }: Executing,
   log: Log,
+  secret: string,
 ): Promise<() => Promise<void>> {
-  return openDataPort(replica.configuration.directory, hostLog(log), (question) => {
+  const read = (question: DataQuestion): DataReport | null => {
     const [{ current }, { executedParts, configuration }] = [services, replica];
     if (current === null || executedParts === null) return null;
     const { service, state, genesis } = current;
     const own = { replica: configuration.member, calls: serviceLog?.calls, names: genesis.admission.names };
     return readData({ ...executedParts, ...own, service, state }, question);
-  });
+  };
+  return openDataPort(replica.configuration.directory, hostLog(log), read, secret);
 }
 
 function createBatchTrace({ id, genesis }: ReplicaConfiguration): BatchTrace {

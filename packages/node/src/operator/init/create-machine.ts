@@ -28,7 +28,10 @@ export interface KnownCluster {
 
 /** Where a new machine and its signer are. The optional fields mean what they mean for a new cluster. */
 export interface MachinePlace
-  extends Pick<ClusterPlan, "directory" | "basePort" | "http" | "status" | "origins" | "logLevel"> {
+  extends Pick<
+    ClusterPlan,
+    "directory" | "basePort" | "http" | "status" | "origins" | "relayOnly" | "logLevel"
+  > {
   /** The name or IP address under which the others reach the machine. */
   readonly host: string;
   /** The card of the machine's external signer. Without one, the machine gets an embedded signer. */
@@ -62,11 +65,12 @@ export async function createMachine(plan: MachinePlan): Promise<DrawnKeys> {
  * reach the machine.
  */
 export async function writeSettings(folder: string, plan: MachinePlace): Promise<MemberAddresses> {
-  const { host, basePort, http = "loopback", status, origins = [], logLevel = "info" } = plan;
+  const { host, basePort, http = "loopback", status, origins = [], relayOnly, logLevel = "info" } = plan;
   const planned = await planAddresses({ hosts: [host], basePort, http, status });
   const { listen, reached } = present(planned[0], "the addresses of one host");
   ignoreFolder(folder);
-  writeNewFile(join(folder, FILES.settings), toJsonText(newSettings({ listen, logLevel, origins })), 0o644);
+  const settings = newSettings({ listen, logLevel, origins, relayOnly });
+  writeNewFile(join(folder, FILES.settings), toJsonText(settings), 0o644);
   return reached;
 }
 

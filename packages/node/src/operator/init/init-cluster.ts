@@ -82,6 +82,8 @@ export interface ClusterPlan {
   readonly status?: HttpExposure | undefined;
   /** Origins of pages that may use the HTTP gateways from a browser; none if absent, `*` for all. */
   readonly origins?: readonly string[] | undefined;
+  /** Whether the HTTP gateways only relay calls that clients have signed. */
+  readonly relayOnly?: boolean | undefined;
   /**
    * Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; anyone if
    * absent.
@@ -262,7 +264,7 @@ async function withBlsBackend<T>(
 async function writeCluster(
   directory: string,
   { cluster, addresses }: DealtKeysAndAddresses,
-  { logLevel = "info", origins = [], service, program }: ClusterPlan,
+  { logLevel = "info", origins = [], relayOnly, service, program }: ClusterPlan,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { genesis, replicas, clientSeed, adminSeed } = cluster;
@@ -283,7 +285,7 @@ async function writeCluster(
     writeNewFile(join(folder, FILES.genesis), genesisText, 0o644);
     const listen = addresses[id]?.listen;
     if (listen !== undefined) {
-      const text = toJsonText(newSettings({ id, listen, logLevel, origins }));
+      const text = toJsonText(newSettings({ id, listen, logLevel, origins, relayOnly }));
       writeNewFile(join(folder, FILES.settings), text, 0o644);
     }
     if (program !== undefined)
