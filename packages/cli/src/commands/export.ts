@@ -6,7 +6,7 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
-import { readServiceMemory } from "@destiny/node/configuration/service-memory";
+import { readServiceMemory, rememberedProgram } from "@destiny/node/configuration/service-memory";
 import { readSubmitterKey, unlistedSubmitterError } from "@destiny/node/operator/changes/cluster-folder";
 import { readExportKey } from "@destiny/node/operator/export/administrator-key";
 import { checkTarget } from "@destiny/node/operator/export/export-file";
@@ -185,7 +185,7 @@ function fromReplica(folder: string, { out, program, certified }: ExportOptions)
   const memory = readServiceMemory(configuration.directory);
   return withProgress("exporting", async (told) => {
     const source = {
-      program: program ?? memory?.program ?? undefined,
+      program: certified ? undefined : (program ?? rememberedProgram(configuration.directory)),
       assumed: memory?.service,
       directory: configuration.directory,
       log: told.log,

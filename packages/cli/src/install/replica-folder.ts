@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { readProtocolMemory } from "@destiny/node/configuration/protocol-memory";
+import { hasProtocolMemory } from "@destiny/node/configuration/protocol-memory";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { checkEmpty } from "@destiny/node/operator/init/new-folder";
@@ -80,7 +80,7 @@ function checkMovable(folder: string): void {
   if (stray !== undefined)
     throw new UsageError(`${folder} has ${stray}, which the service's user must not own: move it elsewhere`);
   checkLinks(folder, "put the files themselves there");
-  if (readProtocolMemory(folder) !== undefined)
+  if (hasProtocolMemory(folder))
     throw new UsageError(
       "this replica runs a protocol of your own: adapt the units of deploy/systemd by hand",
     );

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { readServiceMemory } from "@destiny/node/configuration/service-memory";
+import { rememberedProgram } from "@destiny/node/configuration/service-memory";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { applyEdit } from "@destiny/node/operator/editing/apply-edit";
 import { SavedCodes, shareEdits } from "@destiny/node/operator/editing/saved-codes";
@@ -34,7 +34,7 @@ export class ServiceWatch {
     const { genesis, machines, directory } = cluster;
     if (genesis.replicas.some((replica) => machines.folderOf(replica) === undefined))
       throw new UsageError(`--watch is for development, and needs all replicas in ${directory}`);
-    const program = given ?? readServiceMemory(cluster.replicaDirectory(0))?.program;
+    const program = given ?? rememberedProgram(cluster.replicaDirectory(0));
     if (!program) throw noProgramError();
     if (!rulesOf(parametersOf(genesis)).loadedDigests || genesis.service === undefined)
       throw new UsageError(

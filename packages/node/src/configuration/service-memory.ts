@@ -2,9 +2,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ServiceId } from "@destiny/core/service/service";
+import { parseJson } from "@destiny/system/files/read-json";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import { z } from "zod";
-import { readJsonFile } from "../files/json-file.ts";
+import { readCodeFile } from "../files/code-file.ts";
+import { checkShape, readJsonFile } from "../files/json-file.ts";
 import { toJsonText } from "../files/secret-file.ts";
 import { serviceId } from "../genesis/shape.ts";
 import { dataPath } from "../store/file/layout.ts";
@@ -32,13 +34,20 @@ const shape = z.strictObject({
 
 /**
  * Reads `service.json`; undefined if the file does not exist. Throws {@link ConfigurationError} for an
- * invalid file.
+ * invalid file. A program that is to run must come from {@link rememberedProgram}.
  */
 export function readServiceMemory(directory: string): ServiceMemory | undefined {
   const path = join(directory, FILE_NAME);
   if (!existsSync(path)) return undefined;
   const { service, program } = readJsonFile(path, shape, REMEDY);
   return { service, program };
+}
+
+/** The program that the folder names, if this process may run it. Throws {@link ConfigurationError}. */
+export function rememberedProgram(directory: string): string | undefined {
+  if (!readServiceMemory(directory)?.program) return undefined;
+  const path = join(directory, FILE_NAME);
+  return checkShape(path, parseJson(readCodeFile(path), path), shape, REMEDY).program ?? undefined;
 }
 
 /** Replaces `service.json` atomically. */

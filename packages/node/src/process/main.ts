@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { readEpochs } from "../configuration/chain-files.ts";
-import { readServiceMemory } from "../configuration/service-memory.ts";
+import { rememberedProgram } from "../configuration/service-memory.ts";
 import { modulesOf } from "../service/approval/program-files.ts";
 import { loadService } from "../service/loading/load-service.ts";
 import { prepareForProgram } from "../service/running/guard-process.ts";
@@ -25,7 +25,7 @@ function programToRun(args: readonly string[]): string | undefined {
   // Parsing is not strict, because `runReplica` reports errors in the other options.
   const { config, program } = parseArgs({ args: [...args], options: OPTIONS, strict: false }).values;
   if (typeof program === "string") return resolve(program);
-  return typeof config === "string" ? (readServiceMemory(resolve(config))?.program ?? undefined) : undefined;
+  return typeof config === "string" ? rememberedProgram(resolve(config)) : undefined;
 }
 
 /**

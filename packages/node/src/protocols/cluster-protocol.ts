@@ -20,7 +20,7 @@ export async function loadClusterProtocol(
     if (named === undefined) return;
     throw new ConfigurationError(`the cluster runs the built-in protocol ${protocol}: leave out --protocol`);
   }
-  const own = readProtocolMemory(directory);
+  const own = named === undefined ? readProtocolMemory(directory) : undefined;
   const paths = named === undefined ? [own, readProtocolMemory(dirname(directory))] : [resolve(named)];
   const file = paths.find((path) => flawOfProtocolFile(genesis, path) === null);
   if (file === undefined)

@@ -1,5 +1,6 @@
 import { existsSync, rmSync } from "node:fs";
 import { hasHandover, readHandovers, saveHandover } from "../../configuration/chain-files.ts";
+import { ForeignCodeError } from "../../files/code-file.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { editsFileOf, readEdits, type SavedCode, writeEdits } from "../../service/edits/edits-file.ts";
 import type { LocalCluster } from "../local/local-cluster.ts";
@@ -46,7 +47,8 @@ export class SavedCodes {
       this.hasStarted =
         hasStarted && program === this.#program && codes.some(({ named }) => named === programDigest);
       if (this.hasStarted) [this.#codes, this.#editEpoch] = [codes, editEpoch];
-    } catch {
+    } catch (error) {
+      if (error instanceof ForeignCodeError) throw error;
       // Without saved code, the replicas start with the present files, and check what they replay.
     }
   }

@@ -5,7 +5,7 @@ import { hasHandover, readHandovers } from "../../configuration/chain-files.ts";
 import type { MemberCard } from "../../configuration/member-card.ts";
 import { FILES } from "../../configuration/replica-files.ts";
 import { readSettings } from "../../configuration/replica-settings.ts";
-import { readServiceMemory } from "../../configuration/service-memory.ts";
+import { rememberedProgram } from "../../configuration/service-memory.ts";
 import { createMachine } from "../init/create-machine.ts";
 import type { ClusterMachines } from "./cluster-machines.ts";
 
@@ -28,7 +28,7 @@ export async function createLocalMachine(
   const { card } = await createMachine({
     ...{ directory: folder, host: "127.0.0.1", origins, relayOnly, logLevel },
     cluster: { genesis: present(epochs[0], "the genesis"), handovers: readHandovers(model) },
-    program: readServiceMemory(model)?.program ?? undefined,
+    program: rememberedProgram(model),
   });
   return { folder, card };
 }

@@ -4,6 +4,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import { isSameService, type Program, versionsOf } from "../../configuration/program.ts";
+import { ForeignCodeError, readCodeFile } from "../../files/code-file.ts";
 import { importCopy } from "../loading/import-copy.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import { digestOfModules } from "../loading/program-digest.ts";
@@ -61,13 +62,14 @@ export async function loadCopy(directory: string, given: GivenProgram): Promise<
   const earlier = versionsOf(given.program).slice(0, -1);
   if (earlier.length === 0 || !existsSync(path)) return undefined;
   try {
-    const { format, checksum, approved, service, modules } = JSON.parse(readFileSync(path, "utf8"));
+    const { format, checksum, approved, service, modules } = JSON.parse(readCodeFile(path));
     if (!earlier.some((each) => isSameService(each, service)) || given.has(approved)) return undefined;
     // The copy of a program whose top level cannot run twice could end this process.
     if (approved === null) given.checkRunsAgain();
     if (format !== FORMAT || checksum !== digestOfModules(modules)) throw new Error("the file is damaged");
     return { approved, program: await serviceOf(modules, given) };
   } catch (error) {
+    if (error instanceof ForeignCodeError) throw error;
     return { failure: `${path} cannot be loaded (${String(error)})` };
   }
 }

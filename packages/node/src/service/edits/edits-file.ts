@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { replaceFile } from "@destiny/system/files/replace-file";
+import { readCodeFile } from "../../files/code-file.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 
 /** One state of a service's files. */
@@ -43,7 +44,7 @@ export function editsFileOf(directory: string): string {
 export function checkNoOpenEdit(directory: string, { epoch = 0 }: { epoch?: number | undefined }): void {
   let edits: EditsFile;
   try {
-    edits = readEdits(editsFileOf(directory));
+    edits = JSON.parse(readFileSync(editsFileOf(directory), "utf8"));
   } catch {
     // Only a cluster that has run with `--watch` has the file.
     return;
@@ -57,7 +58,7 @@ export function checkNoOpenEdit(directory: string, { epoch = 0 }: { epoch?: numb
 
 /** Reads the file. Throws if it is missing or no JSON. */
 export function readEdits(path: string): EditsFile {
-  return JSON.parse(readFileSync(path, "utf8"));
+  return JSON.parse(readCodeFile(path));
 }
 
 /** Replaces the file, atomically and durably. */
