@@ -20,3 +20,21 @@ test("the chart has the version of the package", () => {
   const { version } = JSON.parse(readDeployed("../package.json"));
   expect(readDeployed("helm/destiny/Chart.yaml")).toContain(`\nappVersion: ${version}\n`);
 });
+
+test("the image is built from all files of the package", () => {
+  const { files } = JSON.parse(readDeployed("../package.json")) as { files: string[] };
+  const admitted = readDeployed("../.dockerignore").split("\n");
+  const isAdmitted = (path: string): boolean =>
+    [path, path.split("/")[0], path.replace(/^\w+/, "*")].some((form) => admitted.includes(`!${form}`));
+  // The build writes lib.
+  expect(files.filter((path) => !isAdmitted(path))).toEqual(["lib"]);
+});
+
+test.each(["@", "-gateway@", "-signer", "-export"])(
+  "destiny%s.service waits for the machine's addresses",
+  (name) => {
+    expect(readDeployed(`systemd/destiny${name}.service`)).toContain(
+      "Wants=network-online.target\nAfter=network-online.target",
+    );
+  },
+);

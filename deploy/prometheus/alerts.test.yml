@@ -481,3 +481,25 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyBackupFailing fires
+    interval: 1m
+    input_series:
+      - series: 'node_systemd_unit_state{instance="a",name="destiny-export.service",state="activating"}'
+        values: 1x300
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyBackupFailing",alertstate="firing"}) or vector(0)',
+          eval_time: 4h,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyBackupFailing stays quiet
+    interval: 1m
+    input_series:
+      - series: 'node_systemd_unit_state{instance="a",name="destiny-export.service",state="activating"}'
+        values: 0x170 1x70 0x60
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyBackupFailing",alertstate="firing"}) or vector(0)',
+          eval_time: 4h,
+          exp_samples: [{ value: 0 }],
+        }

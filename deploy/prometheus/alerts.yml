@@ -158,3 +158,11 @@ groups:
         annotations:
           summary: A change of members or versions has not taken effect
           description: destiny change says who is not ready and why.
+      # Needs node_exporter with --collector.systemd. A unit that waits for its next attempt is "activating".
+      - alert: DestinyBackupFailing
+        expr: max by (instance) (node_systemd_unit_state{name="destiny-export.service",state=~"activating|failed"}) == 1
+        for: 3h
+        labels: { severity: warning }
+        annotations:
+          summary: The daily backup has not succeeded for three hours
+          description: journalctl -u destiny-export says why.

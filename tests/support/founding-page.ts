@@ -92,10 +92,7 @@ export class FoundingPage {
     // The machines' network has no registry.
     if (line.startsWith("npm "))
       return run(folder, "env", "npm_config_prefer_offline=true", "npm_config_audit=false", "sh", "-c", line);
-    if (line === "sudo systemctl start destiny-export") {
-      await system.start("destiny-export.service").end();
-      return system.start("destiny-export.service", "ExecStartPost").end();
-    }
+    if (line === "sudo systemctl start destiny-export") return system.start("destiny-export.service").end();
     const command = system
       .rooted(line)
       .replace(/^sudo /, "")

@@ -27,12 +27,12 @@ export class InstalledSystem {
     return run(this.root, "systemd-analyze", "verify", ...units.map((unit) => `./${unit}`));
   }
 
-  /** Makes a unit's state directory, and starts one of its command lines. */
-  start(unit: string, line = "ExecStart"): Program {
+  /** Makes a unit's state directory, and starts its command line. */
+  start(unit: string): Program {
     const state = join(this.root, "var/lib", this.#setting(unit, "StateDirectory"));
     const isNew = mkdirSync(state, { recursive: true, mode: 0o700 }) !== undefined;
     if (isNew && HAS_USERS) chownSync(state, ...this.#idsOf(unit));
-    const words = this.#setting(unit, line).matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g);
+    const words = this.#setting(unit, "ExecStart").matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g);
     return this.runAs(unit, ...[...words].map((word) => word.slice(1).join("")));
   }
 

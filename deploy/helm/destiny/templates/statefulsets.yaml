@@ -72,15 +72,12 @@ spec:
             - { name: client, containerPort: 7101 }
             - { name: http, containerPort: 7102 }
             - { name: status, containerPort: 7103 }
-          # A replica that replays a long log answers late.
-          startupProbe:
-            httpGet: { path: /livez, port: status }
-            periodSeconds: 5
-            failureThreshold: 120
+          # A replay of a long log gets ten minutes. A replica may answer before it, which would end a startup probe.
           livenessProbe:
             httpGet: { path: /livez, port: status }
             timeoutSeconds: 5
-            failureThreshold: 12
+            periodSeconds: 10
+            failureThreshold: 60
           readinessProbe:
             httpGet: { path: /readyz, port: status }
             periodSeconds: 5

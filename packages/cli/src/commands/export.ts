@@ -13,6 +13,7 @@ import { checkTarget } from "@destiny/node/operator/export/export-file";
 import type { ExportFacts } from "@destiny/node/operator/export/export-reader";
 import { exportSurvivor } from "@destiny/node/operator/export/export-survivor";
 import { fetchExport } from "@destiny/node/operator/export/fetch-export";
+import { keepExports } from "@destiny/node/operator/export/keep-exports";
 import { openService } from "@destiny/node/operator/export/open-service";
 import { loadClusterProtocol } from "@destiny/node/protocols/cluster-protocol";
 import { isThere } from "@destiny/system/files/read-text";
@@ -27,7 +28,7 @@ import {
 import { factsOfExport, inMegabytes, rowsOfExport, withProgress } from "../export/describe-export.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
-import { formatPairs, printJson, printLine } from "../output/print.ts";
+import { formatPairs, note, printJson, printLine } from "../output/print.ts";
 import { decimal, jsonOption, whole } from "./options.ts";
 
 const EXAMPLES = `
@@ -42,6 +43,7 @@ is not encrypted. destiny verify checks it, and destiny init --from makes a new 
 
 interface ExportOptions extends ClientOptions {
   readonly out: string;
+  readonly keep?: number;
   readonly clientKey?: string;
   readonly replica?: number;
   readonly config?: string;
@@ -59,8 +61,8 @@ export function exportCommand(): Command {
     .requiredOption(
       "--out <file>",
       "the file to write; an earlier export of this name is replaced at the end",
-    );
-  const ofCluster = ["key", "clientKey", "replica"];
+    )
+    .addOption(keepOption());
   return withClusterOptions(command)
     .option(
       "--key <file>",
@@ -81,7 +83,7 @@ export function exportCommand(): Command {
       new Option(
         "--config <folder>",
         "export from the folder of this stopped replica, not from a running cluster",
-      ).conflicts(ofCluster),
+      ).conflicts(["key", "clientKey", "replica", "keep"]),
     )
     .option(
       "--program <file>",
@@ -98,8 +100,15 @@ export function exportCommand(): Command {
     .action(run);
 }
 
+function keepOption(): Option {
+  return new Option(
+    "--keep <count>",
+    "keep only this many exports with the folder and extension of --out, and fewer if the disk is nearly full",
+  ).argParser(whole(1, 100_000));
+}
+
 async function run(options: ExportOptions, command: Command): Promise<void> {
-  const { out, config, json } = options;
+  const { out, config, keep, json } = options;
   const isTyped = (name: string): boolean => command.getOptionValueSource(name) === "cli";
   if (config === undefined && (isTyped("program") || isTyped("certified")))
     throw new UsageError(
@@ -110,7 +119,8 @@ async function run(options: ExportOptions, command: Command): Promise<void> {
       "give either --config for a stopped replica, or --dir or --connect for a running cluster",
     );
   checkTarget(out);
-  const facts = await (config === undefined ? fromCluster(options) : fromReplica(config, options));
+  const save = () => (config === undefined ? fromCluster(options) : fromReplica(config, options));
+  const facts = await (keep === undefined ? save() : keepExports({ out, count: keep, log: note }, save));
   if (json) return printJson({ file: out, ...factsOfExport(facts), bytes: facts.bytes });
   printLine(`Exported ${inMegabytes(facts.bytes)} to ${out}:`);
   printLine(formatPairs(rowsOfExport(facts)));

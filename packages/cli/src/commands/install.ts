@@ -74,7 +74,7 @@ async function install(options: InstallOptions): Promise<void> {
     warn("all files belong to you, because only root can give them to the users of the units");
   if (options.json) return printJson(installed);
   const backup = installed.units.includes(UNITS.backup)
-    ? `daily into ${join(root, PLACES.backups)}, kept for 14 days`
+    ? `daily into ${join(root, PLACES.backups)}, which keeps the last 14`
     : "NONE: repeat this command with --auditor-key FILE";
   printLine(
     formatPairs([

@@ -12,6 +12,14 @@ const READ_CHUNK_BYTES = 1_048_576;
 /** Bytes that are collected for one write. */
 const WRITE_BYTES = 1_048_576;
 
+/** An export does not fit on its disk. */
+export class NoRoomError extends ConfigurationError {}
+
+/** The name that a temporary file of {@link saveExport} was to get; undefined for any other file. */
+export function targetOfDraft(name: string): string | undefined {
+  return /^\.(.+)-[0-9a-f]{8}$/.exec(name)?.[1];
+}
+
 /** Whether a path is a regular file that begins like an export. */
 export function looksLikeExport(path: string): boolean {
   let fd: number | undefined;
@@ -137,7 +145,8 @@ async function withWriteAdvice<T>(path: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    throw new ConfigurationError(
+    const isFull = ["ENOSPC", "EDQUOT"].includes(errorCodeOf(error));
+    throw new (isFull ? NoRoomError : ConfigurationError)(
       `${path} cannot be written (${errorCodeOf(error)}): choose a folder that this user may write to, with room for the state`,
     );
   }
