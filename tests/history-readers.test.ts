@@ -1,3 +1,4 @@
+import { copyFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
@@ -9,12 +10,12 @@ import { until } from "./support/until.ts";
 
 const CLOSED = { code: 1, stderr: expect.stringContaining("may not read the history, which is closed") };
 
-test("an auditor that is no client reads a closed history and exports, until it is removed", {
+test("an auditor that is no client reads a closed history and exports, until its server leaves", {
   timeout: 240_000,
 }, async () => {
   const access = [{ clients: ["client.key", "gateways"], read: [], write: [""] }];
   const history = { readers: "auditors" } as const;
-  const cluster = await TestCluster.start({ replicas: 3, admission: [], access, history });
+  const cluster = await TestCluster.start({ replicas: 4, admission: [], access, history });
   onTestFinished(() => cluster.close());
   const { directory, genesis } = cluster.local;
   const pathOf = (name: string): string => join(directory, "..", name);
@@ -51,10 +52,19 @@ test("an auditor that is no client reads a closed history and exports, until it 
   await expect(auditor.get("bid")).rejects.toThrow("may not submit");
   expect((await attempt("history", "--readers", "clients", "--key", key)).stderr).toContain("administrator");
 
+  await run("history", "--add-auditor", id, "--on-server", "3");
+  const later = pathOf("later.export");
+  copyFileSync(backup, pathOf("earlier.export"));
+  await run("export", "--key", key, "--out", later, "--keep", "1");
+  expect([later, backup, pathOf("earlier.export")].map(existsSync)).toEqual([true, true, false]);
+  await destiny("init", "--from", later, "--replicas", "3", "--dir", pathOf("elsewhere"));
+  expect(readGenesis(pathOf("elsewhere/genesis.json")).history).toEqual({ ...setting, auditors: [] });
+
   const follower = new Command(["follow", "--key", key, "--out", pages, "--dir", directory]);
   onTestFinished(() => void follower.child.kill());
   await until("the follower runs", () => follower.stderr.includes("following"));
-  expect(await run("history", "--remove-auditor", key)).toContain(`auditor ${id} is removed`);
+  expect(await run("history", "--remove-auditor", key, "--dry-run")).toContain(`auditor ${id} is removed`);
+  expect(await run("remove", "3")).toContain(`auditor ${id} is removed`);
   expect(await follower.end()).toMatchObject(CLOSED);
   expect((await attempt("export", "--key", key, "--out", backup)).stderr).toContain("or an auditor's");
   await run("follow", "--once", "--key", join(directory, "admin.key"), "--out", pages);

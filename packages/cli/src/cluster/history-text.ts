@@ -4,8 +4,10 @@ import { describeReaders, historyOf } from "@destiny/node/genesis/history-reader
 
 /** Says who can read the history, with a line for each auditor. */
 export function historyText(genesis: Genesis): string {
-  const auditors = historyOf(genesis).auditors.map(
-    (key) => `  auditor ${keyWithName(key, genesis.admission)}`,
-  );
+  const auditors = historyOf(genesis).auditors.map((key) => {
+    const member = genesis.auditorServers?.[key];
+    const place = member === undefined ? "" : `, on the server of replica ${member}`;
+    return `  auditor ${keyWithName(key, genesis.admission)}${place}`;
+  });
   return [`The history is ${describeReaders(genesis)}.`, ...auditors].join("\n");
 }

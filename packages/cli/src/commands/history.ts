@@ -1,9 +1,10 @@
 import { administratorsOf } from "@destiny/node/genesis/epoch";
-import type { HistorySetting } from "@destiny/node/genesis/genesis";
-import { chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
+import type { Genesis, HistorySetting } from "@destiny/node/genesis/genesis";
+import { auditorServersFor, chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
+import { positionOf } from "@destiny/node/operator/changes/draft";
 import { Command } from "commander";
-import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
-import { readClientIds } from "../change/client-ids.ts";
+import { type AuditorOptions, auditorChangesOf } from "../change/auditor-changes.ts";
+import { type ChangeOptions, memberNumber, withDraftOptions } from "../change/change-options.ts";
 import { beginRun, runChange } from "../change/run-change.ts";
 import { historyText } from "../cluster/history-text.ts";
 import { UsageError } from "../output/failure.ts";
@@ -21,10 +22,9 @@ Examples:
 The history has all commands with their arguments. The setting applies to earlier commands too. An auditor can follow the history and
 export the state, and needs no admission as a client for that. A change needs feature level 6 and the administrators' approvals.`;
 
-interface HistoryChangeOptions extends ChangeOptions {
+interface HistoryChangeOptions extends AuditorOptions {
   readonly readers?: HistorySetting["readers"];
-  readonly addAuditor?: readonly string[];
-  readonly removeAuditor?: readonly string[];
+  readonly onServer?: number;
 }
 
 /** `destiny history`: shows or changes who can read the history. */
@@ -33,28 +33,45 @@ export function historyCommand(): Command {
     .description("show or change who can read the history, and name auditors")
     .addOption(historyOption("--readers", "unchanged"))
     .addOption(auditorOption("--add-auditor"))
+    .option(
+      "--on-server <member>",
+      "the key of --add-auditor is on this member's server, and leaves with that server",
+      memberNumber,
+    )
     .addOption(auditorOption("--remove-auditor", "a key that stops being an auditor"));
   return withDraftOptions(command).addHelpText("after", EXAMPLES).action(history);
 }
 
 function history(options: HistoryChangeOptions): Promise<void> {
-  const { readers, addAuditor, removeAuditor } = options;
+  const { readers, addAuditor, removeAuditor, onServer } = options;
+  if (onServer !== undefined && addAuditor === undefined)
+    throw new UsageError("--on-server says where an auditor's key is: name the key with --add-auditor");
   if ((readers ?? addAuditor ?? removeAuditor) === undefined) return show(options);
-  const [added, removed] = [readClientIds(addAuditor ?? []), readClientIds(removeAuditor ?? [])];
-  const both = added.find((key) => removed.includes(key));
-  if (both !== undefined) throw new UsageError(`${both} is both added and removed: name it once`);
   return runChange(options, ({ epochs, current }) => {
-    // A former auditor is accepted, so that an interrupted command can be repeated.
-    const unknown = removed.find((key) => !epochs.some((epoch) => historyOf(epoch).auditors.includes(key)));
-    if (unknown !== undefined)
-      throw new UsageError(`${unknown} is no auditor: destiny history lists the auditors`);
+    const { addedAuditors: added, removedAuditors: removed } = auditorChangesOf(options, epochs);
     const auditors = [...historyOf(current).auditors.filter((key) => !removed.includes(key)), ...added];
-    return { type: "history", history: chooseHistory({ readers, auditors }, current.history) };
+    const servers = onServer === undefined ? undefined : serversOf(current, added, onServer);
+    return { type: "history", history: chooseHistory({ readers, auditors }, current.history), servers };
   });
+}
+
+function serversOf(current: Genesis, auditors: readonly string[], member: number): Genesis["auditorServers"] {
+  positionOf(current, member);
+  const servers = auditorServersFor(
+    current,
+    auditors.map((key) => [key, member]),
+  );
+  if (servers !== undefined) return servers;
+  throw new UsageError("--on-server needs feature level 7: raise the level with destiny upgrade");
 }
 
 async function show(options: ChangeOptions): Promise<void> {
   const { current } = (await beginRun(options)).survey;
-  if (options.json) printJson({ ...historyOf(current), administrators: administratorsOf(current).keys });
+  if (options.json)
+    printJson({
+      ...historyOf(current),
+      auditorServers: current.auditorServers,
+      administrators: administratorsOf(current).keys,
+    });
   else printLine(historyText(current));
 }

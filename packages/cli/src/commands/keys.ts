@@ -134,14 +134,12 @@ async function founder(options: KeysOptions): Promise<void> {
   const [administrator, ...more] = options.admin === undefined ? [] : idsOf(options.admin);
   if (more.length > 0) throw new UsageError("a card names one administrator: give --admin one id");
   const place = { directory, host, basePort, http, status, origins, signer: signerOf(options) };
-  const { organisation, keysDir = KEYS_FOLDER } = options;
-  const relayOnly =
-    options.relayOnly ?? (organisation !== undefined && origins !== undefined ? true : undefined);
+  const { organisation, relayOnly, keysDir = KEYS_FOLDER } = options;
   const plan = { ...place, relayOnly, protocol, certificates, administrator };
   const drawn = await (organisation === undefined
     ? createFounder(plan)
     : createOrganisation(plan, organisation, keysDir));
-  warnOfKeylessAccess({ ...options, relayOnly });
+  if (organisation === undefined) warnOfKeylessAccess(options);
   if (options.json) return printJson(jsonOf(drawn, null));
   const { card } = drawn;
   printLine(

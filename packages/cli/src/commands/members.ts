@@ -3,13 +3,18 @@ import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEXT_FOLDER } from "@destiny/node/configuration/machine-keys";
 import { CARD_FILE, type MemberCard, readMemberCard } from "@destiny/node/configuration/member-card";
+import { historyOf } from "@destiny/node/genesis/history-readers";
 import { positionOf } from "@destiny/node/operator/changes/draft";
+import { type Intent, isInForce } from "@destiny/node/operator/changes/intent";
 import { isThere } from "@destiny/system/files/read-text";
-import { Command } from "commander";
+import { Command, type Option } from "commander";
+import { type AuditorOptions, auditorChangesOf } from "../change/auditor-changes.ts";
 import { type ChangeOptions, memberNumber, withDraftOptions } from "../change/change-options.ts";
 import { movedAddresses, type NewAddress, parseAddress } from "../change/moved-addresses.ts";
 import { runChange } from "../change/run-change.ts";
 import { withSignerOptions } from "../change/signer-options.ts";
+import { UsageError } from "../output/failure.ts";
+import { auditorOption } from "./history-options.ts";
 
 const MEMBER = ["<member>", "the replica's number", memberNumber] as const;
 const CARD = ["<file>", "the member.json that destiny keys wrote"] as const;
@@ -23,9 +28,9 @@ export function replaceCommand(): Command {
     .argument(...MEMBER)
     .argument(...CARD)
     .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny replace 2 member.json --dir cluster`)
-    .action((member: number, file: string, options: ChangeOptions) => {
+    .action((member: number, file: string, options: AuditorOptions) => {
       const card = readCard(file);
-      return runChange(options, () => ({ type: "replace", member, card }));
+      return changeMember(options, { type: "replace", member, card });
     });
 }
 
@@ -40,9 +45,9 @@ Examples:
     .argument(...MEMBER)
     .argument(...CARD)
     .addHelpText("after", examples)
-    .action((member: number, file: string, options: ChangeOptions) => {
+    .action((member: number, file: string, options: AuditorOptions) => {
       const card = readCard(file);
-      return runChange(options, () => ({ type: "rotate", member, card }));
+      return changeMember(options, { type: "rotate", member, card });
     });
 }
 
@@ -51,9 +56,9 @@ export function addCommand(): Command {
   return admitting("add", "add a new machine to the members")
     .argument(...CARD)
     .addHelpText("after", `\nExamples:\n${NEW_MACHINE}\n  destiny add member.json --dir cluster`)
-    .action((file: string, options: ChangeOptions) => {
+    .action((file: string, options: AuditorOptions) => {
       const card = readCard(file);
-      return runChange(options, () => ({ type: "add", card }));
+      return changeMember(options, { type: "add", card });
     });
 }
 
@@ -61,14 +66,13 @@ export function addCommand(): Command {
 export function removeCommand(): Command {
   return drafting("remove", "remove a member, which then deletes its keys and ends")
     .argument(...MEMBER)
+    .addOption(removeAuditorOption())
     .option("--lower-f", "accept that the cluster tolerates fewer faulty replicas afterwards")
     .addHelpText(
       "after",
       "\nExamples:\n  destiny remove 4 --dir cluster --dry-run\n  destiny remove 4 --dir cluster --lower-f",
     )
-    .action((member: number, options: ChangeOptions) =>
-      runChange(options, () => ({ type: "remove", member })),
-    );
+    .action((member: number, options: AuditorOptions) => changeMember(options, { type: "remove", member }));
 }
 
 /** `destiny move`: gives a member another address. The member keeps its keys and data. */
@@ -91,13 +95,32 @@ The port is the one for other replicas. The replica's other ports move by the sa
     );
 }
 
+function removeAuditorOption(): Option {
+  return auditorOption("--remove-auditor", "a key that stops being an auditor");
+}
+
+function changeMember(options: AuditorOptions, intent: Intent): Promise<void> {
+  return runChange(options, ({ epochs, current }) => {
+    const changes = auditorChangesOf(options, epochs);
+    const isAuditor = (key: string): boolean => historyOf(current).auditors.includes(key);
+    const isDone = changes.addedAuditors.every(isAuditor) && !changes.removedAuditors.some(isAuditor);
+    if (!isDone && isInForce(epochs, current, intent))
+      throw new UsageError(
+        "the member has already changed: give the options for auditors to destiny history",
+      );
+    return { ...intent, ...changes };
+  });
+}
+
 function drafting(name: string, description: string): Command {
   return withDraftOptions(new Command(name).description(description));
 }
 
 /** Creates a command whose change adds the keys of a member.json. */
 function admitting(name: string, description: string): Command {
-  return withSignerOptions(drafting(name, description));
+  return withSignerOptions(drafting(name, description))
+    .addOption(auditorOption("--add-auditor", "an auditor's key on this member's server, for its backups"))
+    .addOption(removeAuditorOption());
 }
 
 /**

@@ -272,6 +272,8 @@ const FIRST_LEVEL = {
    * Earlier versions cannot read such a description.
    */
   separateSteps: 7,
+  /** A description may say on which member's server an auditor's key is. Earlier versions cannot read that. */
+  auditorServers: 7,
 } as const;
 
 /**

@@ -59,9 +59,9 @@ export function isClientChange(current: Genesis, next: Genesis): boolean {
 }
 
 /** A text that is equal for equal lists, names, rules, readers and quotas, however their objects were made. */
-function clientsOf({ admission, access, parameters, history }: Genesis): string {
+function clientsOf({ admission, access, parameters, history, auditorServers }: Genesis): string {
   const rules = access?.map(({ clients, read, write }) => [clients, read, write]);
   const names = Object.entries(admission.names ?? {}).sort(([one], [other]) => (one < other ? -1 : 1));
-  const readers = [history?.readers, history?.auditors];
+  const readers = [history?.readers, history?.auditors.map((key) => [key, auditorServers?.[key]])];
   return JSON.stringify([admission.type, namedKeysOf(admission), names, rules, readers, quotaOf(parameters)]);
 }

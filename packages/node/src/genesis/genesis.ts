@@ -171,6 +171,8 @@ export interface Genesis {
   readonly admission: GenesisClientPolicy;
   /** If absent, clients read the history, and there are no auditors. */
   readonly history?: HistorySetting | undefined;
+  /** For each auditor whose key is on a member's server, the number of that member. */
+  readonly auditorServers?: Readonly<Record<string, number>> | undefined;
   /**
    * If present, clients may read and write only those keys of the key-value store that these rules grant
    * them.

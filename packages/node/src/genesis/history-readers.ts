@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { memberOf } from "./epoch.ts";
 import { type Genesis, type HistorySetting, parametersOf } from "./genesis.ts";
 
 /** The most auditors of one epoch. */
@@ -20,6 +21,20 @@ export function chooseHistory(choice: HistoryChoice = {}, before?: HistorySettin
   const { readers = kept.readers, auditors = kept.auditors } = choice;
   if (readers === "clients" && auditors.length === 0) return undefined;
   return { readers, auditors: [...new Set(auditors)].sort() };
+}
+
+/** The field `auditorServers` with these entries. It is left out if it is empty, or unknown at the level. */
+export function auditorServersFor(
+  genesis: Genesis,
+  entries: readonly (readonly [auditor: string, member: number])[],
+): Genesis["auditorServers"] {
+  const isKnown = rulesOf(parametersOf(genesis)).auditorServers;
+  return isKnown && entries.length > 0 ? Object.fromEntries(entries) : undefined;
+}
+
+/** The auditors whose keys are not known to be on a member's server. */
+export function auditorsWithoutServer(genesis: Genesis): string[] {
+  return historyOf(genesis).auditors.filter((key) => genesis.auditorServers?.[key] === undefined);
 }
 
 /** Whether clients are refused the history and the proofs of entries. */
@@ -49,6 +64,7 @@ export function describeReaders(genesis: Genesis): string {
 /** Throws {@link ConfigurationError} if the replicas could not enforce the setting. */
 export function checkHistory(genesis: Genesis): void {
   const { history, replicas } = genesis;
+  checkAuditorServers(genesis);
   if (history === undefined) return;
   const { level, historyReaders } = rulesOf(parametersOf(genesis));
   if (!historyReaders)
@@ -71,4 +87,15 @@ export function checkHistory(genesis: Genesis): void {
     throw new ConfigurationError(
       `a key of replica ${owner.member ?? owner.id} cannot be an auditor: draw the auditor's key with destiny key new`,
     );
+}
+
+function checkAuditorServers(genesis: Genesis): void {
+  if (genesis.auditorServers === undefined) return;
+  const entries = Object.entries(genesis.auditorServers);
+  const [{ auditors }, members] = [historyOf(genesis), genesis.replicas.map(memberOf)];
+  const areKnown = entries.every(([key, member]) => auditors.includes(key) && members.includes(member));
+  if (areKnown && auditorServersFor(genesis, entries) !== undefined) return;
+  throw new ConfigurationError(
+    '"auditorServers" needs feature level 7, must name only auditors and members, and must not be empty',
+  );
 }

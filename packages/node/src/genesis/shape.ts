@@ -230,6 +230,7 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
   history: z
     .strictObject({ readers: z.enum(HISTORY_READERS), auditors: z.array(ed25519KeyShape) })
     .optional(),
+  auditorServers: z.record(ed25519KeyShape, z.int().min(0)).optional(),
   access: accessShape(
     z.union([z.literal(ANYONE), ed25519KeyShape], `must be a public key or "${ANYONE}"`),
   ).optional(),

@@ -15,6 +15,7 @@ import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { seatOfCard } from "./card-seat.ts";
 import { withGateways } from "./gateway-keys.ts";
 import { type AdministratorKeys, addressesOf, type Intent } from "./intent.ts";
+import { nextAuditors } from "./next-auditors.ts";
 import { nextClients } from "./next-clients.ts";
 import { keysOfSeat, type Seat, seatsOf, withSeats, withSigner } from "./seats.ts";
 import { needsUpgrade, upgraded } from "./upgraded.ts";
@@ -57,11 +58,11 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
     identity: toHex(clusterOf(current)),
     epoch: (current.epoch ?? 0) + 1,
     administrators,
-    history: intent.type === "history" ? intent.history : current.history,
     parameters: intent.type === "quota" ? withQuota(parameters, intent.quota) : parameters,
   });
   const clients = intent.type === "clients" ? nextClients(basis.epochs, current, intent.change) : {};
-  return checkSize(parseGenesis(JSON.parse(JSON.stringify({ ...next, ...clients }))));
+  const auditors = nextAuditors(next, intent);
+  return checkSize(parseGenesis(JSON.parse(JSON.stringify({ ...next, ...clients, ...auditors }))));
 }
 
 /** The position of a member. Throws {@link ConfigurationError} if the epoch has no such member. */

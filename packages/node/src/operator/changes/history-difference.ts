@@ -1,5 +1,6 @@
 import { admissionTestOf } from "../../genesis/admission.ts";
 import { keyWithName } from "../../genesis/client-names.ts";
+import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { historyOf, trustedReadersOf } from "../../genesis/history-readers.ts";
 
@@ -30,6 +31,7 @@ export function describeHistoryChanges(current: Genesis, next: Genesis): string[
     ...after.auditors
       .filter((key) => wereTrusted.includes(key) && losesRole(key))
       .map((key) => `WARNING: ${nameOf(key)} still reads everything as an auditor: see destiny history`),
+    ...describeServers(current, next),
   ];
 }
 
@@ -38,4 +40,37 @@ function describeNewReaders(next: Genesis): string {
     return "the history closes: only administrators and auditors can read it, and gateways refuse GET /proof/KEY";
   const who = next.admission.type === "anyone" ? "anyone" : "every admitted client";
   return `WARNING: the history opens to ${who}, with the arguments of all earlier commands`;
+}
+
+/** Says where auditors' keys are, and warns of those that may outlast the keys of their server. */
+function describeServers(current: Genesis, next: Genesis): string[] {
+  const [before, after] = [current.auditorServers ?? {}, next.auditorServers ?? {}];
+  const { auditors } = historyOf(next);
+  const staying = auditors.filter((key) => historyOf(current).auditors.includes(key));
+  const retired = current.replicas.filter((old) =>
+    next.replicas.every(({ hostKey }) => hostKey !== old.hostKey),
+  );
+  const warningsOf = (member: number): string[] =>
+    staying
+      .filter((key) => (before[key] ?? member) === member)
+      .map((key) =>
+        key in before
+          ? `WARNING: auditor ${key} on the server of replica ${member} still reads everything: after a leak, name a new key with --add-auditor`
+          : `WARNING: auditor ${key} still reads everything: if its key was on the server of replica ${member}, give it to --remove-auditor`,
+      );
+  const placeOf = (key: string): string =>
+    key in after ? `the server of replica ${after[key]}` : "no member's server";
+  return [
+    ...auditors
+      .filter((key) => before[key] !== after[key])
+      .map((key) => `auditor ${key} has its key on ${placeOf(key)}`),
+    ...retired.map(memberOf).flatMap(warningsOf),
+    ...next.replicas
+      .map(memberOf)
+      .filter((member) => Object.values(before).includes(member) && !Object.values(after).includes(member))
+      .map(
+        (member) =>
+          `replica ${member} has no auditor for its backups any more: add one with destiny history --add-auditor ID --on-server ${member}`,
+      ),
+  ];
 }

@@ -11,17 +11,28 @@ import { upgraded } from "./upgraded.ts";
 /** The keys that approve changes, in hex, and how many of them must. */
 export type AdministratorKeys = NonNullable<Genesis["administrators"]>;
 
+/** The auditors that change together with a member. */
+export interface AuditorChanges {
+  /** Keys on the server of the card. They take the place of the keys that were on that member's server. */
+  readonly addedAuditors?: readonly string[];
+  readonly removedAuditors?: readonly string[];
+}
+
 /** What an operator wants to change. `member` is a member number. */
 export type Intent =
   /** Another machine takes the member's number. */
-  | { readonly type: "replace"; readonly member: number; readonly card: MemberCard }
+  | ({ readonly type: "replace"; readonly member: number; readonly card: MemberCard } & AuditorChanges)
   /** The member keeps its machine and its addresses, and gets the card's keys. */
-  | { readonly type: "rotate"; readonly member: number; readonly card: MemberCard }
-  | { readonly type: "add"; readonly card: MemberCard }
-  | { readonly type: "remove"; readonly member: number }
+  | ({ readonly type: "rotate"; readonly member: number; readonly card: MemberCard } & AuditorChanges)
+  | ({ readonly type: "add"; readonly card: MemberCard } & AuditorChanges)
+  | ({ readonly type: "remove"; readonly member: number } & AuditorChanges)
   | { readonly type: "move"; readonly member: number; readonly addresses: MemberAddresses }
   | { readonly type: "clients"; readonly change: ClientsIntent }
-  | { readonly type: "history"; readonly history: Genesis["history"] }
+  | {
+      readonly type: "history";
+      readonly history: Genesis["history"];
+      readonly servers?: Genesis["auditorServers"];
+    }
   | { readonly type: "quota"; readonly quota: Quota }
   | { readonly type: "admins"; readonly administrators: AdministratorKeys }
   /**
@@ -73,7 +84,12 @@ export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: 
       return isDeepStrictEqual([admission, access], [current.admission, current.access]);
     }
     case "history":
-      return isDeepStrictEqual(intent.history, current.history);
+      return (
+        isDeepStrictEqual(intent.history, current.history) &&
+        Object.entries(intent.servers ?? {}).every(
+          ([key, member]) => current.auditorServers?.[key] === member,
+        )
+      );
     case "quota":
       return isDeepStrictEqual(quotaOf(intent.quota), quotaOf(current.parameters));
     case "upgrade":

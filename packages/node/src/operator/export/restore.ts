@@ -15,7 +15,7 @@ import {
   type GenesisAccessRule,
   parametersOf,
 } from "../../genesis/genesis.ts";
-import { chooseHistory } from "../../genesis/history-readers.ts";
+import { auditorsWithoutServer, chooseHistory, historyOf } from "../../genesis/history-readers.ts";
 import { quotaOf, withEarlierRetentions } from "../../genesis/quota.ts";
 import { ExportError } from "../../host/export/format.ts";
 import { portableAccessRules } from "../init/access-file.ts";
@@ -149,7 +149,8 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     name: plan.name ?? old.name,
     admission: plan.admission ?? admissionOf(old, access),
     clientNames: mergeNames(old.admission.names, plan.clientNames),
-    history: chooseHistory(plan.history, old.history),
+    // The old cluster's servers are no members of the new one.
+    history: chooseHistory(plan.history, { ...historyOf(old), auditors: auditorsWithoutServer(old) }),
     removedClients: excludedAfter(old),
     // A restore raises the store's level.
     parameters: rulesOf(old.parameters).storageAccount ? parameters : withEarlierRetentions(parameters),

@@ -8,7 +8,7 @@ import { anyoneExcept } from "../../genesis/admission.ts";
 import { faultsOf } from "../../genesis/check-genesis.ts";
 import { withNames } from "../../genesis/client-names.ts";
 import { type EpochStart, GENESIS_FORMAT, type Genesis } from "../../genesis/genesis.ts";
-import { chooseHistory } from "../../genesis/history-readers.ts";
+import { auditorServersFor, chooseHistory } from "../../genesis/history-readers.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { fitsList, withSeats } from "../changes/seats.ts";
 import type { ExportHead } from "../export/header-check.ts";
@@ -98,7 +98,13 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
   };
   const genesis = withSeats(withoutMembers, seats);
   const access = plan.access && resolveAccessRules(plan.access, genesis, refuseDefaultClient);
-  return parseGenesis(JSON.parse(JSON.stringify({ ...genesis, access })));
+  const auditorServers = auditorServersFor(
+    genesis,
+    founders.flatMap(({ organisation, seat }) =>
+      organisation ? [[organisation.auditor, seat.member] as const] : [],
+    ),
+  );
+  return parseGenesis(JSON.parse(JSON.stringify({ ...genesis, access, auditorServers })));
 }
 
 function emptySchemes({ scheme, seat, protocol }: Founder, faults: FaultModel): Genesis["schemes"] {

@@ -33,7 +33,14 @@ export async function createOrganisation(
     ignoreFolder(draft);
     const administrator = plan.administrator ?? createClientKey(join(draft, CLUSTER_FILES.adminKey));
     const client = createClientKey(join(draft, CLUSTER_FILES.clientKey));
-    const { card } = await createFounder({ ...plan, administrator, organisation: { name, client } });
+    // The users of a page must not act with the gateway's key, which the cluster admits.
+    const relayOnly = plan.relayOnly ?? (plan.origins?.length ? true : undefined);
+    const { card } = await createFounder({
+      ...plan,
+      relayOnly,
+      administrator,
+      organisation: { name, client },
+    });
     writeNewFile(join(draft, file), toJsonText(card), 0o644);
     return { card, cardPath: join(keys, file) };
   });

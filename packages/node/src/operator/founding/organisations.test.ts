@@ -4,6 +4,7 @@ import { cardOf, FoundingBed } from "@destiny/testkit/node/founding-bed";
 import { afterAll, expect, test } from "vitest";
 import { readClientId } from "../../configuration/key-files.ts";
 import { fingerprintOfCard, type Organisation } from "../../configuration/member-card.ts";
+import { readSettings } from "../../configuration/replica-settings.ts";
 import { seatsOf } from "../changes/seats.ts";
 import { createOrganisation } from "./create-organisation.ts";
 import { fingerprintOfFounder, readFounders } from "./founding-cards.ts";
@@ -40,7 +41,20 @@ test("the cards give a genesis its named clients, administrators and auditors, a
     fingerprintOfCard(cardOf(a.directory)),
   );
   await reviewGenesis(genesis, { cards });
+  expect(genesis.auditorServers).toEqual({ [a.auditor]: 0, [b.auditor]: 1, [c.auditor]: 2 });
+  const auditorServers = { ...genesis.auditorServers, [a.auditor]: 1 };
+  await expect(reviewGenesis({ ...genesis, auditorServers }, { cards })).rejects.toThrow("(auditor)");
   expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual([]);
+});
+
+test.each([
+  [{ origins: [] }, undefined],
+  [{ origins: ["https://app.example.org"] }, true],
+  [{ origins: ["https://app.example.org"], relayOnly: false }, false],
+])("an organisation's gateway with %j has relayOnly: %s", async (chosen, expected) => {
+  const directory = bed.fresh();
+  await createOrganisation({ directory, host: "a.example.org", ...chosen }, "A", bed.fresh());
+  expect(readSettings(join(directory, "replica.json")).relayOnly).toBe(expected);
 });
 
 test("options add to the cards, with a warning for each added right", async () => {

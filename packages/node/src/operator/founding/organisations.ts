@@ -1,9 +1,10 @@
 // What a founding card says of its organisation, and how a genesis takes that over.
 
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Organisation } from "../../configuration/member-card.ts";
 import { collectNames, quoteName } from "../../genesis/client-names.ts";
-import type { Genesis } from "../../genesis/genesis.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { historyOf } from "../../genesis/history-readers.ts";
 import { keysOfSeat } from "../changes/seats.ts";
 import type { ClusterTerms } from "../init/init-cluster.ts";
@@ -34,14 +35,21 @@ export function withOrganisations<Terms extends ClusterTerms>(
 }
 
 /** The fields of an organisation that the genesis does not have. */
-export function missingFields(genesis: Genesis, { name, client, auditor }: Organisation): string[] {
+export function missingFields(
+  genesis: Genesis,
+  { name, client, auditor }: Organisation,
+  member: number,
+): string[] {
   const { admission } = genesis;
   const isAdmitted =
     admission.type === "list" ? admission.clients.includes(client) : !admission.removed?.includes(client);
+  const server = rulesOf(parametersOf(genesis)).auditorServers ? member : undefined;
+  const hasAuditor =
+    historyOf(genesis).auditors.includes(auditor) && genesis.auditorServers?.[auditor] === server;
   return [
     ...(admission.names?.[client] === name ? [] : ["name"]),
     ...(isAdmitted ? [] : ["client"]),
-    ...(historyOf(genesis).auditors.includes(auditor) ? [] : ["auditor"]),
+    ...(hasAuditor ? [] : ["auditor"]),
   ];
 }
 

@@ -57,7 +57,7 @@ export function numberOfFounder(genesis: Genesis, founder: Founder): number {
     ...(administrator === undefined || genesis.administrators?.keys.includes(administrator)
       ? []
       : ["administrator"]),
-    ...(organisation === undefined ? [] : missingFields(genesis, organisation)),
+    ...(organisation === undefined ? [] : missingFields(genesis, organisation, found.member)),
   ];
   if (changed.length === 0) return found.member;
   throw new ConfigurationError(
