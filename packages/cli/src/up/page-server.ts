@@ -125,14 +125,7 @@ export class PageServer {
     guard(request, { port: this.#port, key: this.#key });
     refuseConditions(request);
     if (isForGateway(request)) {
-      const [replica, gateway] = this.#gateways.firstOf(this.#running) ?? [];
-      const isOperator = replica !== undefined && hasKey(request, this.#key);
-      await forward(
-        request,
-        response,
-        gateway,
-        isOperator ? this.#cluster.replicaDirectory(replica) : undefined,
-      );
+      await this.#forward(request, response);
       return null;
     }
     const { method = "", url = "" } = request;
@@ -146,6 +139,13 @@ export class PageServer {
     if (first === "members") return this.#change(changeOf(second, third));
     if (first === "traffic") return this.#switchTraffic(second);
     throw new HttpError(405, "method", "This path takes GET.");
+  }
+
+  #forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [replica, gateway] = this.#gateways.firstOf(this.#running) ?? [];
+    const isOperator = replica !== undefined && hasKey(request, this.#key);
+    const folder = isOperator ? this.#cluster.replicaDirectory(replica) : undefined;
+    return forward(request, response, gateway, folder);
   }
 
   async #read(path: string): Promise<Answer> {

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { memberOf } from "./epoch.ts";
 import { type Genesis, type HistorySetting, parametersOf } from "./genesis.ts";
 
 /** The most auditors of one epoch. */
@@ -92,7 +91,10 @@ export function checkHistory(genesis: Genesis): void {
 function checkAuditorServers(genesis: Genesis): void {
   if (genesis.auditorServers === undefined) return;
   const entries = Object.entries(genesis.auditorServers);
-  const [{ auditors }, members] = [historyOf(genesis), genesis.replicas.map(memberOf)];
+  const [{ auditors }, members] = [
+    historyOf(genesis),
+    genesis.replicas.map(({ member, id }) => member ?? id),
+  ];
   const areKnown = entries.every(([key, member]) => auditors.includes(key) && members.includes(member));
   if (areKnown && auditorServersFor(genesis, entries) !== undefined) return;
   throw new ConfigurationError(

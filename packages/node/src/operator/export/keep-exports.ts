@@ -36,17 +36,16 @@ export async function keepExports<T>(keeping: Keeping, save: () => Promise<T>): 
     throw new NoRoomError(
       `${folder} has no room for another export of ${size} bytes: make room, or move the last export elsewhere`,
     );
-  for (;;) {
-    try {
-      const saved = await save();
-      const others = earlier.filter(({ path }) => basename(path) !== basename(out));
-      for (const { path } of others.slice(count - 1)) rmSync(path, { force: true });
-      return saved;
-    } catch (error) {
+  const attempt = (): Promise<T> =>
+    save().catch((error: unknown) => {
       if (!(error instanceof NoRoomError) || earlier.length <= 1) throw error;
       deleteOldest();
-    }
-  }
+      return attempt();
+    });
+  const saved = await attempt();
+  const others = earlier.filter(({ path }) => basename(path) !== basename(out));
+  for (const { path } of others.slice(count - 1)) rmSync(path, { force: true });
+  return saved;
 }
 
 /** The newest comes first. */
