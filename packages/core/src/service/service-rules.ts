@@ -41,13 +41,36 @@ const FIRST_SET = {
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */
-const KEPT_RULES: readonly (keyof Rules)[] = [
-  ...(["portableBuiltIns", "checkedOptions", "undefinedMembers", "cancellation", "boundCursors"] as const),
-  ...(["guardedResources", "caughtViolations", "ordinaryObjects"] as const),
-];
+const KEPT_RULES = [
+  "portableBuiltIns",
+  "checkedOptions",
+  "undefinedMembers",
+  "cancellation",
+  "boundCursors",
+  "guardedResources",
+  "caughtViolations",
+  "ordinaryObjects",
+] as const;
 
 /** The rules that a version of an earlier set gets when it enters the realm. At level 6, every version has them. */
 const REALM_RULES = ["serviceRealm", "listableValues"] as const;
+
+type KeptRule = (typeof KEPT_RULES | typeof REALM_RULES)[number];
+
+/**
+ * The rules that a running version gets with a raise. Each must leave the results of its calls as they are, or belong
+ * to level 3, which every later epoch has. A rule that is neither kept nor listed here is no part of {@link ServiceRules}.
+ */
+type OfferedRule =
+  | "plainReferences"
+  | "guardedCommands"
+  | "applications"
+  | "serviceVersions"
+  | "largeCollections"
+  | "checkedIndexes"
+  | "clientNames"
+  | "eventReaders"
+  | "searchedNodes";
 
 /** The parameters of an epoch on which the rules of its service depend. */
 export interface ServiceLevels {
@@ -60,7 +83,7 @@ export interface ServiceLevels {
 export type KeptLevels = [serviceLevel?: number | undefined, realmLevel?: number | undefined];
 
 /** The rules of a version, with what the cluster's feature level offers. */
-export type ServiceRules = Rules & { readonly set: RuleSet } & {
+export type ServiceRules = Pick<Rules, "level" | KeptRule | OfferedRule> & { readonly set: RuleSet } & {
   readonly [Name in keyof typeof FIRST_SET]: boolean;
 };
 

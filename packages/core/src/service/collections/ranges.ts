@@ -1,8 +1,8 @@
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
-import type { Rules } from "../../kernel/rules.ts";
 import { utf8Length } from "../../wire/utf8.ts";
 import { type Json, jsonText } from "../canonical-json.ts";
 import type { CollectionPage, IndexRange, Range } from "../collection.ts";
+import type { ServiceRules } from "../service-rules.ts";
 import { causeOf } from "./errors.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
@@ -34,7 +34,7 @@ export function checkRange(range: Range, errorOf: ErrorOf): void {
 }
 
 /** Checks the range of an index, and returns the range of the index's rows. */
-export function rangeOfRows(range: IndexRange, rules: Rules, errorOf: ErrorOf): Range {
+export function rangeOfRows(range: IndexRange, rules: ServiceRules, errorOf: ErrorOf): Range {
   checkOptionNames(range, INDEX_RANGE_NAMES, errorOf);
   checkPaging(range, errorOf);
   const { equals, prefix, from, to, limit, reverse = false } = range;
@@ -64,7 +64,7 @@ export function rangeOfRows(range: IndexRange, rules: Rules, errorOf: ErrorOf): 
   return rows as Range;
 }
 
-function rowAfter({ after }: IndexRange, rules: Rules, errorOf: ErrorOf): string | undefined {
+function rowAfter({ after }: IndexRange, rules: ServiceRules, errorOf: ErrorOf): string | undefined {
   if (typeof after !== "string") return undefined;
   const row = rules.boundCursors ? rowInCursor(after) : after;
   if (isRow(row)) return row;

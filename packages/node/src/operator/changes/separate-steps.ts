@@ -21,7 +21,7 @@ export function offersOf(epoch: Genesis, known: UpgradeSteps, command: string): 
   const { parameters } = epoch;
   const realm = [
     "",
-    "The service keeps its results, and runs outside the realm. There, the depth and the computing of a call are not counted,",
+    "The service has rules of 0.5.0 or earlier, and runs outside the realm. There, a call's depth and computing are not counted,",
     "so a deep recursion or an endless loop can stop the cluster. Entering the realm cannot be undone, and can change results:",
     ...REALM_EFFECTS.map((effect) => `  - ${effect}`),
     ...(known.isOutsideRealm

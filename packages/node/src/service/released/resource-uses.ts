@@ -1,4 +1,4 @@
-import type { Rules } from "@destiny/core/kernel/rules";
+import type { ServiceRules } from "@destiny/core/service/service-rules";
 import type { Resource } from "@destiny/core/service/resources";
 import type { HostLog } from "../../observability/host-log.ts";
 import { inScope } from "../built-ins/command-scope.ts";
@@ -40,7 +40,7 @@ export class ResourceUses {
   /**
    * Why this version of the service is not ready for these rules; null if no use was seen that they refuse.
    */
-  flawAt(rules: Rules): string | null {
+  flawAt(rules: ServiceRules): string | null {
     if (rules.caughtViolations && this.#caught !== undefined) {
       return (
         `the service has caught an error that fails the call at feature level 5 (${this.#caught.message}): ` +

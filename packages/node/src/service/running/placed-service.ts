@@ -61,7 +61,6 @@ export function evaluatedAnew(
     return { line: passed };
   }
   const { program, place, rules } = present(placed.at(-1), "a later version");
-  shareMethods(parametersOf(next));
   const { line, enter } = program.evaluate(rules);
   return {
     line: line.slice(place - placed.length, place + 1),
