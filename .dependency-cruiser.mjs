@@ -139,7 +139,7 @@ const nodeSubfolders = {
   transport: ["mesh", "clients"],
   process: ["released"],
   service: [
-    ...["loading", "built-ins", "portable", "output", "guard", "released"],
+    ...["loading", "instrumentation", "built-ins", "portable", "output", "guard", "released"],
     ...["realm", "approval", "upgrades", "running", "edits"],
   ],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],

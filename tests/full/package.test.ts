@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { mendBugWhileWatched } from "../support/daily-loop.ts";
+import { installedNode } from "../support/other-node.ts";
 import { checksumOfPowers, POWERS_OF_NODE_20 } from "../support/powers.ts";
 import { Program, run } from "../support/shell.ts";
 import { LOADED, loadTypeScriptServices } from "../support/typescript-services.ts";
@@ -104,17 +105,8 @@ test(
   HANG_MILLIS,
 );
 
-test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major, { skip }) => {
-  const runtime = `node-${process.platform}-${process.arch}`;
-  const home = join(folder, `node-${major}`);
-  mkdirSync(home);
-  writeFileSync(join(home, "package.json"), "{}\n");
-  try {
-    await run(home, "npm", "install", `${runtime}@${major}`);
-  } catch (error) {
-    skip(`the registry has no ${runtime}@${major}: ${String(error).slice(0, 200)}`);
-  }
-  const node = join(home, "node_modules", runtime, "bin/node");
+test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major) => {
+  const node = await installedNode(major);
   await runProgram(installed, node);
   await mendBugWhileWatched(installed, node);
   expect(await checksumOfPowers(node)).toBe(POWERS_OF_NODE_20);

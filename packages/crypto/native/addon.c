@@ -12,6 +12,7 @@
 #include "blst.h"
 #include "ed25519.h"
 #include "file-pages.h"
+#include "stack-size.h"
 #include "stop-signals.h"
 
 enum { ARGUMENTS_MAX = 10 };
@@ -269,6 +270,15 @@ static napi_value release_file_pages(napi_env env, napi_callback_info info) {
   return napi_create_double(env, bytes, &covered) == napi_ok ? covered : NULL;
 }
 
+static napi_value set_stack_size(napi_env env, napi_callback_info info) {
+  napi_value given, done;
+  uint32_t kib;
+  size_t count = 1;
+  if (napi_get_cb_info(env, info, &count, &given, NULL, NULL) != napi_ok) return NULL;
+  if (napi_get_value_uint32(env, given, &kib) != napi_ok) return refuse(env, "a number expected");
+  return napi_get_boolean(env, stack_size_set((size_t)kib * 1024), &done) == napi_ok ? done : NULL;
+}
+
 static napi_value prefetch_file_pages(napi_env env, napi_callback_info info) {
   napi_value values[3];
   int64_t numbers[3];
@@ -365,6 +375,7 @@ NAPI_MODULE_INIT() {
       {"verifyPreparedScalar", NULL, verify_scalar, NULL, NULL, NULL, napi_enumerable, NULL},
       {"replaceProcess", NULL, replace_process, NULL, NULL, NULL, napi_enumerable, NULL},
       {"hasStopSignal", NULL, has_stop_signal, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"setStackSize", NULL, set_stack_size, NULL, NULL, NULL, napi_enumerable, NULL},
       {"exitFailed", NULL, exit_failed, NULL, NULL, NULL, napi_enumerable, NULL},
       {"prefetchFilePages", NULL, prefetch_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
       {"releaseFilePages", NULL, release_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},

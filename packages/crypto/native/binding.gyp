@@ -3,7 +3,7 @@
   "targets": [
     {
       "target_name": "destiny_bls",
-      "sources": ["addon.c", "bls.c", "ed25519.c", "ed25519-ifma.c", "file-pages.c", "stop-signals.c", "<(blst)/src/server.c"],
+      "sources": ["addon.c", "bls.c", "ed25519.c", "ed25519-ifma.c", "file-pages.c", "stack-size.c", "stop-signals.c", "<(blst)/src/server.c"],
       "include_dirs": ["<(blst)/bindings", "<(blst)/src"],
       "defines": ["__BLST_PORTABLE__", "NAPI_VERSION=8"],
       "cflags": ["-O2", "-fPIC", "-fno-builtin", "-Wno-unused-function"],

@@ -56,6 +56,8 @@ function fingerprint() {
     "ed25519-ifma.h",
     "file-pages.c",
     "file-pages.h",
+    "stack-size.c",
+    "stack-size.h",
     "stop-signals.c",
     "stop-signals.h",
     "build.mjs",

@@ -274,6 +274,8 @@ const FIRST_LEVEL = {
   separateSteps: 7,
   /** A description may say on which member's server an auditor's key is. Earlier versions cannot read that. */
   auditorServers: 7,
+  /** A service's code in the realm counts its steps and its depth. */
+  countedCalls: 7,
 } as const;
 
 /**

@@ -1,5 +1,6 @@
 import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
 import { NEWEST_FEATURE_LEVEL } from "../kernel/rules.ts";
+import { callLimitsOf, type ServiceLimits } from "./call-limits.ts";
 import type {
   Answer,
   Arguments,
@@ -23,7 +24,7 @@ import { checkRefusals, type DeclaredRefusal } from "./refusal.ts";
 import { checkResources, type Resource } from "./resources.ts";
 import type { Service, ServiceId } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
-import { checkRulesName, type RulesName } from "./service-rules.ts";
+import { checkRulesName, type RulesName, serviceRulesOf } from "./service-rules.ts";
 import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
 import { TypedService } from "./typed-service.ts";
 import { type Contract, contractOf } from "./versions/contract.ts";
@@ -55,6 +56,8 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
    * feature level 7. Without a name, a version keeps the behaviour under which it came into force.
    */
   readonly rules?: RulesName;
+  /** Changes the limit of one call's work. Other clients wait while a call runs. Needs the rules `"0.7"`. */
+  readonly limits?: ServiceLimits;
   /**
    * The version before this one, as `defineService` returned it. A replica runs that version until the
    * cluster is upgraded.
@@ -172,7 +175,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   ...{ name: true, version: true, previous: true, founding: true, initial: true, collections: true },
   ...{ commands: true, queries: true, events: true, convert: true, snapshot: true, restore: true },
   ...{ refusals: true, fromPrevious: true, unversioned: true },
-  ...{ convertEach: true, repairEach: true, allow: true, rules: true },
+  ...{ convertEach: true, repairEach: true, allow: true, rules: true, limits: true },
 };
 
 /**
@@ -274,6 +277,11 @@ export function buildService(
     contract,
     allow,
     rules,
+    callLimits: callLimitsOf(
+      definition.limits,
+      serviceRulesOf(NEWEST_FEATURE_LEVEL, rules).limitedCalls,
+      allow,
+    ),
     create: () => Object.assign(new TypedService(id, parts), { allow, rules }),
     lendFunctions: (service) => (service as TypedService<object>).useFunctions(parts, form),
     previous: definition.previous,

@@ -15,6 +15,10 @@ export interface FunctionGuard {
   pure<Result>(run: () => Result): Result;
   /** Whether the caller of `callee` is Node's deep comparison. */
   readonly isComparedByNode?: (callee: Callee) => boolean;
+  /** Counts steps of the running call, and throws if the call is beyond its limit. Only a realm's guard counts. */
+  readonly count?: (steps: number) => void;
+  /** Whether the functions of the running background step have done as much work as one call may do. */
+  readonly isStepFull?: () => boolean;
   /** Where the caller of `callee` is executing. Undefined for a built-in function and for code that `eval` has made. */
   readonly locateCaller?: (callee: Callee) => SourcePlace | undefined;
 }
@@ -30,4 +34,9 @@ const NO_GUARD: FunctionGuard = { call: (run) => run(), pure: (run) => run() };
 /** The guard of this process. */
 export function functionGuard(): FunctionGuard {
   return (Reflect.get(Reflect, FUNCTION_GUARD) as FunctionGuard | undefined) ?? NO_GUARD;
+}
+
+/** As `count` of this process's guard. To be called only where an error leaves the state consistent. */
+export function countAccess(steps: number): void {
+  (Reflect as unknown as Record<symbol, FunctionGuard | undefined>)[FUNCTION_GUARD]?.count?.(steps);
 }

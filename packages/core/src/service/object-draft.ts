@@ -1,6 +1,8 @@
 import { checkKey } from "./canonical-json.ts";
 import { Draft, isIndex } from "./draft.ts";
+import { countAccess } from "./function-guard.ts";
 import { takeMark } from "./inherited-members.ts";
+import { ACCESS_STEPS } from "./work.ts";
 
 type Members = Record<string, unknown>;
 
@@ -41,6 +43,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     this.owner.checkReadable();
     this.owner.observer?.read(this.nameOf(KEYS));
     const keys = Object.keys(target);
+    countAccess(keys.length * ACCESS_STEPS.key);
     const firstName = keys.findIndex((key) => !isIndex(key));
     if (firstName === -1) return keys;
     const names = keys.splice(firstName);

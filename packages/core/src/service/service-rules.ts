@@ -38,6 +38,8 @@ const FIRST_SET = {
   declaredQueries: "0.7",
   /** An object of a plain state inherits a member only at the places that the realm's compiler has marked. */
   markedMembers: "0.7",
+  /** A call has a limit of work and cannot catch a limit's error, and its computing adds to its caller's debt. */
+  limitedCalls: "0.7",
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */

@@ -2,12 +2,14 @@ import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./
 import { StateOutsideCommandError } from "./data-errors.ts";
 import { type Draft, type DraftOwner, type Location, ROOT_NAME } from "./draft.ts";
 import { freezeData } from "./freeze-data.ts";
+import { countAccess } from "./function-guard.ts";
 import { Growth } from "./growth.ts";
 import type { InheritedMembers } from "./inherited-members.ts";
 import { ListDraft } from "./list-draft.ts";
 import { ObjectDraft } from "./object-draft.ts";
 import { withPath } from "./plain-data.ts";
 import type { StateObserver } from "./state-observer.ts";
+import { ACCESS_STEPS } from "./work.ts";
 
 /**
  * One command or query on a tree of plain data. The function sees the stored objects through proxies that
@@ -82,11 +84,13 @@ export class Transaction implements DraftOwner {
 
   checkReadable(): void {
     if (this.#mode === "ended") throw new StateOutsideCommandError();
+    countAccess(ACCESS_STEPS.member);
   }
 
   checkWritable(): void {
     this.checkReadable();
     if (this.#mode === "read") throw new PlainDataError("a query does not change the state");
+    countAccess(ACCESS_STEPS.change);
   }
 
   expose(value: unknown, parent: Draft, key: string): unknown {
@@ -115,6 +119,7 @@ export class Transaction implements DraftOwner {
   }
 
   #createDraft(target: object, location: Location | null): object {
+    countAccess(ACCESS_STEPS.object);
     const draft = Array.isArray(target)
       ? new ListDraft(this, target, location)
       : new ObjectDraft(this, target as Record<string, unknown>, location);

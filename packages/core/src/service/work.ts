@@ -32,3 +32,19 @@ export const WORK = {
   /** For JSON and for the store's requests. */
   decodedBytesPerUnit: 16,
 } as const;
+
+/** The costs of accesses that {@link WORK} lacks, in steps of about 10 ns (docs/adr/metering.md). */
+export const ACCESS_STEPS = {
+  /** A method of a collection, or an item of its iterator. */
+  collection: 50,
+  /** A character of a value that is encoded again to find changes in place. */
+  comparedCharacter: 2,
+  /** Any operation on an object or list of a plain state. */
+  member: 15,
+  /** The first access of a call to such an object or list. */
+  object: 100,
+  /** A change, with its entry in the undo log. */
+  change: 100,
+  /** A key of such an object that is listed, and therefore sorted. */
+  key: 40,
+} as const;

@@ -284,6 +284,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     isScheduled: inner.isScheduled,
     featureLevel: inner.featureLevel,
     isOrdered: inner.isOrdered,
+    work: inner.work,
     id: () => inner.id(),
     seed: () => inner.seed(),
     now: () => inner.now(),

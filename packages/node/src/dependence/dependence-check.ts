@@ -89,10 +89,12 @@ export class DependenceCheck {
     if (isConverting) return call.run(call.invocation);
 
     const [answers, before] = [new RecordedInvocation(call.invocation, call.time), saveState(state)];
+    const { limitsReached } = this.#service;
     const real = new Run(answers.requests);
     const data = before.change(() => real.execute(() => call.run(answers.invocation)));
     try {
-      if (!answers.isInterrupted)
+      if (this.#service.limitsReached > limitsReached) this.skip();
+      else if (!answers.isInterrupted)
         withoutOutput(() => this.#compare({ call, answers, before }, real.effectsWith(data)));
     } catch {
       // A service's `restore` may refuse the copy. That must not become the outcome of the real run.
@@ -118,7 +120,7 @@ export class DependenceCheck {
 
   #repeat(recording: Recording, evaluation: Evaluation, isSecondRun = false): Effects {
     const { call, answers, before } = recording;
-    const { program, place } = this.#service.version;
+    const { place } = this.#service.version;
     this.#copy ??= this.#createCopy();
     const [copy, run] = [this.#copy, new Run(new Requests())];
     evaluation.enter();
@@ -128,9 +130,14 @@ export class DependenceCheck {
     const invocation = { ...answers.replay(run.requests), repeat: () => (needsSecondRun = !isSecondRun) };
     repeatThrough(invocation);
     const data = before.changeCopy(copy.state, () =>
-      run.execute(() => runGuarded(invocation, (own) => copy[call.method](call.body, own), call.callerName)),
+      run.execute(() =>
+        runGuarded(
+          invocation,
+          (own) => this.#service.runLimited(evaluation, {}, () => copy[call.method](call.body, own)),
+          call.callerName,
+        ),
+      ),
     );
-    program.realm.endCall();
     return needsSecondRun ? this.#repeat(recording, evaluation, true) : run.effectsWith(data);
   }
 

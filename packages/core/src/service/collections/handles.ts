@@ -1,11 +1,14 @@
 // Collections, indexes and iterators as a service's functions get them. Their entries are no members, so a
 // spread, `Object.keys`, JSON, a clone or a comparison would take them for empty. Only a proxy can refuse
 // these. The texts of errors become part of replies, so changing one needs a new feature level.
+
 import type { Json } from "../canonical-json.ts";
 import type { CollectionIndex, IndexRange, Range } from "../collection.ts";
 import { PlainDataError, StateOutsideCommandError } from "../data-errors.ts";
 import { freezeClass } from "../freeze-class.ts";
+import { countAccess } from "../function-guard.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../object-symbols.ts";
+import { ACCESS_STEPS } from "../work.ts";
 import type { StoredCollection } from "./stored-collection.ts";
 
 /** Tells the calls on one state apart. */
@@ -30,6 +33,7 @@ const REFUSING_LISTS: ProxyHandler<object> = {
 export function collectionHandle(name: string, stored: StoredCollection, calls: Calls): object {
   const inCall = (): StoredCollection => {
     if (calls.running === 0) throw new StateOutsideCommandError();
+    countAccess(ACCESS_STEPS.collection);
     return stored;
   };
   const indexes = new Map<string, object>();
@@ -94,6 +98,7 @@ class CallIterator {
     const call = calls.running;
     this.next = () => {
       if (calls.running !== call) throw new StateOutsideCommandError();
+      countAccess(ACCESS_STEPS.collection);
       return inner.next();
     };
     this.return = (value) => inner.return?.(value);

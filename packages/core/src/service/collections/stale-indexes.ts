@@ -1,6 +1,8 @@
 // An index is stale if its key function gives some entry another key than the one that is stored with the
 // entry (docs/adr/edited-indexes.md).
+
 import { utf8Length } from "../../wire/utf8.ts";
+import { functionGuard } from "../function-guard.ts";
 import type { Catalog, IndexRecord, Layout } from "./catalog.ts";
 import { indexKeysOf } from "./entry-functions.ts";
 import { indexKeyFailed } from "./errors.ts";
@@ -39,7 +41,11 @@ export function continueCheck(catalog: Catalog, table: Table, layout: Layout, en
   let [count, bytes] = [0, 0];
   delete layout.uncheckedFrom;
   for (const [key, entry] of entries) {
-    if (count >= entriesMax || bytes >= COLLECTION_LIMITS.stepBytesMax) {
+    if (
+      count >= entriesMax ||
+      bytes >= COLLECTION_LIMITS.stepBytesMax ||
+      functionGuard().isStepFull?.() === true
+    ) {
       layout.uncheckedFrom = key;
       break;
     }

@@ -4,12 +4,14 @@ import { type Json, PlainDataError, parseStored } from "../canonical-json.ts";
 import type { CollectionIndex, CollectionPage, IndexedCollection, IndexKey, Range } from "../collection.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
+import { countAccess } from "../function-guard.ts";
 import type { StateRules } from "../held-state.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { KEY_BYTES_MAX } from "../key-value.ts";
 import type { OpenValues } from "../open-values.ts";
 import { watchedValue } from "../released/watched-value.ts";
 import type { ServiceRules } from "../service-rules.ts";
+import { ACCESS_STEPS } from "../work.ts";
 import { freeze, valueText } from "./entry-functions.ts";
 import { KeyIndex } from "./index/key-index.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
@@ -149,6 +151,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   #saverOf(key: string, entryName: string, value: Json, written: string): () => void {
     let before = written;
     return () => {
+      countAccess(ACCESS_STEPS.collection + before.length * ACCESS_STEPS.comparedCharacter);
       const json = valueText(this.#table.name, key, value, this.#state.rules.undefinedMembers);
       if (json !== before) this.#table.write(key, json, false, entryName);
       before = json;

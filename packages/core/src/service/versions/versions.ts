@@ -1,3 +1,4 @@
+import type { CallLimits } from "../call-limits.ts";
 import type { Service, ServiceId } from "../service.ts";
 import type { Contract } from "./contract.ts";
 import type { Convert, StoredForm } from "./conversion.ts";
@@ -17,6 +18,8 @@ export interface ServiceVersion extends ServiceId {
   lendFunctions?(service: Service): void;
   readonly allow?: Service["allow"];
   readonly rules?: Service["rules"];
+  /** The limits of a call in the realm. */
+  readonly callLimits?: CallLimits | undefined;
   /** The version from which a cluster can be upgraded to this one. */
   readonly previous?: ServiceVersion | undefined;
   /**

@@ -1,6 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 import { originalOf } from "@destiny/core/service/original-error";
+import { withOriginalColumn } from "../instrumentation/insertions.ts";
 
 /** The folder of Destiny's packages, in the two forms that stacks have. */
 const PACKAGES_URL = new URL("../../../../", import.meta.url).href;
@@ -36,7 +37,7 @@ export function describeError(error: unknown): string {
 export function framesOf(error: unknown): string[] {
   if (!(error instanceof Error)) return [];
   const lines = String(error.stack).replace(error.message, "").replaceAll(COPY_MARK, "").split("\n");
-  return lines.filter((line) => FRAME.test(line) && !isOwnFrame(line));
+  return lines.filter((line) => FRAME.test(line) && !isOwnFrame(line)).map(withOriginalColumn);
 }
 
 function headOf(error: unknown): string {

@@ -1,7 +1,7 @@
 // Node evaluates an ES module only once, and asynchronously. As a function, the module can run again between two commands.
 import type * as Acorn from "acorn";
 import type { ScopeManager } from "eslint-scope";
-import { analyzeScopes, parse } from "./syntax.ts";
+import { analyzeScopes, parse } from "../instrumentation/syntax.ts";
 
 /** An export of another module. `name` is null for that module's namespace. */
 export interface Imported {

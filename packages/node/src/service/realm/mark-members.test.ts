@@ -1,7 +1,7 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { markMembers } from "./mark-members.ts";
+import { instrument } from "../instrumentation/instrument.ts";
 import { placeTested } from "./placement.ts";
 import { RealmService } from "./realm-service.ts";
 
@@ -96,12 +96,12 @@ test("only code that spells a member's name inherits it, and the inspector is no
   expect(connect).not.toHaveBeenCalled();
 });
 
-test("earlier rules get no marks, which would change the texts of their errors", () => {
-  expect(() => serviceOf(["cars.isPrototypeOf()"], "0.6")(0, "")).toThrow(
+test.each(["0.6", "0.7"])("marks do not show in the texts of errors under the rules %s", (rules) => {
+  expect(() => serviceOf(["cars.isPrototypeOf()"], rules)(0, "")).toThrow(
     /^cars.isPrototypeOf is not a function/,
   );
 });
 
 test("marks keep the lines of a script", () => {
-  expect(markMembers("a\n?.b\n.toString()").split("\n")[2]).toBe(".toString()");
+  expect(instrument("a\n?.b\n.toString()", true).split("\n")[2]).toBe(".toString()");
 });

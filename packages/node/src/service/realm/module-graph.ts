@@ -6,14 +6,12 @@ import { IS_OWN_MODULE } from "../guard/call-sites.ts";
 import { isEsModule, sourceOf } from "../loading/import-copy.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
-import { ModuleScript } from "./mark-members.ts";
+import { ModuleScript } from "./module-script.ts";
 
 /** A module whose script gives a function that runs the module. `es` is absent for CommonJS and JSON. */
 export interface CompiledModule {
   readonly script: ModuleScript;
   readonly es?: EsModule;
-  /** For CommonJS: the script in strict mode, where a change to a frozen value throws. */
-  readonly strictScript?: () => ModuleScript;
 }
 
 /** Where an imported value is: the index of a getter in an ES module, a member of another module, or with null the namespace. */
@@ -145,20 +143,10 @@ function compile(module: ProgramModule): CompiledModule {
     const es = compileEsModule(text);
     return {
       es,
-      script: new ModuleScript(es.source, { filename: pathToFileURL(path).href, lineOffset: -1 }),
+      script: new ModuleScript(es.source, pathToFileURL(path).href),
     };
   }
   const body = path.endsWith(".json") ? `module.exports = JSON.parse(${JSON.stringify(text)});` : text;
   const source = `(function (exports, require, module, __filename, __dirname) {\n${body}\n})`;
-  const options = { filename: path, lineOffset: -1 };
-  let strict: ModuleScript | undefined;
-  const strictScript = (): ModuleScript => {
-    try {
-      strict ??= new ModuleScript(`"use strict"; ${source}`, options);
-      return strict;
-    } catch (error) {
-      throw new SyntaxError(`${path} is not valid in strict mode: ${(error as Error).message}`);
-    }
-  };
-  return { script: new ModuleScript(source, options), strictScript };
+  return { script: new ModuleScript(source, path) };
 }

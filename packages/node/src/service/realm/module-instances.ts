@@ -6,8 +6,8 @@ import { present } from "@destiny/core/kernel/invariant";
 import { OWN_FILE } from "../guard/call-sites.ts";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
 import { currentLoading } from "./loading.ts";
-import type { ModuleScript } from "./mark-members.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
+import type { Compilation, ModuleScript } from "./module-script.ts";
 
 type Exports = Record<string, unknown>;
 
@@ -37,10 +37,9 @@ export class StillWaiting extends Error {}
 
 /** One evaluation of a program's modules, with variables of its own. */
 export class ModuleInstances {
+  readonly compilation: Compilation;
   readonly #graph: ModuleGraph;
   readonly #realm: ModuleRealm;
-  readonly #isStrict: boolean;
-  readonly #hasMarks: boolean;
   readonly #linked = new Map<string, Linked>();
   readonly #commonJs = new Map<string, { exports: Exports }>();
   readonly #namespaces = new Map<string, Exports>();
@@ -51,9 +50,8 @@ export class ModuleInstances {
   /** Node copies the named exports of a CommonJS module when an ES module first imports that module. */
   readonly #copied = new Map<string, PropertyDescriptorMap>();
 
-  constructor(graph: ModuleGraph, realm: ModuleRealm, isStrict = false, hasMarks = false) {
-    this.#hasMarks = hasMarks;
-    this.#isStrict = isStrict;
+  constructor(graph: ModuleGraph, realm: ModuleRealm, compilation: Compilation = {}) {
+    this.compilation = compilation;
     this.#graph = graph;
     this.#realm = realm;
   }
@@ -129,8 +127,8 @@ export class ModuleInstances {
     return linked;
   }
 
-  #functionOf(script: ModuleScript): (...args: unknown[]) => unknown {
-    return this.#realm.functionOf(this.#hasMarks ? script.marked : script);
+  #functionOf(script: ModuleScript, isStrict = false): (...args: unknown[]) => unknown {
+    return this.#realm.functionOf(script.compiled({ ...this.compilation, isStrict }));
   }
 
   #accessOf(id: string, { imports }: EsModule, linked: Linked): ModuleAccess {
@@ -210,8 +208,8 @@ export class ModuleInstances {
     this.#commonJs.set(id, module);
     const { require } = Object.assign(module, { require: this.requireAt(id) });
     try {
-      const script = (this.#isStrict && OWN_FILE.test(id) && compiled.strictScript?.()) || compiled.script;
-      this.#functionOf(script).call(exports, exports, require, module, id, module.path);
+      const isStrict = this.compilation.isStrict && OWN_FILE.test(id);
+      this.#functionOf(compiled.script, isStrict).call(exports, exports, require, module, id, module.path);
     } catch (error) {
       this.#commonJs.delete(id);
       throw error;

@@ -97,12 +97,17 @@ function place(source: ModuleSource, version: ServiceVersion, levels: ServiceLev
   const place = found.line.findIndex((each) => isSameService(each, version));
   if (place < 0) return "it defines other versions each time that it loads";
   const { program } = found;
-  const { guardedResources, strictLoading, markedMembers } = rulesInForce(levels, version.rules);
+  const {
+    guardedResources,
+    strictLoading,
+    markedMembers,
+    countedCalls: isCounted,
+  } = rulesInForce(levels, version.rules);
   if (!guardedResources && program.hasMachineModule)
     return "it imports a module of Node that reaches the machine, which its rules let commands use";
-  if (!strictLoading) return { program, place, rules: LENIENT };
+  if (!strictLoading) return { program, place, rules: { ...LENIENT, isCounted } };
   const rules = { isStrict: true, allowsEnvironment: version.allow?.includes("environment") === true };
-  return strictRefusal(found, rules) ?? { program, place, rules: { ...rules, markedMembers } };
+  return strictRefusal(found, rules) ?? { program, place, rules: { ...rules, markedMembers, isCounted } };
 }
 
 function strictRefusal({ program, refusals }: Compiled, rules: LoadingRules): string | null {

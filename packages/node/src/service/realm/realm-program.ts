@@ -7,14 +7,14 @@ import { firstEnvironment } from "../loading/first-environment.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { type Loading, whileLoading } from "./loading.ts";
+import { widenStack } from "./metering/stack-room.ts";
 import { ModuleGraph } from "./module-graph.ts";
 import { ModuleInstances, StillWaiting } from "./module-instances.ts";
+import type { Compilation } from "./module-script.ts";
 import { Realm } from "./realm.ts";
 
 /** What the rules of the running version let a program do while it loads. */
-export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> & {
-  readonly markedMembers?: boolean;
-};
+export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> & Compilation;
 
 /** One evaluation of a program in the realm. */
 export interface Evaluation {
@@ -56,6 +56,7 @@ export class RealmProgram {
 
   /** Runs the program's modules from their beginnings. Throws what a module throws, or what the rules refuse. */
   evaluate(rules: LoadingRules): Evaluation {
+    if (rules.isCounted === true) widenStack();
     return withOwnPromises(this.realm, () => this.#evaluateIn(this.realm, rules));
   }
 
@@ -68,7 +69,7 @@ export class RealmProgram {
   }
 
   #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
-    const instances = new ModuleInstances(this.#graph, realm, rules.isStrict, rules.markedMembers);
+    const instances = new ModuleInstances(this.#graph, realm, rules);
     const variables = inScope("replica", firstEnvironment);
     const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
     const load = (): unknown => {

@@ -2,6 +2,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { BackgroundWork } from "@destiny/core/service/background-work";
+import type { CallLimits } from "@destiny/core/service/call-limits";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { Invocation } from "@destiny/core/service/invocation";
 import type { OrderedReads, PagedState, Service, ServiceId } from "@destiny/core/service/service";
@@ -16,6 +17,7 @@ import { inScope } from "../built-ins/command-scope.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { describeError } from "../output/error-description.ts";
 import { withoutOutput } from "./machine-modules.ts";
+import { runCall, runStep } from "./metering/budgets.ts";
 import { queryNameOf } from "./query-name.ts";
 import type { Evaluation, LoadingRules, RealmProgram } from "./realm-program.ts";
 import { orderedQueriesOf } from "./released/ordered-queries.ts";
@@ -49,6 +51,10 @@ export class RealmService implements Service {
   readonly contract: Contract;
   /** How many checkpoints the replica has taken or continued from. */
   checkpoints = 0;
+  /** Undefined if the service's code is not counted. */
+  readonly #limits: CallLimits | undefined;
+  /** How many calls have reached a limit. */
+  limitsReached = 0;
   /** What `setFeatureLevel` has been told. */
   levels: ServiceLevels = {};
   readonly #version: RealmVersion;
@@ -72,6 +78,7 @@ export class RealmService implements Service {
     this.#used = version.program.evaluate(version.rules);
     this.#evaluations = { local: this.#used };
     this.#inner = this.#versionIn(this.#used).create();
+    this.#limits = version.rules.isCounted ? this.#versionIn(this.#used).callLimits : undefined;
     this.#repeatsInitial = !version.rules.isStrict && isSmall(this.#inner.state);
     this.id = { ...present(this.#inner.id, "the id of a defined service") };
     this.allow = this.#inner.allow;
@@ -107,19 +114,20 @@ export class RealmService implements Service {
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
-    return this.#change(() => this.#inner.apply(operation, invocation));
+    return this.#change(() => this.#inner.apply(operation, invocation), invocation ?? {});
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
     const run = (): Uint8Array => this.#inner.query(question, invocation);
-    if (invocation?.isOrdered === true) return this.#run("ordered", run);
+    const call = invocation ?? {};
+    if (invocation?.isOrdered === true) return this.#run("ordered", run, call);
     if (this.#localUnits >= LOCAL_UNITS_MAX || (this.#isLocalOutdated && this.#isOrdered(question)))
       this.#endLocal();
     const before = invocation?.work?.units ?? 0;
     try {
-      const result = this.#run("local", run);
+      const result = this.#run("local", run, call);
       this.#localUnits += result.length / WORK.scannedBytesPerUnit;
-      this.#stale?.compare(question, result, (ended) => this.#runIn(ended, run));
+      this.#stale?.compare(question, result, (ended) => this.#runIn(ended, run, call));
       return result;
     } finally {
       this.#localUnits += (invocation?.work?.units ?? 0) - before;
@@ -144,25 +152,40 @@ export class RealmService implements Service {
     return this.#run("local", () => present(this.#inner.describe?.(), "a description"));
   }
 
-  #change<Result>(run: () => Result): Result {
+  #change<Result>(run: () => Result, call?: Partial<Invocation>): Result {
     this.#isLocalOutdated = this.#orderedQueries.length > 0;
-    return this.#run("ordered", run);
+    return this.#run("ordered", run, call);
   }
 
-  #run<Result>(role: Role, run: () => Result): Result {
+  /** `call` is given for a command or query. */
+  #run<Result>(role: Role, run: () => Result, call?: Partial<Invocation>): Result {
     this.#evaluations[role] ??= this.evaluate();
-    return this.#runIn(this.#evaluations[role], run);
+    return this.#runIn(this.#evaluations[role], run, call);
   }
 
-  #runIn<Result>(evaluation: Evaluation, run: () => Result): Result {
+  #runIn<Result>(evaluation: Evaluation, run: () => Result, call?: Partial<Invocation>): Result {
     evaluation.enter();
     if (evaluation !== this.#used) this.#versionIn(evaluation).lendFunctions?.(this.#inner);
     this.#used = evaluation;
-    try {
-      return this.#version.program.realm.run(run);
-    } finally {
-      this.#version.program.realm.endCall();
-    }
+    if (call !== undefined) return this.runLimited(evaluation, call, run);
+    return this.#version.program.realm.runWithCallbacks(run);
+  }
+
+  /** Runs a command or query of an evaluation that has been entered, within the version's limits. */
+  runLimited<Result>(evaluation: Evaluation, call: Partial<Invocation>, run: () => Result): Result {
+    const whole = (): Result => this.#version.program.realm.runWithCallbacks(run);
+    return this.#limits ? runCall(this.#limits, call, whole, () => this.#onLimit(evaluation)) : whole();
+  }
+
+  #inStep<Result>(run: () => Result): Result {
+    return this.#limits === undefined ? run() : runStep(this.#limits, run, () => this.#onLimit(this.#used));
+  }
+
+  /** A limit ends code at any place, so the modules' variables may be inconsistent. */
+  #onLimit(evaluation: Evaluation): void {
+    this.limitsReached += 1;
+    for (const role of ["ordered", "local"] as const)
+      if (this.#evaluations[role] === evaluation) delete this.#evaluations[role];
   }
 
   /** New modules, as they are after a checkpoint. */
@@ -227,8 +250,8 @@ export class RealmService implements Service {
   #wrapBackground(background: BackgroundWork): BackgroundWork {
     return {
       ...background,
-      step: (onError) => this.#change(() => background.step(onError)),
-      checkIndexes: this.#local((check) => background.checkIndexes?.(check) ?? []),
+      step: (onError) => this.#change(() => this.#inStep(() => background.step(onError))),
+      checkIndexes: this.#local((check) => this.#inStep(() => background.checkIndexes?.(check) ?? [])),
     };
   }
 

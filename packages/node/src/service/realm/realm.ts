@@ -7,11 +7,12 @@ import { present } from "@destiny/core/kernel/invariant";
 import { PLAIN_PROTOTYPES } from "@destiny/core/service/data-errors";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { checkUse } from "../guard/resource-guard.ts";
+import { RUNTIME } from "../instrumentation/insertions.ts";
 import { adopterInto } from "./adopt-value.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
 import { MACHINE_MODULES } from "./machine-modules.ts";
-import { MARKS } from "./mark-members.ts";
+import { resetMeter } from "./metering/meter.ts";
 import { DESTINY } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { NodeModules } from "./node-modules.ts";
@@ -22,6 +23,8 @@ type AnyFunction = (...args: unknown[]) => unknown;
 /** Tests import this module as TypeScript, and the script exists only in `dist`. */
 const INSIDE_FILE = fileURLToPath(new URL("../../../dist/service/realm/inside.cjs", import.meta.url));
 const EMPTY = new vm.Script("");
+/** A constant is faster than a member of the global object, and programs do not list it. */
+const DECLARE_RUNTIME = new vm.Script(`const ${RUNTIME} = this.${RUNTIME}; delete this.${RUNTIME};`);
 const LIBRARY_FILE = /\/destiny\/dist\/index\.js$/;
 
 let insideScript: vm.Script | undefined;
@@ -67,11 +70,10 @@ export class Realm implements ModuleRealm {
       (name: string) => own[name] ?? this.#node.get(name),
       Uint8Array,
     );
-    // A script's constant is no member of the global object, so programs list the same globals under all rules.
-    Object.assign(global, { marks: this.inside.MEMBER_MARKS });
-    vm.runInContext(`const ${MARKS} = marks; delete globalThis.marks;`, global);
     this.checkBuiltIns = this.inside.prepareBuiltIns(globalThis, isTrial);
     this.#node.freeze();
+    Reflect.set(global, RUNTIME, this.inside.METERING_RUNTIME);
+    DECLARE_RUNTIME.runInContext(global);
     Object.defineProperties(global, this.#node.sharedGlobals);
     this.#builtInNames = new Set(Reflect.ownKeys(global));
   }
@@ -79,6 +81,7 @@ export class Realm implements ModuleRealm {
   /** Puts the added globals of an evaluation in place of those of the evaluation before. */
   enter(instances: ModuleInstances): void {
     if (instances !== this.#entered) this.#exchangeGlobals(instances);
+    resetMeter(instances.compilation.isCounted === true);
     this.inside.forgetLastMatch();
   }
 
@@ -133,6 +136,15 @@ export class Realm implements ModuleRealm {
     } finally {
       this.#depth -= 1;
       if (this.#hasStreams) process.nextTick = nextTick;
+    }
+  }
+
+  /** Runs a service's function, and then the callbacks that the function has left. */
+  runWithCallbacks<Result>(run: () => Result): Result {
+    try {
+      return this.run(run);
+    } finally {
+      this.endCall();
     }
   }
 

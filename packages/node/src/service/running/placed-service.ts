@@ -8,6 +8,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
+import { warnOfSmallStack } from "../realm/metering/stack-room.ts";
 import { needsRealm, placeOf } from "../realm/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
 import { shareBuiltIns, shareMethods, useFeatureLevel } from "./guard-process.ts";
@@ -25,6 +26,7 @@ export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Se
     : placeOf(version, parametersOf(epoch));
   if (typeof placed === "object") {
     shareMethods(parametersOf(epoch));
+    if (placed.rules.isCounted === true) warnOfSmallStack(log);
     return new RealmService(placed);
   }
   if (placed !== undefined) warnOfPlace(placed, epoch, log);

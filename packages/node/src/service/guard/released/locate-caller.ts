@@ -1,12 +1,16 @@
 // The default rules and "0.6" read the text around a lookup in a plain state.
+
 import type * as Inspector from "node:inspector";
 import type { Callee, SourcePlace } from "@destiny/core/service/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "../../built-ins/command-scope.ts";
+import { withoutInsertions } from "../../instrumentation/insertions.ts";
 import { callersOf } from "../call-sites.ts";
 
 /** Characters on each side of a place. */
 const PLACE_LENGTH = 120;
+/** So many instrumented characters contain that many original ones. */
+const INSTRUMENTED_LENGTH = 40 * PLACE_LENGTH;
 
 /** The texts of the scripts that have looked up an inherited member, by their hashes. */
 const sources = new Map<string, string>();
@@ -20,8 +24,8 @@ export function locateCaller(callee: Callee): SourcePlace | undefined {
   sources.set(hash, source);
   const at = caller.getPosition();
   return {
-    before: source.slice(Math.max(0, at - PLACE_LENGTH), at),
-    after: source.slice(at, at + PLACE_LENGTH),
+    before: withoutInsertions(source.slice(Math.max(0, at - INSTRUMENTED_LENGTH), at)).slice(-PLACE_LENGTH),
+    after: withoutInsertions(source.slice(at, at + INSTRUMENTED_LENGTH)).slice(0, PLACE_LENGTH),
   };
 }
 

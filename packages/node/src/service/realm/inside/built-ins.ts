@@ -1,9 +1,13 @@
+import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/function-guard";
 import { freezeBuiltIns } from "../../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../guard/determinism-guard.ts";
 import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
+import { countingGuard } from "../metering/budgets.ts";
+import { findCostlyBuiltIns } from "./metering/counted-built-ins.ts";
+import { instrumentGeneratedFunctions } from "./metering/generated-functions.ts";
 import { ownNodeClasses } from "./node-classes.ts";
 
 type Global = typeof globalThis;
@@ -39,6 +43,7 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
   guardBuiltIns("realm");
   replaced.push(...listBuiltIns());
   installPortableBuiltIns();
+  installMetering();
   for (const name of [...ERRORS, ...RETURNED]) acceptInstances(globalThis[name], outer[name]);
   const classes = ownNodeClasses(outer);
   for (const [name, own] of Object.entries(classes)) {
@@ -68,6 +73,12 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
   for (const [name, { writable }] of Object.entries(Object.getOwnPropertyDescriptors(globalThis)))
     Object.defineProperty(globalThis, name, { configurable: false, ...(writable && { writable: false }) });
   return () => undefined;
+}
+
+function installMetering(): void {
+  Reflect.set(Reflect, FUNCTION_GUARD, countingGuard(functionGuard()));
+  instrumentGeneratedFunctions();
+  findCostlyBuiltIns();
 }
 
 function watchChanges(builtIns: readonly object[]): () => void {

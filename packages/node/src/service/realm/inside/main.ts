@@ -1,4 +1,5 @@
 // The code that runs inside a realm. tools/bundle-realm.mjs makes one script of it, with the modules that it imports.
+
 import { command, internal, query } from "@destiny/core/service/checked-function";
 import { collection } from "@destiny/core/service/collection";
 import { indexBuilding } from "@destiny/core/service/collections/errors";
@@ -14,7 +15,7 @@ import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";
 import { afterCall, prepareBuiltIns } from "./built-ins.ts";
-import { MEMBER_MARKS } from "./member-marks.ts";
+import { METERING_RUNTIME } from "./metering/runtime.ts";
 
 export {
   afterCall,
@@ -22,7 +23,7 @@ export {
   convertSnapshot,
   entryInspector,
   flawOfCommand,
-  MEMBER_MARKS,
+  METERING_RUNTIME,
   prepareBuiltIns,
 };
 

@@ -1,7 +1,7 @@
 import { basename } from "node:path";
 import type { AnyNode, Identifier, Literal, Program } from "acorn";
 import type { Reference, Variable } from "eslint-scope";
-import { analyzeScopes, parse } from "../syntax.ts";
+import { analyzeScopes, parse } from "../../instrumentation/syntax.ts";
 
 /** An export of a module whose text is not read. The name of a namespace is `*`. */
 export interface Foreign {

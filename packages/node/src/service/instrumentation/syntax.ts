@@ -7,10 +7,25 @@ type SourceType = "module" | "commonjs";
 // Only replicas of a user's service need the parser.
 const require = createRequire(import.meta.url);
 
-/** Calls `onNode` from Acorn's interface for plugins, which saves a walk over the tree. */
+/** Calls `onNode` for each node, after its children. */
 export function parse(
   text: string,
   sourceType: SourceType,
+  onNode: (node: Acorn.AnyNode) => void,
+): Acorn.Program {
+  return parseWith(text, { sourceType, ranges: true }, onNode);
+}
+
+/** As {@link parse}, with nodes for parentheses. The script may be the argument of `eval` in a method. */
+export function parseScript(text: string, onNode: (node: Acorn.AnyNode) => void): Acorn.Program {
+  const options = { preserveParens: true, allowSuperOutsideMethod: true, checkPrivateFields: false };
+  return parseWith(text, options, onNode);
+}
+
+/** Calls `onNode` from Acorn's interface for plugins, which saves a walk over the tree. */
+function parseWith(
+  text: string,
+  options: Partial<Acorn.Options>,
   onNode: (node: Acorn.AnyNode) => void,
 ): Acorn.Program {
   const { Parser } = require("acorn") as {
@@ -19,7 +34,7 @@ export function parse(
       text: string,
     ) => { parse(): Acorn.Program; finishNode(node: Acorn.AnyNode, type: string): Acorn.AnyNode };
   };
-  const parser = new Parser({ ecmaVersion: "latest", sourceType, ranges: true }, text);
+  const parser = new Parser({ ecmaVersion: "latest", ...options }, text);
   parser.finishNode = (node, type) => {
     onNode(Parser.prototype.finishNode.call(parser, node, type));
     return node;

@@ -1,0 +1,77 @@
+// The built-in functions whose time or depth depends on their arguments, by their owner and by the rule that counts
+// them. `realm/inside/metering/built-in-costs.ts` has the rules.
+
+const ITERATING = "map filter forEach reduce reduceRight";
+const SEARCHING = "some every find findIndex findLast findLastIndex includes lastIndexOf";
+const COPYING = "fill reverse copyWithin toReversed with";
+
+/** The methods of values. */
+export const COSTLY_METHODS = {
+  list: {
+    eachItem: ITERATING as string,
+    scan: `${SEARCHING} ${COPYING} toSpliced` as string,
+    result: "slice concat flatMap",
+    search: "indexOf",
+    move: "shift unshift splice",
+    sort: "sort toSorted",
+    join: "join toString",
+    flat: "flat",
+  },
+  bytes: {
+    eachItem: `${ITERATING} join` as string,
+    scan: `${SEARCHING} ${COPYING}` as string,
+    result: "slice",
+    search: "indexOf",
+    given: "set",
+    sort: "sort toSorted",
+  },
+  text: {
+    scan: "includes lastIndexOf isWellFormed toWellFormed trim trimStart trimEnd",
+    transform: "split replace replaceAll match matchAll search toLowerCase toUpperCase normalize",
+    result: "repeat padStart padEnd",
+    search: "indexOf",
+  },
+  pattern: { match: "exec test" },
+  set: {
+    entries: "union intersection difference symmetricDifference isSubsetOf isSupersetOf isDisjointFrom",
+  },
+  bigint: { digits: "toString" },
+  function: { apply: "apply" },
+} as const;
+
+const TYPED_ARRAYS = "Int8 Uint8 Uint8Clamped Int16 Uint16 Int32 Uint32 Float32 Float64 BigInt64 BigUint64";
+
+/** The functions of global objects. */
+export const COSTLY_FUNCTIONS = {
+  Object: {
+    members: "keys values entries getOwnPropertyNames",
+    sources: "assign",
+    entries: "fromEntries",
+  },
+  Reflect: { members: "ownKeys", reflectApply: "apply", reflectConstruct: "construct" },
+  Array: { from: "from" },
+  JSON: { parse: "parse", stringify: "stringify" },
+  console: { print: "log info warn error debug trace dir table assert" },
+  globalThis: {
+    allocate: "Array",
+    allocateBytes: `ArrayBuffer ${TYPED_ARRAYS.replaceAll(/\w+/g, "$&Array")}` as string,
+    entries: "Map Set WeakMap WeakSet",
+    convert: "RegExp encodeURI encodeURIComponent decodeURI decodeURIComponent escape unescape",
+    text: "String",
+    digits: "BigInt",
+    clone: "structuredClone",
+    evaluate: "eval",
+  },
+} as const;
+
+const namesIn = (...owners: Readonly<Record<string, string>>[]): string[] =>
+  owners.flatMap((rules) => Object.values(rules).flatMap((names) => names.split(" ")));
+
+/** A call of a variable with one of these names is looked at when it runs. */
+export const COSTLY_GLOBALS: ReadonlySet<string> = new Set(namesIn(COSTLY_FUNCTIONS.globalThis));
+
+/** The same for a call of a member. */
+export const COSTLY_MEMBERS: ReadonlySet<string> = new Set([
+  ...namesIn(...Object.values(COSTLY_METHODS), ...Object.values(COSTLY_FUNCTIONS)),
+  ...["call", "bind"],
+]);

@@ -1,0 +1,145 @@
+// Makes a script count its steps and its depth. The counts decide results, so a change of a cost needs new rules
+// (docs/adr/metering.md).
+
+import type * as Acorn from "acorn";
+import { CountedExpressions } from "./counted-expressions.ts";
+import { type AnyFunction, FunctionFrame } from "./function-frame.ts";
+import { Insertions, RUNTIME } from "./insertions.ts";
+import { MarkedMembers } from "./marked-members.ts";
+import { parseScript } from "./syntax.ts";
+import { Wraps } from "./wraps.ts";
+
+type Node = Acorn.AnyNode;
+
+/** The steps of one evaluation of a node, without its children. */
+const STEPS: Partial<Record<Node["type"], number>> = {
+  ...{ BinaryExpression: 0.25, AssignmentExpression: 0.25, UpdateExpression: 0.25, VariableDeclarator: 0.25 },
+  ...{ MemberExpression: 1, Property: 1, CallExpression: 4, ArrayPattern: 4, TemplateElement: 4 },
+  ...{ ArrayExpression: 8, ObjectExpression: 8, ArrowFunctionExpression: 4, FunctionExpression: 4 },
+  ...{ NewExpression: 40, RestElement: 10, YieldExpression: 10, AwaitExpression: 50, ClassBody: 500 },
+};
+const FUNCTION_STEPS = 2;
+const LOOP_STEPS = 3;
+/** A block with fewer steps is counted with the code around it, whether it runs or not. */
+const OWN_COUNT_STEPS = 40;
+
+/** A script that the parser refuses stays as it is, and V8 reports its error. */
+export function instrument(source: string, marksMembers = false): string {
+  try {
+    return new Instrumenter(marksMembers).instrument(source);
+  } catch (error) {
+    if (error instanceof SyntaxError) return source;
+    throw error;
+  }
+}
+
+/** Each visit returns the steps that the code around its node must count. */
+class Instrumenter {
+  readonly #insertions = new Insertions();
+  readonly #wraps = new Wraps(this.#insertions);
+  readonly #expressions = new CountedExpressions(this.#wraps);
+  readonly #marks: MarkedMembers | undefined;
+  #frame: FunctionFrame | undefined;
+
+  constructor(marksMembers: boolean) {
+    this.#marks = marksMembers ? new MarkedMembers(this.#wraps) : undefined;
+  }
+
+  instrument(source: string): string {
+    this.#visit(parseScript(source, (node) => this.#expressions.noteAlias(node)));
+    return this.#insertions.applyTo(source);
+  }
+
+  #visit(node: Node): number {
+    this.#frame?.note(node);
+    this.#expressions.plan(node);
+    this.#marks?.plan(node);
+    const close = this.#wraps.open(node);
+    const closeFrame = this.#frame?.openSuspension(node);
+    const steps = (STEPS[node.type] ?? 0) + this.#visitByType(node);
+    closeFrame?.();
+    close?.();
+    return steps;
+  }
+
+  #visitByType(node: Node): number {
+    switch (node.type) {
+      case "Identifier":
+      case "Literal":
+        return 0;
+      case "FunctionDeclaration":
+      case "FunctionExpression":
+      case "ArrowFunctionExpression":
+        return this.#visitFunction(node);
+      case "ForStatement":
+        return this.#visitAll([node.init]) + this.#visitLoop(node.body, [node.test, node.update]);
+      case "ForInStatement":
+      case "ForOfStatement":
+        return this.#visit(node.right) + this.#visitLoop(node.body, [node.left], LOOP_STEPS);
+      case "WhileStatement":
+      case "DoWhileStatement":
+        return this.#visitLoop(node.body, [node.test]);
+      case "BlockStatement":
+        return this.#visitBlock(node.body);
+      case "SwitchCase":
+        return this.#visitAll([node.test]) + this.#visitBlock(node.consequent);
+      case "CatchClause":
+        return this.#visitCatch(node);
+      default:
+        return this.#visitAll(Object.values(node));
+    }
+  }
+
+  #visitAll(values: readonly unknown[]): number {
+    let steps = 0;
+    for (const value of values) {
+      if (typeof value !== "object" || value === null) continue;
+      if (Array.isArray(value)) steps += this.#visitAll(value);
+      else if ("type" in value) steps += this.#visit(value as Node);
+    }
+    return steps;
+  }
+
+  #visitFunction(node: AnyFunction): number {
+    // The getters of a module's exports have this form.
+    if (node.params.length === 0 && node.body.type === "Identifier") return 0;
+    const outer = this.#frame;
+    const frame = new FunctionFrame(node, this.#insertions);
+    this.#frame = frame;
+    const body = node.body.type === "BlockStatement" ? node.body.body : node.body;
+    frame.close(Math.ceil(FUNCTION_STEPS + this.#visitAll([node.params, body])));
+    this.#frame = outer;
+    return 0;
+  }
+
+  #visitLoop(body: Acorn.Statement, head: readonly unknown[], iteratorSteps = 0): number {
+    const opening = this.#insertions.add(body.start);
+    const steps = this.#visitAll([head, body.type === "BlockStatement" ? body.body : body]);
+    opening.text = `{${countOf(LOOP_STEPS + iteratorSteps + steps)}`;
+    this.#insertions.add(body.end, "}");
+    return 0;
+  }
+
+  #visitBlock(statements: readonly Acorn.Statement[]): number {
+    const opening = statements[0] && this.#insertions.add(statements[0].start);
+    const steps = this.#visitAll(statements);
+    if (opening === undefined || steps < OWN_COUNT_STEPS) return steps;
+    opening.text = countOf(steps);
+    return 0;
+  }
+
+  #visitCatch({ param, body }: Acorn.CatchClause): number {
+    let name = param?.type === "Identifier" ? param.name : "";
+    if (!param) {
+      name = `${RUNTIME}Error`;
+      this.#insertions.add(body.start, `(${name})`);
+    }
+    const opening = this.#insertions.add(body.start + 1);
+    opening.text = `${RUNTIME}.caught(${Math.ceil(this.#visitAll([param, body.body]))},${name});`;
+    return 0;
+  }
+}
+
+function countOf(steps: number): string {
+  return `${RUNTIME}.step(${Math.ceil(steps)});`;
+}

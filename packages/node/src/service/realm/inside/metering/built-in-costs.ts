@@ -1,0 +1,160 @@
+// What the built-ins of `costly-names.ts` cost, in steps. A cost depends only on sizes that ECMAScript defines.
+import type { COSTLY_FUNCTIONS, COSTLY_METHODS } from "../../../instrumentation/costly-names.ts";
+import { meter, withoutSteps } from "../../metering/meter.ts";
+import { charge, countArguments, enter, levelsOf } from "./counters.ts";
+import { countedSource } from "./generated-functions.ts";
+import { countGraph, countingReplacer, countLists } from "./nested-values.ts";
+
+export type BuiltIn = (this: unknown, ...args: unknown[]) => unknown;
+/** Calls a built-in, and counts that call. Its caller restores the depth. */
+export type CostRule = (builtIn: BuiltIn, self: unknown, args: unknown[]) => unknown;
+
+type Owners = typeof COSTLY_METHODS & typeof COSTLY_FUNCTIONS;
+export type CostRuleName = { [Owner in keyof Owners]: keyof Owners[Owner] }[keyof Owners];
+
+const BYTES_PER_STEP = 8;
+/** An entry of a hash table, such as a member of a large object. */
+export const ENTRY_STEPS = 20;
+const PRINT_STEPS = 5_000;
+const CLONE_STEPS = 500;
+const { apply } = Reflect;
+
+/** The number of characters, items or entries. */
+function lengthOf(value: unknown): number {
+  if (typeof value === "string" || Array.isArray(value)) return value.length;
+  if (ArrayBuffer.isView(value)) return (value as Uint8Array).length ?? 0;
+  return value instanceof Set || value instanceof Map ? value.size : 0;
+}
+
+/** The steps of copying or comparing so many characters or items of a value. */
+function passOver(value: unknown, length = lengthOf(value)): number {
+  return Array.isArray(value) ? length : length / BYTES_PER_STEP;
+}
+
+/** An argument that gives a length. The built-in refuses an invalid one. */
+function lengthIn(given: unknown): number {
+  return typeof given === "number" && given >= 0 && given < 2 ** 32 ? given : 0;
+}
+
+function before(stepsOf: (self: unknown, args: unknown[]) => number): CostRule {
+  return (builtIn, self, args) => {
+    charge(stepsOf(self, args));
+    return apply(builtIn, self, args);
+  };
+}
+
+function after(stepsOf: (result: unknown, self: unknown, args: unknown[]) => number): CostRule {
+  return (builtIn, self, args) => {
+    const result = apply(builtIn, self, args);
+    charge(stepsOf(result, self, args));
+    return result;
+  };
+}
+
+/** For a built-in that calls a function with the list at this place of its own arguments. */
+function passing(place: number): CostRule {
+  return (builtIn, self, args) => {
+    const list = args[place] as ArrayLike<unknown> | undefined;
+    countArguments(lengthIn(list?.length));
+    enter(0, levelsOf(list));
+    return apply(builtIn, self, args);
+  };
+}
+
+const result = after((made) => passOver(made));
+const entriesOf = (value: unknown): number => ENTRY_STEPS * lengthOf(value);
+
+export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
+  result,
+  eachItem: before((self) => 2 * lengthOf(self)),
+  scan: before((self) => passOver(self) / 2),
+  given: before((_, [source]) => passOver(source)),
+  move: before((self) => lengthOf(self) / 16),
+  sort: before((self) => 6 * lengthOf(self) * (32 - Math.clz32(lengthOf(self)))),
+  convert: before((_, [text]) => 4 * lengthOf(text)),
+  allocate: before((_, args) => (args.length === 1 ? lengthIn(args[0]) : 0)),
+  allocateBytes: before((_, [source]) => lengthIn(source) / BYTES_PER_STEP + passOver(source)),
+  transform: after((made, self) => 20 + lengthOf(self) + 4 * passOver(made)),
+  members: after(entriesOf),
+  entries: after((made, self, [given]) => entriesOf(self) + Math.max(entriesOf(given), entriesOf(made))),
+  sources: after((_, __, [, ...sources]) =>
+    sources.reduce<number>((sum, each) => sum + entriesOf(Reflect.ownKeys(Object(each))), 0),
+  ),
+  search: after((at, self, [, from]) => {
+    const end = typeof at === "number" && at >= 0 ? at : lengthOf(self);
+    return passOver(self, end - lengthIn(from)) / 2;
+  }),
+  digits: before((self, [text]) => (typeof self === "bigint" ? 20 * bigIntSteps(self) : 20 * lengthOf(text))),
+  apply: passing(1),
+  reflectApply: passing(2),
+  reflectConstruct: passing(1),
+  from(builtIn, self, args) {
+    charge(4 * lengthIn((args[0] as Partial<unknown[]> | undefined)?.length));
+    return result(builtIn, self, args);
+  },
+  match(builtIn, self, args) {
+    const pattern = Object(self) as RegExp;
+    const continues = pattern.global || pattern.sticky;
+    const from = continues ? lengthIn(pattern.lastIndex) : 0;
+    const found = apply(builtIn, self, args);
+    let end = pattern.sticky ? from : lengthOf(args[0]);
+    if (found && continues) end = lengthIn(pattern.lastIndex);
+    else if (Array.isArray(found)) end = (found as RegExpExecArray).index + lengthOf(found[0]);
+    charge(20 + (end - from) / 4);
+    return found;
+  },
+  join(builtIn, self, args) {
+    countLists(self, Number.POSITIVE_INFINITY, new Set());
+    return result(builtIn, self, args);
+  },
+  text(builtIn, self, args) {
+    if (Array.isArray(args[0])) countLists(args[0], Number.POSITIVE_INFINITY, new Set());
+    else if (typeof args[0] === "bigint") charge(20 * bigIntSteps(args[0]));
+    return apply(builtIn, self, args);
+  },
+  flat(builtIn, self, args) {
+    countLists(self, typeof args[0] === "number" ? args[0] : 1);
+    return apply(builtIn, self, args);
+  },
+  clone(builtIn, self, args) {
+    charge(CLONE_STEPS);
+    countGraph(args[0]);
+    return apply(builtIn, self, args);
+  },
+  parse(builtIn, self, args) {
+    const [text, reviver] = args;
+    charge(50 + 2 * lengthOf(text));
+    // Parsing does not recurse, but a reviver does, and so do conversions of the result that no call spells.
+    const { depthMax, isCatchable } = meter.limits;
+    if (lengthOf(text) >= depthMax && (typeof reviver === "function" || !isCatchable))
+      countGraph(builtIn.call(self, text));
+    return apply(builtIn, self, args);
+  },
+  stringify(builtIn, self, [value, replacer, space]) {
+    if (Array.isArray(replacer)) countGraph(value);
+    const own = typeof replacer === "function" ? (replacer as BuiltIn) : undefined;
+    return result(builtIn, self, [value, Array.isArray(replacer) ? replacer : countingReplacer(own), space]);
+  },
+  print(builtIn, self, args) {
+    charge(PRINT_STEPS);
+    return withoutSteps(() => apply(builtIn, self, args));
+  },
+  evaluate: (builtIn, _, [source]) => builtIn(countedSource(source)),
+};
+
+/** 2^256, 2^1024 and so on, with their negatives. A comparison with these takes no pass over the digits. */
+const POWERS: (readonly [bigint, bigint])[] = [];
+const POWERS_MAX = 10;
+
+/** The steps of an operation that gives this BigInt: ninefold for four times the digits. */
+export function bigIntSteps(value: bigint): number {
+  let steps = 5;
+  for (let at = 0; at < POWERS_MAX; at += 1) {
+    const bits = 256 << (2 * at);
+    POWERS[at] ??= [1n << BigInt(bits), -1n << BigInt(bits)];
+    const [high, low] = POWERS[at] as readonly [bigint, bigint];
+    if (value < high && value > low) break;
+    steps *= at === 0 ? 2 : 9;
+  }
+  return steps;
+}

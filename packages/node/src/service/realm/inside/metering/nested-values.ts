@@ -1,0 +1,62 @@
+// Counts the built-ins that recurse through a value. Each level of the value is a level of depth.
+import { meter } from "../../metering/meter.ts";
+import { charge, enter, leave } from "./counters.ts";
+
+type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
+
+/** A level of a value takes as much of V8's stack as two functions. */
+const LEVELS = 2;
+const CONTAINER_STEPS = 20;
+const ITEM_STEPS = 8;
+const MEMBER_STEPS = 30;
+
+/** For `join` and `flat`. A list counts at each of its places. `path` is given where a cycle is skipped. */
+export function countLists(list: unknown, levelsMax: number, path?: Set<unknown>): void {
+  if (!Array.isArray(list) || path?.has(list)) return;
+  const depth = enter(CONTAINER_STEPS, LEVELS);
+  const { length } = list;
+  path?.add(list);
+  try {
+    charge(length * ITEM_STEPS);
+    for (let at = 0; levelsMax >= 1 && at < length; at += 1) countLists(list[at], levelsMax - 1, path);
+  } finally {
+    path?.delete(list);
+    leave(depth);
+  }
+}
+
+/** For `structuredClone`, and for parsed JSON. Calls no getter. */
+export function countGraph(value: unknown, seen: Set<unknown> = new Set()): void {
+  if (typeof value === "string") charge(value.length / 16);
+  if (typeof value !== "object" || value === null || seen.has(value)) return;
+  seen.add(value);
+  const depth = enter(CONTAINER_STEPS, LEVELS);
+  try {
+    const members = membersOf(value);
+    charge(ArrayBuffer.isView(value) ? value.byteLength / 16 : members.length * MEMBER_STEPS);
+    for (const member of members) countGraph(member, seen);
+  } finally {
+    leave(depth);
+  }
+}
+
+function membersOf(value: object): unknown[] {
+  if (ArrayBuffer.isView(value)) return [];
+  if (value instanceof Map || value instanceof Set) return [...value.keys(), ...value.values()];
+  return Object.keys(value).map((key) => Reflect.getOwnPropertyDescriptor(value, key)?.value);
+}
+
+/** A replacer for `JSON.stringify` that counts what `toJSON`, getters and the service's own replacer give. */
+export function countingReplacer(own: AnyFunction | undefined): AnyFunction {
+  const { depth } = meter;
+  const holders: unknown[] = [];
+  return function replacer(key, given) {
+    while (holders.length > 0 && holders.at(-1) !== this) holders.pop();
+    leave(depth);
+    enter(MEMBER_STEPS, LEVELS * holders.length);
+    const value = own === undefined ? given : own.call(this, key, given);
+    if (typeof value === "object" && value !== null) holders.push(value);
+    else if (typeof value === "string") charge(value.length / 4);
+    return value;
+  };
+}

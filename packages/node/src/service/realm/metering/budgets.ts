@@ -1,0 +1,77 @@
+// Gives calls and background steps their limits, and adds their computing to the work by which clients take turns.
+import type { CallLimits } from "@destiny/core/service/call-limits";
+import type { FunctionGuard } from "@destiny/core/service/function-guard";
+import type { Invocation } from "@destiny/core/service/invocation";
+import { CountedCall, countSteps, meter, noteThrown, STEPS_PER_UNIT } from "./meter.ts";
+
+/**
+ * The computing of an ordered call is charged in whole multiples of this many units. An ordinary call is
+ * therefore charged nothing, and an edit that keeps its results also keeps the replicated debts.
+ */
+export const CHARGED_UNITS = 128;
+/** The least charge for a call that reaches a limit. It covers loading the modules anew. */
+const FAILURE_UNITS = 40_000;
+
+/** The background step that is running. */
+let step: { readonly limits: CallLimits; readonly onLimit: () => void; units: number } | undefined;
+
+/** Runs a command or query. `onLimit` is called if the call has reached a limit, also if it then returns. */
+export function runCall<Result>(
+  limits: CallLimits,
+  invocation: Pick<Invocation, "work" | "isOrdered"> | undefined,
+  code: () => Result,
+  onLimit?: () => void,
+): Result {
+  const work = invocation?.work ?? { units: 0 };
+  const before = work.units;
+  const call = new CountedCall(limits, work);
+  try {
+    return call.run(code);
+  } finally {
+    const units = call.steps / STEPS_PER_UNIT;
+    if (call.failure !== undefined) {
+      // If the real stack has overflowed, each replica has done another amount of work.
+      work.units = before + Math.max(FAILURE_UNITS, limits.isCatchable ? 0 : limits.workMax);
+      onLimit?.();
+    } else if (invocation?.isOrdered !== true) work.units += units;
+    else if (limits.isCharged) work.units += CHARGED_UNITS * Math.floor(units / CHARGED_UNITS);
+  }
+}
+
+/** Runs background work, in which each run of a user's function has the limits of a call. */
+export function runStep<Result>(limits: CallLimits, code: () => Result, onLimit: () => void): Result {
+  step = { limits, onLimit, units: 0 };
+  try {
+    return code();
+  } finally {
+    step = undefined;
+  }
+}
+
+/** The guard of a realm: a function that has reached a limit fails, whatever it returns. */
+export function countingGuard(inner: FunctionGuard): FunctionGuard {
+  return Object.freeze({
+    ...inner,
+    call: (code) => checked(inner.call, code),
+    pure: (code) =>
+      step === undefined || meter.call !== undefined ? checked(inner.pure, code) : inStep(step, inner, code),
+    count: countSteps,
+    isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
+  } satisfies FunctionGuard);
+}
+
+function checked<Result>(run: FunctionGuard["call"], code: () => Result): Result {
+  try {
+    const result = run(code);
+    countSteps(0);
+    return result;
+  } catch (error) {
+    noteThrown(error);
+    throw error;
+  }
+}
+
+function inStep<Result>(running: NonNullable<typeof step>, inner: FunctionGuard, code: () => Result): Result {
+  const invocation = { work: running, isOrdered: true };
+  return runCall(running.limits, invocation, () => checked(inner.pure, code), running.onLimit);
+}

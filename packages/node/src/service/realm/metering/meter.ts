@@ -1,0 +1,137 @@
+// Counts the steps and the depth of the running call, and ends the call at a limit (docs/adr/metering.md).
+import { type CallLimits, RELEASED_CALL_LIMITS } from "@destiny/core/service/call-limits";
+import { withOriginal } from "@destiny/core/service/original-error";
+import type { WorkMeter } from "@destiny/core/service/work";
+import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
+import { restoreMessage } from "../../instrumentation/insertions.ts";
+
+type Limit = "workMax" | "depthMax" | "argumentsMax";
+
+/** A step takes about 10 ns. */
+export const STEPS_PER_UNIT = 100;
+/** V8's message in all supported versions of Node. */
+const OVERFLOW = "Maximum call stack size exceeded";
+
+// These texts become part of replies.
+const MESSAGES: Record<Limit, (limit: number) => string> = {
+  workMax: (limit) =>
+    `the call has exceeded its limit of ${limit} units of work: ` +
+    "divide the work among several calls, or raise limits.work in the service's definition",
+  depthMax: (limit) =>
+    `the call has exceeded its limit of ${limit} nested function calls: end the recursion, or use a loop`,
+  argumentsMax: (limit) =>
+    `the call has exceeded its limit of ${limit} arguments for one function: use a loop in place of the spread`,
+};
+
+/** The counters of the running code. Instrumented code reads and writes them directly. */
+export const meter: {
+  steps: number;
+  stepsMax: number;
+  depth: number;
+  limits: CallLimits;
+  /** Absent while modules load, in `initial` and in `convert`, where only depth and arguments are limited. */
+  call: CountedCall | undefined;
+  /** Whether the modules of the running evaluation are instrumented. */
+  isInstrumented: boolean;
+} = {
+  steps: 0,
+  stepsMax: Number.POSITIVE_INFINITY,
+  depth: 0,
+  limits: RELEASED_CALL_LIMITS,
+  call: undefined,
+  isInstrumented: false,
+};
+
+/** One call of a service, or one run of a key function or conversion outside a call. */
+export class CountedCall {
+  /** The first limit that the call has reached, as the error with which the call fails. */
+  failure: Error | undefined;
+  /** The steps of the call, once the call has ended. */
+  steps = 0;
+  readonly #limits: CallLimits;
+  readonly #work: WorkMeter;
+  readonly #unitsBefore: number;
+
+  /** `work` counts the call's accesses to collections, which share the limit with its steps. */
+  constructor(limits: CallLimits, work: WorkMeter = { units: 0 }) {
+    this.#limits = limits;
+    this.#work = work;
+    this.#unitsBefore = work.units;
+  }
+
+  /** The steps for which the accesses so far have left room. */
+  get stepsMax(): number {
+    if (this.failure !== undefined && !this.#limits.isCatchable) return -1;
+    return (this.#limits.workMax - (this.#work.units - this.#unitsBefore)) * STEPS_PER_UNIT;
+  }
+
+  /** If the code throws after it has reached a limit, throws {@link failure} instead. */
+  run<Result>(code: () => Result): Result {
+    begin(this, this.#limits);
+    try {
+      return code();
+    } catch (error) {
+      noteThrown(error);
+      throw error instanceof DamagedStateError ? error : (this.failure ?? error);
+    } finally {
+      this.steps = meter.steps;
+      begin(undefined, RELEASED_CALL_LIMITS);
+    }
+  }
+}
+
+function begin(call: CountedCall | undefined, limits: CallLimits): void {
+  meter.call = call;
+  meter.limits = limits;
+  meter.steps = 0;
+  meter.depth = 0;
+  meter.stepsMax = call?.stepsMax ?? Number.POSITIVE_INFINITY;
+}
+
+/** To be called when an evaluation is entered. A conversion that was ended by force has left its depth behind. */
+export function resetMeter(isInstrumented: boolean): void {
+  meter.isInstrumented = isInstrumented;
+  if (meter.call === undefined) begin(undefined, RELEASED_CALL_LIMITS);
+}
+
+/** Throws for a limit. Unless the limits are catchable, every later step of the call throws again. */
+export function exceed(limit: Limit): never {
+  const failure = noteLimit(limit);
+  throw meter.limits.isCatchable ? new RangeError(OVERFLOW) : failure;
+}
+
+function noteLimit(limit: Limit, overflow?: Error): Error | undefined {
+  const { call, limits } = meter;
+  if (call === undefined || call.failure !== undefined) return call?.failure;
+  const failure = new Error(MESSAGES[limit](limits[limit]));
+  call.failure = overflow === undefined ? failure : withOriginal(failure, overflow);
+  meter.stepsMax = call.stepsMax;
+  return failure;
+}
+
+/** Looks at an error before other code gets it. An overflow of the real stack counts as the limit of depth. */
+export function noteThrown(error: unknown): void {
+  if (error instanceof RangeError && error.message === OVERFLOW) noteLimit("depthMax", error);
+  else if (error instanceof TypeError) restoreMessage(error);
+}
+
+/** Counts work outside the service's own code. Throws at the limit, and does nothing outside a counted call. */
+export function countSteps(steps: number): void {
+  if (meter.call === undefined) return;
+  if (steps > 0) meter.steps += Math.ceil(Math.min(steps, Number.MAX_SAFE_INTEGER));
+  meter.stepsMax = meter.call.stepsMax;
+  if (meter.steps > meter.stepsMax) exceed("workMax");
+}
+
+/**
+ * Runs code of Node that visits a service's values, and forgets the steps of the getters and proxies that it
+ * has met. Versions of Node visit values differently.
+ */
+export function withoutSteps<Result>(code: () => Result): Result {
+  const { steps } = meter;
+  try {
+    return code();
+  } finally {
+    meter.steps = steps;
+  }
+}

@@ -1,0 +1,49 @@
+import { Script } from "node:vm";
+import { RUNNING_TEXTS } from "../instrumentation/insertions.ts";
+import { instrument } from "../instrumentation/instrument.ts";
+
+/** How the modules of an evaluation are compiled. */
+export interface Compilation {
+  /** For CommonJS: strict mode, where a change to a frozen value throws. */
+  readonly isStrict?: boolean | undefined;
+  /** Whether the code counts its steps and its depth. */
+  readonly isCounted?: boolean | undefined;
+  /** The rule `markedMembers`, which only counted code has. */
+  readonly markedMembers?: boolean | undefined;
+}
+
+/** The source of a function that runs a module, compiled once in each way that is needed. */
+export class ModuleScript {
+  readonly #source: string;
+  readonly #filename: string;
+  readonly #scripts = new Map<string, readonly [Script, source: string]>();
+
+  /** The module's own text begins on the second line. Throws a `SyntaxError`. */
+  constructor(source: string, filename: string) {
+    this.#source = source;
+    this.#filename = filename;
+    this.compiled({});
+  }
+
+  compiled({ isStrict = false, isCounted = false, markedMembers = false }: Compilation): Script {
+    const key = `${isStrict} ${isCounted} ${markedMembers}`;
+    const [script, source] = this.#scripts.get(key) ?? this.#compile(isStrict, isCounted, markedMembers);
+    this.#scripts.set(key, [script, source]);
+    RUNNING_TEXTS.set(this.#filename, source);
+    return script;
+  }
+
+  #compile(isStrict: boolean, isCounted: boolean, markedMembers: boolean): readonly [Script, string] {
+    const filename = this.#filename;
+    const source = isCounted ? instrument(this.#source, markedMembers) : this.#source;
+    try {
+      return [
+        new Script(isStrict ? `"use strict"; ${source}` : source, { filename, lineOffset: -1 }),
+        source,
+      ];
+    } catch (error) {
+      if (!isStrict) throw error;
+      throw new SyntaxError(`${filename} is not valid in strict mode: ${(error as Error).message}`);
+    }
+  }
+}

@@ -1,0 +1,134 @@
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Client } from "@destiny/client/client";
+import { serviceClient } from "@destiny/client/service-client";
+import { Random } from "@destiny/core/kernel/random";
+import { defineService } from "@destiny/core/service/define-service";
+import { entryPath } from "@destiny/node/process/launch";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { expect, onTestFinished, test } from "vitest";
+import { costlyService } from "./support/costly-service.ts";
+import { installedNode } from "./support/other-node.ts";
+import { CURRENT } from "./support/released-builds.ts";
+import { Program } from "./support/shell.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+import { until } from "./support/until.ts";
+
+const ID = { name: "costly", version: "1" };
+const commands: Record<string, (state: object, given: unknown) => unknown> = {};
+const INTERFACE = defineService({ ...ID, initial: () => ({}), commands });
+const SEEDS = (IS_FULL_RUN ? [1, 2] : [1]).map(
+  (seed) => seed + Number(process.env["DESTINY_TEST_SAMPLE"] ?? 0),
+);
+const [DEPTH, ARGUMENTS, WORK] = [/limit of \d+ nested/, /limit of \d+ arguments/, /limit of \d+ units/];
+
+/** Replica 0 stays warm, 1 is restarted, 2 has no optimiser, and 3 has another version of Node. */
+async function startUnequal(source: string): Promise<TestCluster> {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-costly-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const module = join(folder, "service.mjs");
+  symlinkSync(join(CURRENT, "node_modules"), join(folder, "node_modules"));
+  writeFileSync(module, source);
+  const other = await installedNode(process.versions.node.startsWith("24.") ? 22 : 24);
+  const cluster = await TestCluster.make({ replicas: 4, protocol: "dqpbft", module, service: ID });
+  onTestFinished(() => cluster.close());
+  for (const [index, node] of [[process.execPath, "--no-opt", "--no-maglev"], [other]].entries()) {
+    const args = [entryPath(), "--config", cluster.local.replicaDirectory(2 + index), "--program", module];
+    const { child } = new Program(folder, [...node, ...args]);
+    onTestFinished(() => void child.kill("SIGKILL"));
+  }
+  await Promise.all([0, 1].map((id) => cluster.local.startReplica(id)));
+  await untilAgreed(cluster);
+  return cluster;
+}
+
+async function untilAgreed({ local }: TestCluster): Promise<void> {
+  const agree = async (): Promise<boolean> => {
+    const all = await Promise.all([0, 1, 2, 3].map((id) => local.status(id)));
+    const states = all.map(({ executed, checkpoint, disagreement }) => ({
+      executed,
+      checkpoint,
+      disagreement,
+    }));
+    expect(states).toEqual(Array(4).fill({ ...states[0], disagreement: undefined }));
+    return true;
+  };
+  await until("all four replicas have the same state", agree, 90_000);
+}
+
+/** Calls commands, and counts those that succeed. */
+class Caller {
+  successes = 0;
+  readonly #client: Client;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  /** The result, or the error's message. */
+  async call(name: string, given: unknown = 0): Promise<unknown> {
+    try {
+      const { value } = await serviceClient(this.#client, INTERFACE).command(name, given as never);
+      this.successes += 1;
+      return value;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
+  /** Bisects to the smallest size that fails, where any difference between replicas would show. */
+  async findLimit(name: string, message: RegExp, [low, high]: readonly [number, number]): Promise<number> {
+    while (high - low > 1) {
+      const size = (low + high) >> 1;
+      const outcome = await this.call(name, size);
+      if (typeof outcome === "string") expect(outcome).toMatch(message);
+      [low, high] = typeof outcome === "string" ? [low, size] : [size, high];
+    }
+    return high;
+  }
+}
+
+test.each(SEEDS.flatMap((seed) => ["0.7", "0.6"].map((rules) => ({ seed, rules }))))(
+  "unequal replicas agree around each limit, with the rules $rules and the seed $seed",
+  async ({ seed, rules }) => {
+    const cluster = await startUnequal(costlyService(new Random(seed), rules));
+    const caller = new Caller(await cluster.client({ timeoutMillis: 90_000 }));
+    const [depthMax, argumentsMax] = rules === "0.7" ? [1_000, 50_000] : [20_000, 131_072];
+    const searches: [string, RegExp, [number, number]][] = [
+      ["recurse", DEPTH, [0, depthMax]],
+      ["validate", DEPTH, [0, depthMax / 2]],
+      ["nest", DEPTH, [depthMax / 2 - 16, depthMax / 2]],
+      ["spread", ARGUMENTS, [argumentsMax - 2, argumentsMax + 2]],
+    ];
+    if (rules === "0.7") searches.push(["loop", WORK, [0, 262_144]]);
+    const limits: number[] = [];
+    for (const search of searches) limits.push(await caller.findLimit(...search));
+    await untilAgreed(cluster);
+    await cluster.local.kill(1);
+    await cluster.local.startReplica(1);
+    for (const [index, [name, message]] of searches.entries()) {
+      expect(await caller.call(name, limits[index])).toMatch(message);
+      expect(await caller.call(name, (limits[index] as number) - 1), name).not.toBeTypeOf("string");
+    }
+    const order = (count: number) => caller.call("order", [{ options: Array(count).fill(0) }]);
+    expect(await order(rules === "0.7" ? 1_000 : 124_000)).toMatch(/expected string/);
+    expect(await order(140_000)).toMatch(/exceeded its limit/);
+    if (rules === "0.7") await expectServiceBesideLoops(cluster, caller);
+    // Failed calls have left no count. These calls also lead to a checkpoint, which covers the counted work.
+    for (let slot = 0; slot < 17; slot += 1) expect(await caller.call("count")).toBe(caller.successes);
+    await untilAgreed(cluster);
+  },
+  400_000,
+);
+
+/** Counts in calls and not in seconds, so that a busy machine does not decide. */
+async function expectServiceBesideLoops(cluster: TestCluster, caller: Caller): Promise<void> {
+  const looper = new Caller(await cluster.client({ timeoutMillis: 90_000 }));
+  const ended: unknown[] = [];
+  const loops = Array.from({ length: 8 }, async () => ended.push(await looper.call("spin")));
+  await caller.call("count");
+  expect(ended.length).toBeLessThan(4);
+  await Promise.all(loops);
+  expect(ended).toEqual(Array(8).fill(expect.stringMatching(WORK)));
+}
