@@ -9,7 +9,7 @@ const EXAMPLE = fileURLToPath(new URL("../../examples/python", import.meta.url))
 
 /**
  * A temporary Python environment in which a client is generated as in examples/python. It needs Python and Java. pip and npx
- * fetch packages, so without a network their caches or local indexes must have them.
+ * fetch packages, so without a network their caches or local indexes must have them. pip fetches nothing if Python has the pinned versions.
  */
 export class PythonClient {
   readonly #folder = mkdtempSync(join(tmpdir(), "destiny-python-"));
@@ -17,7 +17,7 @@ export class PythonClient {
   static async install(): Promise<PythonClient> {
     const python = new PythonClient();
     try {
-      await python.#run("python3", "-m", "venv", "venv");
+      await python.#run("python3", "-m", "venv", "--system-site-packages", "venv");
       await python.#run(
         "pip",
         "install",
