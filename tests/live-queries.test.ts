@@ -5,6 +5,7 @@ import { type Connection, connect, type LiveQuery } from "destiny";
 import { startCluster, type TestCluster } from "destiny/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import cached from "./support/cached-service.ts";
+import { destiny } from "./support/command.ts";
 import { startGateway, untilReady } from "./support/gateway-process.ts";
 import scores from "./support/scores-service.ts";
 
@@ -94,6 +95,12 @@ test("a query takes no slot under the newest rules, and under others sees that a
     token = answer.headers.get("Destiny-Token");
     expect([await readLocally(`&token=${token}`), await readLocally()]).toEqual([count, count]);
   }
+  const seqOf = async (name: string): Promise<number> =>
+    Number((await fetch(`${other.gateways[0]}/call/${name}`, { method: "POST" })).headers.get("Destiny-Seq"));
+  await expect.poll(async () => (await seqOf("uncached")) === (await seqOf("uncached")), PATIENCE).toBe(true);
+  expect((await destiny("status", "--dir", other.directory)).stdout).toMatch(
+    /Each read of the query count takes a slot .* cache at cached-service.ts:32 /,
+  );
   for await (const count of other.db.live(cached).count()) {
     if (count === 12) break;
     await cached(other.db).add();

@@ -11,6 +11,7 @@ import { LENIENT, RealmProgram } from "@destiny/node/service/realm/realm-program
 import { RealmService } from "@destiny/node/service/realm/realm-service";
 import { testService } from "destiny/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { keeping, keepingPlain } from "./support/keeping-service.ts";
 import {
   current,
   custom,
@@ -44,6 +45,45 @@ test("a query, a scheduled command and a kept time are named", async () => {
   await expect(alice.reads()).rejects.toThrow("the query reads depends");
   expect(() => tested.advance(1)).toThrow("the command returns depends");
   await expect(alice.began()).rejects.toThrow("6 instead of 5");
+});
+
+test("testService names a query that keeps data of the state, although commands clear its cache", async () => {
+  const alice = testService(keeping).client("alice");
+  await alice.add(3);
+  await expect(alice.total()).rejects.toThrow(
+    /query total .* skips when it is repeated. A query must keep no data/,
+  );
+  await expect(testService(keepingPlain).client("alice").first()).rejects.toThrow("the query first depends");
+  expect(await alice.size()).toBe(1);
+  await alice.add(4);
+  await expect(alice.size()).rejects.toThrow(/query size .* 2 instead of 1/);
+  for (const root of [3, 3]) {
+    expect((await alice.harmless({ root }))[0]).toBe(9);
+    await alice.add(root);
+  }
+});
+
+test("destiny up names a query that keeps data at its first read, also beyond the time for checks", () => {
+  const file = fileURLToPath(new URL("support/keeping-service.ts", import.meta.url));
+  const program = new RealmProgram(traceProgram(file, { mode: "read" }), keeping);
+  const inner = new RealmService({ program, place: 0, rules: LENIENT });
+  inner.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+  const reported: unknown[] = [];
+  let now = 0;
+  const service = reportDependences(
+    inner,
+    inner,
+    ({ name }) => reported.push(name),
+    () => (now += 1_000),
+  );
+  const runner = new OperationRunner({
+    service,
+    hash: digestOf,
+    parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
+  });
+  for (const question of [keeping.query("harmless", { root: 1 }), keeping.query("total")])
+    runner.runUnordered(encodeOperation(OperationKind.Query, question), digestOf(new Uint8Array(0)));
+  expect(reported).toEqual(["total"]);
 });
 
 test("a harmless cache passes, and the further runs leave no data, event or output", async () => {

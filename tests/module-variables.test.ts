@@ -30,7 +30,7 @@ test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
   "replicas agree whatever modules keep, with unordered reads, a restart and a state transfer: seed %i",
   async (seed) => {
     const random = new Random(seed);
-    const module = writeProgram(rememberingService(random, seed % 2 === 1));
+    const module = writeProgram(rememberingService(random, seed % 2 === 1, seed <= 2 ? "0.7" : undefined));
     const service = { name: "remembering", version: "1" };
     // A replica that has missed more than the window fetches the state.
     const parameters = { checkpointPeriod: PERIOD, orderWindow: 2 * PERIOD };

@@ -27,6 +27,7 @@ export default defineService({
     },
   },
   queries: {
+    uncached: (state) => state.count,
     count(state) {
       return cache.remember(state.count);
     },

@@ -37,7 +37,11 @@ const FORMS = [
 export const FUNCTION_COUNT: number = USES.length;
 
 /** The files of a service whose modules have caches, counters, lazy clocks and random numbers. */
-export function rememberingService(random: Random, hasCollections: boolean): Record<string, string> {
+export function rememberingService(
+  random: Random,
+  hasCollections: boolean,
+  rules?: string,
+): Record<string, string> {
   const form = FORMS[hasCollections ? 0 : 1];
   const first = random.below(PLACES.length);
   const places = USES.map((_, at) => PLACES[(first + at) % PLACES.length]?.(`kept${at}`) ?? ["", ""]);
@@ -51,7 +55,7 @@ export function rememberingService(random: Random, hasCollections: boolean): Rec
       const read = (state, key) => ${form.read};
       const write = (state, key, values) => (${form.write}, [values, library.turn]);
       export default defineService({
-        name: "remembering",
+        name: "remembering", ${rules ? `rules: "${rules}",` : ""}
         ${form.state},
         commands: { ${lists.map((list, at) => `write${at}: (state, key) => write(state, key, ${list})`)} },
         queries: { ${lists.map((list, at) => `read${at}: (state, key) => ${list}`)} },

@@ -14,6 +14,7 @@ import { obstaclesOf } from "@destiny/node/live/obstacles";
 import { quotaWarningsOf } from "@destiny/node/live/quota-warnings";
 import { timeWarningsOf } from "@destiny/node/live/time-warnings";
 import { epochReportOf } from "@destiny/node/observability/epoch-facts";
+import { queryRemarksOf } from "@destiny/node/observability/query-report";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { nameReplicas } from "@destiny/node/operator/changes/change-error";
 import { realmRemarksOf } from "@destiny/node/operator/changes/realm-remarks";
@@ -154,6 +155,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     for (const line of [
       ...realmRemarksOf(genesis, reports),
       ...stepRemarksOf(genesis),
+      ...queryRemarksOf(reports.map(({ queries }) => queries)).map(printable),
       ...importWarningsOf(reports),
       ...conversionRemarksOf(reports),
       ...clientWarningsOf(reports),

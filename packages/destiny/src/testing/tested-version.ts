@@ -2,11 +2,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
-import {
-  type CheckedCall,
-  DEPENDENCE_ADVICE,
-  DependenceCheck,
-} from "@destiny/node/dependence/dependence-check";
+import { type CheckedCall, DependenceCheck } from "@destiny/node/dependence/dependence-check";
 import { saveState } from "@destiny/node/dependence/saved-state";
 import { withDeterminismGuard } from "@destiny/node/service/guard/determinism-guard";
 import { functionNameOf } from "@destiny/node/service/output/function-name";
@@ -63,12 +59,12 @@ export class TestedVersion {
     const count = (this.#calls.get(name) ?? 0) + 1;
     this.#calls.set(name, count);
     if (count > CHECKED_CALLS && count % CHECKED_CALLS !== 0) return call.run(call.invocation);
-    const onDependence: CheckedCall["onDependence"] = ({ difference, results }) => {
+    const onDependence: CheckedCall["onDependence"] = ({ difference, results, advice }) => {
       const [used, fresh] = results.map((text) => text.slice(0, SHOWN_LENGTH_MAX));
       this.#dependence =
         `the ${call.method === "apply" ? "command" : "query"} ${name} depends on a module's variable. ` +
         `With newly loaded modules, the call ${difference}${used === fresh ? "" : `: ${fresh} instead of ${used}`}. ` +
-        DEPENDENCE_ADVICE;
+        advice;
     };
     return this.#check.run({ ...call, onDependence });
   }

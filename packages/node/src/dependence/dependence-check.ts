@@ -12,6 +12,7 @@ import { withoutOutput } from "../service/realm/machine-modules.ts";
 import type { Evaluation } from "../service/realm/realm-program.ts";
 import type { RealmService } from "../service/realm/realm-service.ts";
 import { repeatThrough } from "../service/released/second-run.ts";
+import { ReadParts } from "./read-parts.ts";
 import { RecordedInvocation, Requests } from "./recorded-invocation.ts";
 import { type SavedState, saveState } from "./saved-state.ts";
 
@@ -34,11 +35,14 @@ export interface Dependence {
   readonly difference: string;
   /** The result or error with used modules, and with new ones. */
   readonly results: readonly [used: string, fresh: string];
+  /** What the author of the service can do. */
+  readonly advice: string;
 }
 
-/** What the author of a service can do about a {@link Dependence}. */
-export const DEPENDENCE_ADVICE =
-  "Replicas load the modules anew at each checkpoint, so keep the value in the state.";
+const ADVICE = "Replicas load the modules anew at each checkpoint, so keep the value in the state.";
+const QUERY_ADVICE =
+  "A query must keep no data of the state: reads run in modules of their own, where no command clears a cache. " +
+  "Read the state in every call, or let commands store the computed value in the state.";
 
 const DIFFERENCES = {
   result: "has another result",
@@ -68,6 +72,8 @@ export class DependenceCheck {
    * real run of a query outside the order never sees.
    */
   #used: Evaluation | undefined;
+  /** An evaluation that has repeated only queries, as the one in which a replica answers reads without a slot. */
+  #reading: Evaluation | undefined;
   #checkpoints = 0;
 
   constructor(service: RealmService) {
@@ -85,6 +91,7 @@ export class DependenceCheck {
     // Reading an outdated entry may write it, so a harmless cache would change the stored data.
     const isConverting = state.background?.isPending() === true;
     if (isConverting || checkpoints !== this.#checkpoints) this.skip();
+    if (checkpoints !== this.#checkpoints) this.#reading = undefined;
     this.#checkpoints = checkpoints;
     if (isConverting) return call.run(call.invocation);
 
@@ -106,23 +113,41 @@ export class DependenceCheck {
   }
 
   #compare(recording: Recording, real: Effects): void {
+    const isDeclared = recording.call.method === "query" && this.#service.hasDeclaredQueries;
     const others = [real];
     if (this.#used !== undefined) others.push(this.#repeat(recording, this.#used));
+    if (isDeclared) this.#reading ??= this.#service.evaluate();
+    const reading = isDeclared ? this.#reading : undefined;
+    if (reading !== undefined) others.push(this.#repeat(recording, reading));
     const evaluation = this.#service.evaluate();
     const fresh = this.#repeat(recording, evaluation);
     this.#used ??= evaluation;
+    const report = (difference: string, { result }: Effects): void =>
+      recording.call.onDependence({
+        difference,
+        results: [result, fresh.result],
+        advice: isDeclared ? QUERY_ADVICE : ADVICE,
+      });
     for (const [part, difference] of Object.entries(DIFFERENCES) as [keyof Effects, string][]) {
       const other = others.find((each) => each[part] !== fresh[part]);
-      if (other !== undefined)
-        return recording.call.onDependence({ difference, results: [other.result, fresh.result] });
+      if (other !== undefined) return report(difference, other);
     }
+    // This finds a cache while it is still current. A live query that skips a read never learns of its change.
+    if (reading !== undefined && !this.#repeat(recording, reading).read.includesAllOf(fresh.read))
+      report("reads data of the state that it skips when it is repeated", fresh);
   }
 
-  #repeat(recording: Recording, evaluation: Evaluation, isSecondRun = false): Effects {
+  #repeat(
+    recording: Recording,
+    evaluation: Evaluation,
+    isSecondRun = false,
+  ): Effects & { readonly read: ReadParts } {
     const { call, answers, before } = recording;
     const { place } = this.#service.version;
     this.#copy ??= this.#createCopy();
     const [copy, run] = [this.#copy, new Run(new Requests())];
+    const read = new ReadParts();
+    copy.state.observe?.(read);
     evaluation.enter();
     evaluation.line[place]?.lendFunctions?.(copy);
     // Under released rules, the guard may ask for a second run.
@@ -138,7 +163,7 @@ export class DependenceCheck {
         ),
       ),
     );
-    return needsSecondRun ? this.#repeat(recording, evaluation, true) : run.effectsWith(data);
+    return needsSecondRun ? this.#repeat(recording, evaluation, true) : { ...run.effectsWith(data), read };
   }
 
   /** The evaluation is used for nothing else, because `initial` runs in it. */

@@ -4,7 +4,7 @@ import { withState } from "@destiny/core/service/with-state";
 import { functionNameOf } from "../service/output/function-name.ts";
 import { reportText, type ServiceReport } from "../service/output/service-report.ts";
 import type { RealmService } from "../service/realm/realm-service.ts";
-import { DEPENDENCE_ADVICE, type Dependence, DependenceCheck } from "./dependence-check.ts";
+import { type Dependence, DependenceCheck } from "./dependence-check.ts";
 
 /** Checked calls may take this long at once, and then this share of the time. */
 const [BURST_MILLIS, SHARE] = [500, 0.05];
@@ -21,18 +21,21 @@ export function reportDependences(
 ): Service {
   const check = new DependenceCheck(inner);
   const reported = new Set<string>();
+  /** The first call of each query is checked whatever it costs. */
+  const unchecked = new Set<string | null>(inner.contract.queries.keys());
   /** The time from which the checks so far are within their share. */
   let withinShareAt = 0;
   const checked = (method: "apply" | "query") => (body: Uint8Array, invocation?: Invocation) => {
     const run = (given?: Invocation): Uint8Array => guarded[method](body, given);
     const start = clock();
-    if (invocation === undefined || withinShareAt > start + BURST_MILLIS / SHARE) {
+    const isFirst = method === "query" && unchecked.size > 0 && unchecked.delete(functionNameOf(body));
+    if (invocation === undefined || (!isFirst && withinShareAt > start + BURST_MILLIS / SHARE)) {
       check.skip();
       return run(invocation);
     }
-    const onDependence = ({ difference }: Dependence): void => {
+    const onDependence = ({ difference, advice }: Dependence): void => {
       const name = reportText(functionNameOf(body) ?? "");
-      const dependence = `With newly loaded modules, the call ${difference}.\n${DEPENDENCE_ADVICE}`;
+      const dependence = `With newly loaded modules, the call ${difference}.\n${advice}`;
       if (!reported.has(name))
         onReport({ subject: method === "apply" ? "command" : "query", name, dependence });
       reported.add(name);

@@ -13,6 +13,7 @@ import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 import type { LinkReport, ThroughputLimit } from "./link-report.ts";
 import type { NodeStatus, SignerInForce } from "./node-status.ts";
+import type { QueryReport } from "./query-report.ts";
 
 /** Where a running replica listens. */
 export interface NodeAddresses {
@@ -82,6 +83,7 @@ export interface StatusReport
   readonly member?: number;
   readonly epoch?: EpochReport | undefined;
   readonly change?: ChangeReport | null;
+  readonly queries?: QueryReport | undefined;
   readonly cluster: string;
   readonly protocol: string;
   /** The number of replicas. */
@@ -178,6 +180,7 @@ export interface StatusSurroundings {
   readonly silentSeconds: (peer: ReplicaId) => number;
   readonly checkpointPeriod: number;
   readonly progress: ProgressReport;
+  readonly queries?: QueryReport | undefined;
   readonly machine: Pick<
     MachineReport,
     "role" | "engine" | "services" | "pending" | "unready" | "outsideRealm"

@@ -9,6 +9,7 @@ import type { HostLog } from "../observability/host-log.ts";
 import type { Metrics } from "../observability/metrics.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import { ProgressWatch } from "../observability/progress-watch.ts";
+import { type QueryReport, queryRemarksOf } from "../observability/query-report.ts";
 import { type NodeAddresses, type StatusReport, statusReport } from "../observability/status-report.ts";
 
 const UNREADY_REASONS_BY_ROLE: Record<Exclude<Role, "member">, string> = {
@@ -24,6 +25,7 @@ export interface OwnStatusParts {
   readonly log: HostLog;
   /** Whether the service is the built-in key-value store. */
   readonly keyValue: boolean;
+  readonly services: { readonly queryReport: QueryReport | undefined };
 }
 
 /** Provides the status of this process's replica. It can answer before the replica has started. */
@@ -32,6 +34,7 @@ export class OwnStatus implements StatusBackend {
   readonly #progress = new ProgressWatch(runningMillis);
   /** The errors of the failed entries in the last sample. */
   #failures: readonly string[] = [];
+  #queryRemarks: readonly string[] = [];
   #replica: RunningReplica | null = null;
   #ports: { readonly http?: number | undefined; readonly status?: number | undefined } = {};
 
@@ -68,6 +71,7 @@ export class OwnStatus implements StatusBackend {
     const status = replica.status();
     this.#progress.observe(status);
     this.#logNewFailures(status);
+    this.#logNewQueryRemarks();
     return status;
   }
 
@@ -76,6 +80,13 @@ export class OwnStatus implements StatusBackend {
     for (const error of errors)
       if (!this.#failures.includes(error)) this.#parts.log("warn", "an entry has failed", { error });
     this.#failures = errors;
+  }
+
+  #logNewQueryRemarks(): void {
+    const remarks = queryRemarksOf([this.#parts.services.queryReport]);
+    for (const remark of remarks)
+      if (!this.#queryRemarks.includes(remark)) this.#parts.log("warn", remark, {});
+    this.#queryRemarks = remarks;
   }
 
   status(): StatusReport | null {
@@ -92,6 +103,7 @@ export class OwnStatus implements StatusBackend {
       silentSeconds: (peer) => live.silentSeconds(peer),
       checkpointPeriod: configuration.genesis.parameters.checkpointPeriod,
       progress: this.#progress.observe(status),
+      queries: this.#parts.services.queryReport,
       machine: replica.epochs.report(),
     });
   }

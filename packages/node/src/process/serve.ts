@@ -123,7 +123,7 @@ async function serveWith(
   const metrics = createMetrics({ processMetrics: true });
   const live = new LiveView(createBatchTrace(configuration));
   const keyValue = services.versions[0]?.name === KEY_VALUE.name;
-  const own = new OwnStatus({ metrics, live, log: hostLog(log), keyValue });
+  const own = new OwnStatus({ metrics, live, log: hostLog(log), keyValue, services });
   const parts = new StopList();
   const statusListener = new MovingListener("status");
   parts.onStop(() => statusListener.close());

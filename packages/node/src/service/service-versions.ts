@@ -71,6 +71,7 @@ interface OpenEpoch {
   /** The service's own state, without the replica's wrappers. */
   readonly state: PagedState;
   readonly uses: ResourceUses;
+  readonly made: Service;
 }
 
 /**
@@ -135,6 +136,12 @@ export class ServiceVersions {
     return foreseePlaces([open.version, ...this.#line.slice(open.place + 1)], open.genesis);
   }
 
+  /** Undefined unless the running service is in the realm. */
+  get queryReport(): RealmService["queryReport"] | undefined {
+    const made = this.#runningEpoch?.made;
+    return made instanceof RealmService ? made.queryReport : undefined;
+  }
+
   /** Why the last conversion in this epoch has failed; null if none has. */
   get failure(): string | null {
     return this.#conversionFailure;
@@ -181,7 +188,7 @@ export class ServiceVersions {
         orderedReads: made instanceof RealmService ? made.orderedReads : { verified: true },
       };
     }
-    this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses };
+    this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses, made };
     this.#conversionFailure = null;
     this.#lastTrial = null;
     this.dataCheck.end();
