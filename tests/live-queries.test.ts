@@ -97,7 +97,7 @@ test("a query takes no slot under the newest rules, and under others sees that a
   }
   const seqOf = async (name: string): Promise<number> =>
     Number((await fetch(`${other.gateways[0]}/call/${name}`, { method: "POST" })).headers.get("Destiny-Seq"));
-  await expect.poll(async () => (await seqOf("uncached")) === (await seqOf("uncached")), PATIENCE).toBe(true);
+  await expect.poll(async () => (await seqOf("uncached")) - (await seqOf("uncached")), PATIENCE).toBe(0);
   expect((await destiny("status", "--dir", other.directory)).stdout).toMatch(
     /Each read of the query count takes a slot .* cache at cached-service.ts:32 /,
   );

@@ -27,7 +27,7 @@ export const keeping = defineService({
         RATES.wind.cents,
         items.get("0") ?? null,
         [...items.keys()],
-        items.byPrice.page(),
+        items.index("byPrice").page(),
       ];
     }),
   },
