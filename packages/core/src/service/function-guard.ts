@@ -13,6 +13,8 @@ export interface FunctionGuard {
   call<Result>(run: () => Result): Result;
   /** Runs a function that changes nothing, perhaps twice. */
   pure<Result>(run: () => Result): Result;
+  /** Whether the running version has the rule `falsyIssues`. */
+  readonly takesFalsyIssues?: () => boolean;
   /** Whether the caller of `callee` is Node's deep comparison. */
   readonly isComparedByNode?: (callee: Callee) => boolean;
   /** Counts steps of the running call, and throws if the call is beyond its limit. Only a realm's guard counts. */

@@ -40,6 +40,8 @@ const FIRST_SET = {
   markedMembers: "0.7",
   /** A call has a limit of work and cannot catch a limit's error, and its computing adds to its caller's debt. */
   limitedCalls: "0.7",
+  /** A schema's verdict with `issues: null`, or any other falsy value there, is a success. */
+  falsyIssues: "0.7",
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */

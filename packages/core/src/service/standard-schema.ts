@@ -1,3 +1,4 @@
+import { functionGuard } from "./function-guard.ts";
 import type { JsonSchema } from "./service-description.ts";
 
 /**
@@ -77,6 +78,7 @@ export function applySchema(
     );
   }
   if (verdict.issues === undefined) return verdict.value;
+  if (!verdict.issues && functionGuard().takesFalsyIssues?.() === true) return Reflect.get(verdict, "value");
   const [{ message, path = [] } = { message: "is invalid" }] = verdict.issues;
   throw new Failure([subject, ...(path.length === 0 ? [] : [memberAt(path)]), message].join(": "));
 }

@@ -5,13 +5,14 @@ import { setViolationPolicy, type ViolationPolicy } from "./violations.ts";
 
 /** What the guard needs besides a version's rules. `onUse` is told of the uses that those rules do not refuse. */
 export type GuardOptions = Partial<Pick<ResourcePolicy, "allow" | "onUse" | "onOtherNodeEnv">> &
-  Omit<ViolationPolicy, "isStrict">;
+  Omit<ViolationPolicy, "isStrict" | "falsyIssues">;
 
 /** Makes the guard follow the rules of a version. Returns the function that undoes this. */
 export function guardBy(
-  { guardedResources, guardedNodeEnv, reportedNodeEnv, caughtViolations, listableValues }: ServiceRules,
+  rules: ServiceRules,
   { allow = [], onUse = () => undefined, onOtherNodeEnv, onCaught, runner }: GuardOptions,
 ): () => void {
+  const { guardedResources, guardedNodeEnv, reportedNodeEnv, caughtViolations, listableValues } = rules;
   const resources = setResourcePolicy({
     allow,
     onUse: guardedResources ? refuseUse : onUse,
@@ -20,6 +21,7 @@ export function guardBy(
   });
   const violations = setViolationPolicy({
     isStrict: caughtViolations,
+    falsyIssues: rules.falsyIssues,
     onCaught,
     runner: caughtViolations ? runner : undefined,
   });

@@ -11,6 +11,8 @@ import { locateCaller } from "./released/locate-caller.ts";
 export interface ViolationPolicy {
   /** Whether the service has the rule `caughtViolations`. */
   readonly isStrict: boolean;
+  /** Whether the service has the rule of this name. */
+  readonly falsyIssues?: boolean;
   /** Is told of a violation that has not failed its function. */
   readonly onCaught?: ((violation: Error) => void) | undefined;
   /** Runs the functions in place of the guard, which runs each once. */
@@ -75,6 +77,7 @@ export const VIOLATION_GUARD: FunctionGuard = {
   pure: (code) => (policy.runner ? policy.runner.pure(code) : runChecked({}, code)),
   isComparedByNode: (callee) => isCalledFrom(/^node:internal\/util\/comparisons$/, callee),
   locateCaller,
+  takesFalsyIssues: () => policy.falsyIssues === true,
 };
 
 /** Runs a function once, and throws its first violation if the policy is strict. */
