@@ -243,6 +243,23 @@ test("the library and destiny gateway read without slots, and order a read for a
   expect((await reads.read(GET, 30_000, null)).outcome.ok).toBe(true);
 });
 
+test("withProof() gives a proof although every copy of the coordinator's proof is lost", async () => {
+  const db = await connect(cluster.local.directory, { coordinator: 0, timeoutMillis: 60_000 });
+  onTestFinished(() => db.close());
+  const { receive } = Session.prototype;
+  const spy = vi.spyOn(Session.prototype, "receive");
+  onTestFinished(() => spy.mockRestore());
+  // A replica forwards one copy with each plain reply, so two proofs in a row show that it has made one itself.
+  const lastTypes = new Map<number, string>();
+  spy.mockImplementation(function (this: Session, from, reply, now) {
+    const isLost = from === 0 || (reply.type === "proven" && lastTypes.get(from) !== "proven");
+    lastTypes.set(from, reply.type);
+    if (!isLost) receive.call(this, from, reply, now);
+  });
+  const { proof } = await db.put("proven again", "1").withProof();
+  expect(await verifyProof(proof, cluster.local.directory)).toBe(true);
+});
+
 test("destiny gateway repeats a read whose reply is lost, because no replica has kept the result", async () => {
   const { backend } = (await openStandalone({ ...cluster.local.description, hostKeys: undefined })).context;
   await backend.execute(PUT, 30_000);

@@ -115,7 +115,7 @@ test("both kinds of gateway stream results, also after a replica has stopped", a
   await untilReady(gateway);
   const texts = ["", ""];
   const read = async (url: string | undefined, index: number): Promise<void> => {
-    for await (const chunk of (await fetch(`${url}/subscribe/live?argument="http"`)).body ?? []) {
+    for await (const chunk of (await fetch(`${url}/subscribe/live?argument="http"&after=live`)).body ?? []) {
       texts[index] += Buffer.from(chunk).toString();
       if (texts[index]?.includes('"points":2')) break;
     }

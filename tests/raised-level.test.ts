@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { connect } from "destiny";
@@ -37,7 +38,9 @@ test("a cluster with long batches is raised from feature level 3, restarted, exp
   await write();
   await succeeds("upgrade");
   await write();
-  const [fast, later] = [await connect(local.directory, { fastReads: true }), await connect(local.directory)];
+  // Version 0.5.0 saves the file without the host keys.
+  const { hostKeys: _, ...saved } = JSON.parse(readFileSync(join(local.directory, "client.json"), "utf8"));
+  const [fast, later] = [await connect(saved, { fastReads: true }), await connect(local.directory)];
   onTestFinished(async () => void (await Promise.all([fast.close(), later.close()])));
   await expect.poll(() => lateProof(fast), { timeout: 20_000 }).toHaveProperty("vouches");
   for (const each of [db, later, db, later]) expect(await lateProof(each)).toHaveProperty("proof.aggregate");

@@ -182,12 +182,20 @@ test("the live page and destiny/browser work under the prefix", async () => {
   }
 });
 
-test("a watch of destiny/browser resumes after nginx has answered 502", async () => {
+test("a watch of destiny/browser and an EventSource resume after the gateway was away", async () => {
   const browser = await openBrowser();
   try {
     const page = await browser.newPage(AS_USER);
     await page.goto(`https://${NAME}:${nginx.port}/destiny/status`);
     await page.setExtraHTTPHeaders({ Authorization: "" });
+    const plain = await browser.newPage(AS_USER);
+    await plain.goto(page.url());
+    await plain.evaluate(`new Promise((resolve) => {
+      globalThis.seen = [];
+      const source = new EventSource("/destiny/watch?prefix=resumed/");
+      source.onmessage = ({ data }) => seen.push(JSON.parse(data).key);
+      source.onopen = () => resolve();
+    })`);
     await page.evaluate(`(async () => {
       const source = new Blob([${JSON.stringify(readFileSync(MODULE, "utf8"))}], { type: "text/javascript" });
       const { connect } = await import(URL.createObjectURL(source));
@@ -198,14 +206,17 @@ test("a watch of destiny/browser resumes after nginx has answered 502", async ()
       (async () => { for await (const { key } of db.watch({ prefix: "resumed/", after: revision })) seen.push(key); })();
       await db.put("resumed/before", "1");
     })()`);
-    await page.waitForFunction("seen.length === 1");
+    for (const each of [page, plain]) await each.waitForFunction("seen.length === 1");
     const refused = page.waitForResponse((response) => response.status() === 502);
+    const retried = plain.waitForResponse(/\/watch\?/);
     await cluster.local.kill(0);
-    await refused;
+    await Promise.all([refused, retried]);
     await cluster.local.startReplica(0);
     await new KeyValueClient(await cluster.client()).put("resumed/after", new Uint8Array(1));
-    await page.waitForFunction("seen.length === 2", undefined, { timeout: 60_000 });
-    expect(await page.evaluate("seen")).toEqual(["resumed/before", "resumed/after"]);
+    for (const each of [page, plain]) {
+      await each.waitForFunction("seen.length === 2", undefined, { timeout: 60_000 });
+      expect(await each.evaluate("seen")).toEqual(["resumed/before", "resumed/after"]);
+    }
   } finally {
     await browser.close();
   }

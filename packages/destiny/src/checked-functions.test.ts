@@ -143,5 +143,5 @@ test('a schema that answers with issues: null accepts the value from the rules "
       .client("alice")
       .echo(7);
   expect(await echo("0.7")).toBe(7);
-  await expect(echo("0.6")).rejects.toThrow("not iterable");
+  await expect(echo("0.6")).rejects.toThrow("TypeError");
 });

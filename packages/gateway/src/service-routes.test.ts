@@ -243,6 +243,19 @@ test("a client that does not read holds its stream back, and then loses it", asy
   await unread.body?.cancel().catch(() => undefined);
 });
 
+test("an EventSource that finds no free stream is told to try again, in a browser also without an id", async () => {
+  await open({ streamsMax: 1 });
+  const held = await bed.send("GET /events");
+  const ask = (headers: object) =>
+    bed.ask("GET /events?after=now", undefined, { Accept: "text/event-stream", ...headers });
+  expect(await ask({})).toMatchObject({ status: 503 });
+  expect(await ask({ "Sec-Fetch-Site": "same-origin" })).toMatchObject({
+    status: 200,
+    body: ": busy\nretry: 1000\n",
+  });
+  await held.body?.cancel();
+});
+
 test("a stream waits while an unread event of another stream fills the address's memory", async () => {
   await open({ unreadBytesMax: 20_000_000, heartbeatMillis: 5 });
   events.push({ type: "large", key: new Uint8Array(0), data: Buffer.alloc(12_000_000) });

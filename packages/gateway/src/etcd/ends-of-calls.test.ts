@@ -105,4 +105,6 @@ test("metrics count calls by their status, and tell that the cluster does not an
   ])
     expect(text).toContain(`_${end}\n`);
   expect(text).not.toContain("Other");
+  const isTimed = (method: string) => new RegExp(`handling_seconds_count.*"${method}"`).test(text);
+  expect(["Unlock", "Lock", "Campaign"].map(isTimed)).toEqual([true, false, false]);
 });
