@@ -194,7 +194,8 @@ function describeSettingChanges(current: Genesis, next: Genesis): string[] {
  */
 function settingsOf(genesis: Genesis): Record<string, unknown> {
   const { name, protocol, service, founding, schemes } = genesis;
-  const { featureLevel, treeFrom: _, serviceLevel: _level, ...parameters } = parametersOf(genesis);
+  const { featureLevel, treeFrom: _, serviceLevel: _level, ...others } = parametersOf(genesis);
+  const { realmLevel, repeatsInitial, storageLevel, ...parameters } = others;
   const kinds = Object.entries(schemes).map(([purpose, scheme]) => [
     `certificates of ${purpose}`,
     scheme?.kind === "threshold" ? `threshold ${scheme.groupKey}` : scheme?.kind,
@@ -203,6 +204,9 @@ function settingsOf(genesis: Genesis): Record<string, unknown> {
     ...{ name, protocol, service: service?.name, "version of the service": service?.version },
     "digest of the program": genesis.programDigest,
     ...{ "feature level": featureLevel, ...parameters, ...Object.fromEntries(kinds) },
+    "the service is in the realm since level": realmLevel,
+    "initial goes on running at each start": repeatsInitial,
+    "the retentions stay as at level": storageLevel,
     "founding data": founding,
   };
 }
