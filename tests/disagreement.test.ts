@@ -1,5 +1,6 @@
 import { statusAddressOf, urlOf } from "@destiny/node/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { followAndAudit } from "./support/audited.ts";
 import { destiny } from "./support/command.ts";
@@ -27,7 +28,9 @@ test("replicas that disagree are not ready, and a roll-back with a corrected ser
     }
     const status = await destiny("status", "--dir", directory);
     expect(status.code).toBe(1);
-    expect(status.stderr).toMatch(/The replicas disagree.*destiny roll-back/);
+    expect(status.stderr).toMatch(
+      /The replicas disagree.*"No quorum after a disagreement".*destiny roll-back/,
+    );
     expect((await destiny("roll-back", directory)).stderr).toMatch(/in use by another process/);
     const agreed = Math.min(...(await cluster.statuses()).map(({ stable }) => stable));
 
@@ -53,3 +56,52 @@ test("replicas that disagree are not ready, and a roll-back with a corrected ser
     await cluster.close();
   }
 });
+
+const SPLITS = [
+  { split: "2:1:1", steps: [1, 1, 2, 3] },
+  { split: "2:2", steps: [1, 1, 2, 2] },
+];
+
+test.for(IS_FULL_RUN ? SPLITS : SPLITS.slice(0, 1))(
+  "after results that split $split, the procedure that status names keeps the answered calls",
+  async ({ steps }) => {
+    const adding = (step: unknown): string => `return state.calls += ${step};`;
+    using service = new EditableService(adding(1));
+    const cluster = await TestCluster.make({ replicas: 4, protocol: "dqpbft", ...service.plan });
+    const { local } = cluster;
+    const ids = [...steps.keys()];
+    try {
+      for (const id of ids) {
+        service.edit(adding(steps[id]));
+        await local.startReplica(id);
+      }
+      const client = await cluster.client({ coordinator: 0 });
+      for (let i = 0; i < 20; i += 1) await service.call(client, "count");
+      const step = Number(await service.call(client, "edited")) - 20;
+      await until("two replicas have stopped", async () => {
+        return (await cluster.statuses()).filter(({ disagreement }) => disagreement).length >= 2;
+      });
+      const { code, stderr } = await destiny("status", "--dir", local.directory);
+      expect(code).toBe(1);
+      expect(stderr).toMatch(/a disagreement has stopped .* "No quorum after a disagreement"/);
+      expect(stderr).not.toContain("Stop that replica");
+
+      await Promise.all(ids.map((id) => local.stopReplica(id)));
+      const witness = steps.indexOf(step);
+      const others = ids.filter((id) => id !== witness);
+      await Promise.all(others.map((id) => destiny("roll-back", local.replicaDirectory(id))));
+      await destiny("roll-back", local.replicaDirectory(witness), "--keep-results");
+      service.edit(adding(3));
+      await expect(local.startReplica(witness)).rejects.toThrow();
+      expect(cluster.log(witness)).toMatch(/edited.* now has another result/);
+      service.edit(adding(step));
+      await local.startReplica(witness);
+      await Promise.all(others.map((id) => local.startReplica(id)));
+      for (let calls = 21; calls < 37; calls += 1)
+        expect(await service.call(client, "count")).toBe(calls + step);
+      await until("all agree", async () => (await cluster.statuses()).every(({ stable }) => stable >= 32));
+    } finally {
+      await cluster.close();
+    }
+  },
+);

@@ -157,6 +157,18 @@ test("states that differ come before everything else", () => {
   });
 });
 
+test.each([
+  [1, /The other 2 go on.*Stop that replica/],
+  [2, /^No quorum: a disagreement has stopped replicas 0 and 1\. Follow(?!.*Stop that replica)/],
+  [3, /^No quorum: a disagreement has stopped replicas 0, 1 and 2\. Follow(?!.*Stop that replica)/],
+])("the remedy for %i replicas that have stopped depends on the quorum", (count, text) => {
+  const disagreement = { kind: "state", slot: 64, members: [], call: null } as const;
+  const statuses = [0, 1, 2].map((id) =>
+    status(id, id < count ? { disagreement, instances: [] } : { instances: instances(2) }),
+  );
+  expect(view({ statuses }).says).toMatch(text);
+});
+
 const PROGRESS = { stalledSeconds: 0, unconfirmedSeconds: 0, differingPeers: [] };
 
 test.each([

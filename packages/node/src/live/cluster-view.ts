@@ -2,7 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../observability/status-report.ts";
 import { conversionRemarksOf } from "./conversion-remarks.ts";
-import { disagreementRemarksOf } from "./disagreement-remarks.ts";
+import { disagreementRemarksOf, NO_QUORUM_REMEDY, stoppedBeyondQuorum } from "./disagreement-remarks.ts";
 import { divergences } from "./divergences.ts";
 import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
 import { importWarningsOf } from "./import-warnings.ts";
@@ -216,6 +216,11 @@ type RemarkInput = Omit<ClusterView, "remarks"> & Pick<ClusterReports, "cluster"
 
 function remarksOn(sight: RemarkInput): readonly Remark[] {
   const { replicas, statuses } = sight;
+  const stopped = stoppedBeyondQuorum(statuses);
+  if (stopped.length > 0) {
+    const names = formatReplicaNames(stopped).toLowerCase();
+    return [{ level: "bad", text: `No quorum: a disagreement has stopped ${names}. ${NO_QUORUM_REMEDY}` }];
+  }
   const failures = [describeDisagreement(statuses), describeMissingQuorum(sight) ?? describeStall(statuses)];
   const bad = failures.flatMap((text): Remark[] => (text === null ? [] : [{ level: "bad", text }]));
   if (bad.length > 0) return bad;
@@ -240,10 +245,7 @@ function describeDisagreement(statuses: readonly StatusReport[]): string | null 
   const [first] = divergences(statuses);
   if (first === undefined && !statuses.some((status) => hasObstacle(status, "disagreement"))) return null;
   const finding = first ?? `no checkpoint after slot ${agreed} can become stable`;
-  return (
-    `The replicas disagree: ${finding}. If the service is not deterministic, stop all replicas, correct the service, ` +
-    `and go back to the last agreed state (slot ${agreed}) with destiny roll-back.`
-  );
+  return `The replicas disagree: ${finding}. ${NO_QUORUM_REMEDY}`;
 }
 
 /**

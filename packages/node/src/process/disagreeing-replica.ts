@@ -25,8 +25,9 @@ export async function serveDisagreement(
   record: DisagreementRecord,
 ): Promise<Serving> {
   const { status, caller } = record;
+  const remedy = `${DISAGREEMENT_REMEDY} If the others do not serve either, first run destiny status.`;
   log.logger.error(
-    { difference: describeDifference(status.disagreement), caller, remedy: DISAGREEMENT_REMEDY },
+    { difference: describeDifference(status.disagreement), caller, remedy },
     "this replica disagrees with its peers, and answers no calls",
   );
   const backend: StatusBackend = {

@@ -10,6 +10,7 @@ import type { HostLog } from "../../observability/host-log.ts";
 import { countRefusedChanges } from "../../service/built-ins/refused-changes.ts";
 import { ResultLog } from "../../store/log/result-log.ts";
 import type { Store } from "../../store/store.ts";
+import { anchorIn } from "../export/stored-state.ts";
 import { ReplayCheck } from "../replay/replay-check.ts";
 import { StateChecksums } from "../replay/state-checksums.ts";
 
@@ -53,7 +54,7 @@ export function openReplayCheck(
   { store, service, log }: ReplayCheckParts,
 ): CheckedService {
   const { slotsBefore } = epochOf(genesis);
-  const results = new ResultLog(dataDirectory, () => slotsBefore + (store.loadCheckpoint()?.seq ?? 0));
+  const results = new ResultLog(dataDirectory, () => slotsBefore + earliestStartOf(store));
   const checksums = new StateChecksums(service);
   let lastCalls: ExecutedCalls | null = null;
   let isChanged = false;
@@ -89,6 +90,11 @@ export function openReplayCheck(
     lastCalls: () => lastCalls,
     wasExecuted: (entry) => results.has(entry),
   };
+}
+
+/** The slot after which a start may execute entries again. A roll-back discards checkpoints that are not stable. */
+function earliestStartOf(store: Store): number {
+  return Math.min(store.loadCheckpoint()?.seq ?? 0, anchorIn(store)?.seq ?? 0);
 }
 
 /**

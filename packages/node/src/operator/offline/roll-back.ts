@@ -24,10 +24,13 @@ export interface RolledBack {
 /**
  * Discards the checkpoints of a stopped replica that come after its newest stable one. The log and the
  * signer's counters stay, so the replica contradicts none of its votes, and at its next start it executes the
- * commands after that checkpoint again.
+ * commands after that checkpoint again. With `keepResults`, the replica ends if one has another result then.
  * @throws ConfigurationError if the replica runs, has never run, or no longer has the stable checkpoint
  */
-export async function rollBack(configuration: ReplicaConfiguration): Promise<RolledBack> {
+export async function rollBack(
+  configuration: ReplicaConfiguration,
+  { keepResults = false }: { readonly keepResults?: boolean } = {},
+): Promise<RolledBack> {
   // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
   // watermark.
   await loadClusterProtocol(configuration);
@@ -46,8 +49,7 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
   });
   try {
     const rolledBack = await discardUnstable(store, configuration);
-    // The commands after the agreed state may now have other results.
-    discardResults(dataDirectory);
+    if (!keepResults) discardResults(dataDirectory);
     rmSync(disagreementPath(dataDirectory), { force: true });
     return rolledBack;
   } finally {

@@ -34,7 +34,7 @@ const ENTRIES_PER_SLOT = 65_536;
 const FIELDS_BYTES = 22;
 
 /**
- * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record
+ * The results of the entries that a start may execute again: those after a saved, stable checkpoint. A record
  * that `write` has written survives the process. It is not synced, so a power failure can lose the newest
  * records.
  */
@@ -48,7 +48,7 @@ export class ResultLog {
   #openSegment: Segment | null = null;
 
   /**
-   * Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable
+   * Reads the records in the directory of an open store. `savedSeq` gives the slot of that
    * checkpoint, counted from the genesis.
    */
   constructor(dir: string, savedSeq: () => SequenceNumber) {
