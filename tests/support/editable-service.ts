@@ -30,7 +30,7 @@ export class EditableService {
       export default defineService({
         name: "editable",
         initial: () => ({ calls: 0, value: 0 }),
-        commands: { edited(state) { ${body} }, count: (state) => ++state.calls },
+        commands: { edited(state, _, context) { ${body} }, count: (state) => ++state.calls },
       });`,
     );
   }

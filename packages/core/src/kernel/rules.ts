@@ -276,6 +276,8 @@ const FIRST_LEVEL = {
   auditorServers: 7,
   /** A service's code in the realm counts its steps and its depth. */
   countedCalls: 7,
+  /** A service's due commands run before later calls that do not read the time, and may exceed the quota. */
+  deadlines: 7,
 } as const;
 
 /**

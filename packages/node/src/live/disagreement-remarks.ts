@@ -7,7 +7,7 @@ export const DISAGREEMENT_REMEDY =
   "Stop that replica, run destiny roll-back on its folder, and start it with the same program as the others.";
 
 /** What the operators must do if too few replicas agree. */
-export const NO_QUORUM_REMEDY =
+export const NO_QUORUM_REMEDY: string =
   'Follow "No quorum after a disagreement" in docs/recovery.md: stop all replicas, correct the cause, ' +
   "run destiny roll-back for each, and start them.";
 

@@ -19,7 +19,8 @@ export function timeWarningsOf(statuses: readonly StatusReport[]): string[] {
   return [
     ...warning(
       ({ clocksDisagree }) => Number(clocksDisagree),
-      () => "The clocks disagree, so commands that read the time wait. Check NTP on every machine.",
+      () =>
+        "The clocks disagree, so commands that read the time wait. While a service has scheduled commands, all its calls wait. Check NTP on every machine.",
     ),
     ...warning(
       ({ jumpMillis }) => jumpMillis,

@@ -245,9 +245,11 @@ describe("scheduled commands", () => {
     cluster.crash(3);
     for (const self of all) world.setClockOffset(self, -self * HOUR_MILLIS - HOUR_MILLIS);
     const client = cluster.addClient(0);
-    client.submit(diaryCommands(`at ${world.wallTime + 20_000} due`));
     const waiting = cluster.addClient(1).submit(diaryCommands("before", "now a"));
-    for (let index = 0; index < 40; index += 1) client.submit(diaryCommands("filler"));
+    world.run(SECOND / 2);
+    client.submit(diaryCommands(`at ${world.wallTime + 20_000} due`));
+    // Calls would now wait for the clocks. Malformed operations do not, and lead to a checkpoint.
+    for (let index = 0; index < 40; index += 1) client.submit([Uint8Array.of(99)]);
     world.run(6 * SECOND);
     for (const self of [0, 1, 2]) cluster.crash(self);
     for (const self of all) cluster.restart(self);

@@ -62,7 +62,7 @@ test("a due command runs before the batch's requests, and a round follows", () =
 
 test("batches share one round's work for scheduled commands, and then the time and its readers wait", () => {
   const stage = new Stage();
-  stage.run(call(1, ...new Array<string>(100).fill("again")));
+  stage.run(...timed(1, call(1, ...new Array<string>(100).fill("again"))));
   let clock = 2;
   while (clock < 1_000 && stage.run(...timed(clock, call(clock, "now a"))).length > 0) clock += 1;
   expect(clock).toBeGreaterThan(2);

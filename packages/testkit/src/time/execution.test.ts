@@ -3,7 +3,7 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import type { Request } from "@destiny/core/wire/request";
 import { describe, expect, test } from "vitest";
 import { diaryCommands } from "./diary.ts";
-import { keyOf, request, Stage } from "./stage.ts";
+import { keyOf, request, Stage, timed } from "./stage.ts";
 
 const TOO_MANY = "error: too many requests wait for the agreed time; try again later";
 
@@ -108,7 +108,8 @@ describe("scheduled commands", () => {
   test("run in the order of their times, before a request that sees that time, and a failure is reported", () => {
     const stage = new Stage();
     const times = [50, 30, 90, 30, 10, 70, 20, 60, 40];
-    stage.run(of("a", 1, ...times.map((at, index) => `at ${at} ${at}/${index}`), "at 15 fail", "now x"));
+    stage.run(...timed(1, of("a", 1, ...times.map((at, index) => `at ${at} ${at}/${index}`), "at 15 fail")));
+    stage.run(of("a", 2, "now x"));
     stage.agree(60);
     expect(stage.diary.names).toEqual(["10/4", "20/6", "30/1", "30/3", "40/8", "50/0", "60/7", "x"]);
     expect(stage.failures).toEqual(["as asked"]);
@@ -124,7 +125,8 @@ describe("scheduled commands", () => {
   test("more than fit into an entry run in later rounds, in which the time stands still", () => {
     const stage = new Stage();
     const count = TIME_LIMITS.scheduledPerEntryMax + 1;
-    stage.run(of("a", 1, ...Array.from({ length: count }, () => "at 5 again"), "now x"));
+    stage.run(...timed(1, of("a", 1, ...Array.from({ length: count }, () => "at 10 again"))));
+    stage.run(of("a", 2, "now x"));
     expect(stage.agree(10)).toEqual([]);
     expect(stage.agree(20)[0]?.at(-1)).toBe("10");
     expect(stage.state.time.scheduled).toBe(count);

@@ -96,6 +96,16 @@ test.each([
   },
 );
 
+test.each([
+  ["destiny", 0],
+  ["single-pbft", 1],
+])("%s takes %i more round trips for every call while a command is scheduled", (name, more) => {
+  const sites = new Sites(name);
+  const { trips } = sites.call("plain");
+  sites.call(`at ${2 ** 47} close`);
+  expect(Math.abs(sites.call("plain").trips - trips - more)).toBeLessThan(0.1);
+});
+
 test.each([0, 1])(
   "a wrong clock at replica %i costs one round, and does not slow other commands",
   (wrong) => {

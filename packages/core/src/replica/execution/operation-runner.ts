@@ -213,6 +213,7 @@ export class OperationRunner {
     const invocation = this.#invocation;
     const isCommand = operation[0] === OperationKind.Command;
     if (!isCommand && operation[0] !== OperationKind.Query) return MALFORMED;
+    if (this.#mayBeLate(occasion)) return null;
     const body = operation.subarray(1);
     const { units } = this.work;
     let result: Uint8Array;
@@ -230,6 +231,11 @@ export class OperationRunner {
       (result.length > this.#resultBytesMax ? TOO_LARGE : { ok: true, result });
     onCall?.({ operation, occasion, outcome, error: undefined });
     return outcome;
+  }
+
+  /** Whether a scheduled command may be due. A call gets its time only after all due commands have run. */
+  #mayBeLate({ time }: Occasion): boolean {
+    return this.#options.schedule?.hasDeadline === true && typeof time !== "number";
   }
 
   #noteUseOfTime(body: Uint8Array, { isScheduled }: Occasion): void {

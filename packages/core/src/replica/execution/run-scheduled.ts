@@ -86,7 +86,9 @@ function runFirstCommand(parts: ScheduledParts, { seq, entry }: Delivery): void 
   };
   const operation = encodeOperation(OperationKind.Command, scheduled.command);
   const before = operations.work.units;
+  time.commands.runningAt = scheduled.at;
   const outcome = operations.runOne(operation, occasion, 0);
+  time.commands.runningAt = null;
   const { units } = operations.work;
   parts.onWork(units - before);
   parts.quota?.sequences?.charge(scheduled.caller);

@@ -46,7 +46,7 @@ interface WaitingBatch {
 }
 
 /**
- * Holds a batch that will probably read the time until f + 1 replicas have read their clocks for it
+ * Holds a batch that will probably need the time until f + 1 replicas have read their clocks for it
  * (docs/adr/agreed-time.md). Later batches wait behind it, so that a client's requests stay in order.
  */
 export class TimedBatches {
@@ -71,7 +71,7 @@ export class TimedBatches {
   /** Takes a new batch. Returns false if the batch need not wait. */
   hold(requests: readonly Request[]): boolean {
     const { self, time, hash, port, witness } = this.#options;
-    const needsTime = time.readers.areAmong(requests) && time.comesWithBatches && this.#pausedPeriods === 0;
+    const needsTime = time.isNeededBy(requests) && time.comesWithBatches && this.#pausedPeriods === 0;
     if (!needsTime && this.waiting.length === 0) return false;
 
     const subject = needsTime ? subjectOf(requests, hash) : null;

@@ -53,6 +53,8 @@ export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "event
   readonly jobs: Jobs;
   readonly outbox: Outbox;
   readonly port: Port;
+  /** Milliseconds since 1970 on this machine. */
+  readonly clock?: (() => number) | undefined;
   readonly runId?: number | undefined;
   readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time" | "quota">;
   readonly orderer: Pick<Orderer, "executed">;
@@ -106,7 +108,7 @@ export class StateQueries {
     if (parameters.uncountedCollections === true || faults.n > VOUCHING_MEMBERS_MAX) return undefined;
     return new UnanimousReads({
       ...{ self, jobs, faults, hash, outbox, port, runId },
-      runner: new BundleRunner(this.#runner, state.events, hash),
+      runner: new BundleRunner(this.#runner, state.events, hash, () => this.#isOverdue),
       serves: (caller, epoch) =>
         epoch === state.members.number && this.hasReached(START) && this.admits(caller),
     });
@@ -161,6 +163,13 @@ export class StateQueries {
     for (const query of queries) this.open(query);
   }
 
+  /** Whether the state lacks a scheduled command that a read must see. Only the order can run that command. */
+  get #isOverdue(): boolean {
+    const { clock, state } = this.#options;
+    const { commands, toleranceMillis } = state.time;
+    return commands.hasDeadline && clock !== undefined && clock() >= commands.dueTime + toleranceMillis;
+  }
+
   get #finishedSlot(): number {
     return this.#options.state.members.slotsBefore + this.#options.orderer.executed;
   }
@@ -169,7 +178,8 @@ export class StateQueries {
     const finished = this.#finishedSlot;
     const { seq, entry } =
       this.#lastEntry.seq < finished ? { seq: finished, entry: END_OF_SLOT } : this.#lastEntry;
-    const outcome = this.#runner.runUnordered(query.operation, query.caller, query.isLocal);
+    const isLate = query.isLocal !== true && this.#isOverdue;
+    const outcome = isLate ? null : this.#runner.runUnordered(query.operation, query.caller, query.isLocal);
     // The state may rest on an own vote that is not durable yet, so the answer waits like a reply.
     this.#options.outbox.push({
       type: "answer",

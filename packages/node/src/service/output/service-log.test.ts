@@ -73,6 +73,12 @@ test.each([refusal("SOLD_OUT")(), new InvalidArguments("no number")])(
   },
 );
 
+test("a postponed scheduled command is logged", () => {
+  const { lines, call } = open();
+  call(throwing(refusal("INDEX_BUILDING")()), true);
+  expect(lines).toMatchObject([{ level: "warn", error: expect.stringContaining("it runs again later") }]);
+});
+
 test("long output is shortened, and its control characters are escaped", () => {
   const { lines, call } = open();
   call(printing(`\u001b[31m\u001b[2J\r\u009b\u202e${"x".repeat(100_000)}`));

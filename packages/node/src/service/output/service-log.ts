@@ -75,7 +75,7 @@ export class ServiceLog {
   }
 
   #onCall(call: ObservedCall): void {
-    const { operation, occasion, outcome, error } = call;
+    const { operation, occasion, outcome } = call;
     const output = this.#output;
     this.#output = "";
     const isOrdered = occasion.origin !== null;
@@ -87,7 +87,7 @@ export class ServiceLog {
     if ((kind === "output" && output === "") || !this.#admits(kind, isOrdered)) return;
 
     const name = functionNameOf(operation.subarray(1));
-    this.#report(kind, output, error, {
+    this.#report(kind, output, reportedError(call), {
       subject: subjectOf(call),
       name: name === null ? undefined : reportText(name).replaceAll("\n", " "),
       caller: toHex(occasion.caller),
@@ -155,6 +155,13 @@ export function subjectOf({ operation, occasion }: ObservedCall): string {
   return operation[0] === OperationKind.Query ? "query" : "command";
 }
 
+/** What the run has thrown, or why a scheduled command is postponed and so misses its deadline. */
+function reportedError({ outcome, occasion, error }: ObservedCall): unknown {
+  if (!occasion.isScheduled || outcome?.ok !== false || originalOf(error) !== error) return error;
+  if (outcome.code !== OutcomeCode.QuotaExceeded && retryMillisOf(outcome) === undefined) return error;
+  return `it runs again later, and calls do not wait for it: ${readFailure(outcome.text ?? "").message}`;
+}
+
 /**
  * Declared refusals and clients' mistakes are no errors of the service, unless no client waits for the
  * outcome.
@@ -162,9 +169,9 @@ export function subjectOf({ operation, occasion }: ObservedCall): string {
 function kindOf({ outcome, occasion, error }: ObservedCall): Kind {
   if (outcome?.ok !== false) return "output";
   const { code, text = "" } = outcome;
+  if (occasion.isScheduled && code !== OutcomeCode.ResultTooLarge) return "untold";
   if (code === OutcomeCode.QuotaExceeded || code === OutcomeCode.ResultTooLarge) return "output";
   if (originalOf(error) !== error) return "untold";
-  if (occasion.isScheduled) return retryMillisOf(outcome) === undefined ? "untold" : "output";
   if (code !== OutcomeCode.ServiceFailed || readFailure(text).message !== text) return "output";
   return hasMessage(error, text) ? "told" : "untold";
 }

@@ -180,8 +180,8 @@ export class RunningInvocation implements Invocation {
   /** Allows events and scheduled commands until {@link endCommand}. */
   beginCommand(): void {
     this.#isInCommand = true;
-    const { quota } = this.#options;
-    if (quota?.isActive === true) quota.begin();
+    const { quota, parameters } = this.#options;
+    if (quota?.isActive === true) quota.begin(this.isScheduled && rulesOf(parameters).deadlines);
   }
 
   /**

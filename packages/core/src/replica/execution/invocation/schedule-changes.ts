@@ -27,6 +27,8 @@ export interface ScheduleDemand {
 export interface ScheduleSink {
   /** The time on which the replicas have agreed last. */
   readonly latestTime?: number;
+  /** Whether every call needs a time, which shows that no waiting command must run first. */
+  readonly hasDeadline?: boolean;
   /** The number of the command that was added last. No number is used twice. */
   readonly lastNumber: number;
   /** The reason why the commands cannot be scheduled; null if they can. */

@@ -176,6 +176,12 @@ export class AgreedTime implements DirectPart {
     return this.#changeCount;
   }
 
+  /** Whether a batch of these requests will probably need the time. */
+  isNeededBy(requests: readonly Request[]): boolean {
+    if (this.commands.hasDeadline) return requests.some(({ mayBeControl }) => !mayBeControl);
+    return this.readers.areAmong(requests);
+  }
+
   /**
    * Whether the request is a reading under a replica's host key. Client limits and coordinators do not apply
    * to such a request.

@@ -24,12 +24,21 @@ export class CommandScheduler implements ScheduleSink {
   lastNumber = 0;
   /** The work of the commands that batches have made due since the last round. It is saved likewise. */
   workInBatches = 0;
+  /** The time for which the running command was scheduled; null outside scheduled commands. */
+  runningAt: number | null = null;
+  readonly #keepsDeadlines: boolean;
   readonly #options: AgreedTimeOptions;
   readonly #time: SchedulerTime;
 
   constructor(options: AgreedTimeOptions, time: SchedulerTime) {
     this.#options = options;
     this.#time = time;
+    // The store schedules only checks of leases, which may end late.
+    this.#keepsDeadlines = rulesOf(options.parameters).deadlines && options.traits.clock === "agreed";
+  }
+
+  get hasDeadline(): boolean {
+    return this.#keepsDeadlines && this.pending !== null && this.pending.size > 0;
   }
 
   get latestTime(): number {
@@ -62,15 +71,22 @@ export class CommandScheduler implements ScheduleSink {
     return this.pending === null ? NO_TIME : this.pending.refusal(demand);
   }
 
-  /**
-   * Schedules a command. A time in the past is moved to just after the agreed time, so that a command that
-   * schedules itself cannot block other commands.
-   */
   add(scheduled: ScheduledCommand): void {
-    const at = Math.min(Math.max(scheduled.at, this.#time.serviceTime + 1), COUNTER_MAX);
+    const at = Math.min(Math.max(scheduled.at, this.#earliestFor(scheduled)), COUNTER_MAX);
     this.lastNumber += 1;
     present(this.pending, "the schedule must exist").add({ ...scheduled, at }, this.lastNumber);
     this.#time.onChange();
+  }
+
+  /**
+   * A time in the past is moved to just after the agreed time, so that a command that schedules itself cannot
+   * block calls. But a command that runs late, as after an outage, may schedule a deadline that has passed too.
+   * That successor stays due with at most half of the delay, so a chain of successors soon ends.
+   */
+  #earliestFor({ at }: ScheduledCommand): number {
+    const now = this.#time.serviceTime;
+    if (!this.#keepsDeadlines || this.runningAt === null || at >= now) return now + 1;
+    return Math.floor((this.runningAt + now) / 2) + 1;
   }
 
   requestStep(identity: Digest): void {

@@ -42,10 +42,13 @@ export class BundleRunner {
   readonly #runner: OperationRunner;
   readonly #events: Events;
   readonly #hash: Hash;
+  readonly #needsOrder: () => boolean;
   readonly #recent = new BoundedMap<string, PassedState>(VOUCH_LIMITS.recentStates);
   #state: PassedState | null = null;
 
-  constructor(runner: OperationRunner, events: Events, hash: Hash) {
+  /** While `needsOrder` holds, no query has a result. */
+  constructor(runner: OperationRunner, events: Events, hash: Hash, needsOrder: () => boolean) {
+    this.#needsOrder = needsOrder;
     this.#runner = runner;
     this.#events = events;
     this.#hash = hash;
@@ -95,7 +98,7 @@ export class BundleRunner {
   }
 
   #resultOf(query: Uint8Array, caller: Digest): Uint8Array {
-    if (this.units >= VOUCH_LIMITS.bundleUnits) return NO_RESULT;
+    if (this.units >= VOUCH_LIMITS.bundleUnits || this.#needsOrder()) return NO_RESULT;
     const { work, traits } = this.#runner;
     const outcome = this.#runner.runBorrowed(query, caller);
     this.units += work.units + (outcome?.ok === true ? WORK.operation : WORK.failure);

@@ -47,6 +47,7 @@ function start(named = RUN) {
   const effects: Effect[] = [];
   const options = {
     ...{ self: 0, faults: FaultModel.hybrid(3), hash, service: service.create(), runId: RUN },
+    clock: () => 6_000,
     parameters: defaultParameters(3, { featureLevel: 6 }),
     clientPolicy: { type: "list", clients: new Set([ALICE, BOB]) },
     replies: "proven",
@@ -90,6 +91,15 @@ test("a vouch is for one caller", () => {
   const { ask } = start();
   expect(ask(ALICE).subject).not.toBe(ask(BOB).subject);
   expect(ask(ALICE).vouch?.digests).not.toEqual(ask(BOB).vouch?.digests);
+});
+
+test("a member vouches for no result while its clock shows that a scheduled command is overdue", () => {
+  const { ask, state } = start();
+  vi.spyOn(state.time.commands, "hasDeadline", "get").mockReturnValue(true);
+  const dueTime = vi.spyOn(state.time.commands, "dueTime", "get").mockReturnValue(5_001);
+  expect(ask().vouch).toEqual(start().ask().vouch);
+  dueTime.mockReturnValue(5_000);
+  expect(ask().vouch?.digests).toEqual([hash(new Uint8Array(0))]);
 });
 
 test("a member refuses a stranger, another epoch, and all during a transfer or after the epoch's end", () => {

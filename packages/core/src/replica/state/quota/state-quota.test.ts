@@ -1,4 +1,4 @@
-import { keyOf, request, Stage } from "@destiny/testkit/time/stage";
+import { keyOf, request, Stage, timed } from "@destiny/testkit/time/stage";
 import { expect, test } from "vitest";
 import { present } from "../../../kernel/invariant.ts";
 import type { Parameters } from "../../../parameters.ts";
@@ -250,8 +250,31 @@ test.each(Object.entries(SERVICES))(
   },
 );
 
-test("a scheduled command without room waits, and runs once there is room", () => {
-  const stage = new Stage({ quotaBytes: 1_000 }, { service: inCollections.create() });
+test.each([
+  ["share", { shareBytes: 1_000 }, 67],
+  ["quota", { quotaBytes: 1_000 }, 268],
+  ["disks", {}, 16],
+] as const)(
+  "scheduled commands may exceed the %s by a fixed size, and calls may not",
+  (limit, given, fitting) => {
+    const stage = new Stage(given, { service: inCollections.create() });
+    const later = Array.from({ length: fitting + 1 }, (_, key) =>
+      encodeOperation(
+        OperationKind.Command,
+        inCollections.command("later", { key: `${key}`, length: 250_000 }),
+      ),
+    );
+    stage.execute(...timed(1, request("ann", ++timestamp, later)));
+    if (limit === "disks") stage.execute(report(stage, 0, 0), report(stage, 1, 0));
+    for (let round = 0; round < 200; round += 1) stage.agree(2_000);
+    expect([stage.state.time.scheduled, stage.failures]).toEqual([1, []]);
+    const call = request("bob", ++timestamp, [encodeOperation(OperationKind.Command, set("b", 2_000))]);
+    expect(stage.run(...timed(2_000, call))).toEqual([[expect.stringContaining(limit)]]);
+  },
+);
+
+test("at level 6, a scheduled command without room waits, and runs once there is room", () => {
+  const stage = new Stage({ quotaBytes: 1_000, featureLevel: 6 }, { service: inCollections.create() });
   run(stage, set("a", 600));
   run(stage, inCollections.command("later", { key: "b", length: 600 }));
   stage.agree(2_000);

@@ -34,9 +34,13 @@ export const QUOTA_LIMITS = {
   sharesMax: 1_000,
 } as const;
 
+/** From feature level 7, scheduled commands may exceed each limit by these bytes, so that they run in time. */
+export const SCHEDULED_EXCESS = { share: 16_777_216, quota: 67_108_864, disks: 4_194_304 } as const;
+
 const RECORD_KEY = Uint8Array.of(0);
 const NO_RECORD = Uint8Array.of(0);
 const DISKS_FULL = "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
+const NO_EXCESS = { share: 0, quota: 0, disks: 0 };
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
 interface StateQuotaOptions extends AccountedParts {
@@ -95,6 +99,7 @@ export class StateQuota implements DirectPart {
   /** What the running command has reserved, and why it could not. */
   #reservedBytes = 0;
   #refusal: string | null = null;
+  #excess = NO_EXCESS;
   #refusedCount = 0;
 
   constructor(options: StateQuotaOptions) {
@@ -230,7 +235,8 @@ export class StateQuota implements DirectPart {
   }
 
   /** To be called before a command. */
-  begin(): void {
+  begin(mayExceed = false): void {
+    this.#excess = mayExceed ? SCHEDULED_EXCESS : NO_EXCESS;
     this.#reservedBytes = 0;
     this.#refusal = null;
     if (this.isPaged) this.#pagedBytes ??= this.#measurePages();
@@ -349,20 +355,21 @@ export class StateQuota implements DirectPart {
     // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
     const keepsHistory = this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#history());
     const grows = growth > 0 || (keepsHistory && eventBytes > 0);
-    if (grows && this.#countedBytes(keepsHistory) + unwritten > this.#quotaBytes) {
+    if (grows && this.#countedBytes(keepsHistory) + unwritten > this.#quotaBytes + this.#excess.quota) {
       const remedy = keepsHistory ? "compact the history" : "delete data";
       return `the state would exceed its quota of ${this.#quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
     }
     // From feature level 6, old events make room for new ones.
     const besides = this.account === undefined ? eventBytes : scheduledBytes;
-    return growth + besides > 0 && this.#diskRoom < unwritten + besides ? DISKS_FULL : null;
+    const room = this.#diskRoom + this.#excess.disks;
+    return growth + besides > 0 && room < unwritten + besides ? DISKS_FULL : null;
   }
 
   #lackOfShare(caller: Digest, share: number | undefined, changes: readonly EntryChange[]): string | null {
     if (share === undefined || this.#owners === null) return null;
     const growth = this.#owners.growthOf(caller, changes);
     const usage = this.#owners.usageOf(caller);
-    if (growth <= 0 || usage + growth <= share) return null;
+    if (growth <= 0 || usage + growth <= share + this.#excess.share) return null;
     return `this client uses ${usage} bytes, and would exceed its share of ${share} bytes: delete data, or raise the share with destiny quota`;
   }
 
