@@ -40,6 +40,8 @@ export class StaleQueries {
       } catch (error) {
         if (error instanceof DamagedStateError) throw error;
         this.names.add(name);
+        // A limit may have ended the query at any place.
+        this.#ended = undefined;
       }
     });
   }
