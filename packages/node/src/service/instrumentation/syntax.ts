@@ -6,6 +6,8 @@ type SourceType = "module" | "commonjs";
 
 // Only replicas of a user's service need the parser.
 const require = createRequire(import.meta.url);
+/** Kept, because generated code is parsed during a call, where the guard refuses `require`. */
+let acorn: unknown;
 
 /** Calls `onNode` for each node, after its children. */
 export function parse(
@@ -28,7 +30,8 @@ function parseWith(
   options: Partial<Acorn.Options>,
   onNode: (node: Acorn.AnyNode) => void,
 ): Acorn.Program {
-  const { Parser } = require("acorn") as {
+  acorn ??= require("acorn");
+  const { Parser } = acorn as {
     Parser: new (
       options: Acorn.Options,
       text: string,

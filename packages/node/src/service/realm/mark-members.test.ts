@@ -62,7 +62,7 @@ const UNCHANGED = [
   "!Object.getOwnPropertyNames(globalThis).some((name) => /Members|marks/.test(name))",
 ];
 
-function serviceOf(uses: readonly string[], rules: "0.6" | "0.7"): (use: number, key: string) => unknown {
+function serviceOf(uses: readonly string[], rules: string): (use: number, key: string) => unknown {
   const content = `import { defineService } from "destiny"; import library from "library";
     import { isDeepStrictEqual } from "node:util";
     const uses = [${uses.map((use) => `(state, table, cars, key) => ${use}`).join(",\n")}];
