@@ -93,7 +93,7 @@ test.each(SEEDS.flatMap((seed) => ["0.7", "0.6"].map((rules) => ({ seed, rules }
   "unequal replicas agree around each limit, with the rules $rules and the seed $seed",
   async ({ seed, rules }) => {
     const cluster = await startUnequal(costlyService(new Random(seed), rules));
-    const caller = new Caller(await cluster.client({ timeoutMillis: 90_000 }));
+    const caller = new Caller(await cluster.client({ deadlineMillis: 90_000 }));
     const [depthMax, argumentsMax] = rules === "0.7" ? [1_000, 50_000] : [20_000, 131_072];
     const searches: [string, RegExp, [number, number]][] = [
       ["recurse", DEPTH, [0, depthMax]],
@@ -124,7 +124,7 @@ test.each(SEEDS.flatMap((seed) => ["0.7", "0.6"].map((rules) => ({ seed, rules }
 
 /** Counts in calls and not in seconds, so that a busy machine does not decide. */
 async function expectServiceBesideLoops(cluster: TestCluster, caller: Caller): Promise<void> {
-  const looper = new Caller(await cluster.client({ timeoutMillis: 90_000 }));
+  const looper = new Caller(await cluster.client({ deadlineMillis: 90_000 }));
   const ended: unknown[] = [];
   const loops = Array.from({ length: 8 }, async () => ended.push(await looper.call("spin")));
   await caller.call("count");

@@ -37,6 +37,8 @@ export const WORK = {
 export const ACCESS_STEPS = {
   /** A method of a collection, or an item of its iterator. */
   collection: 50,
+  /** An entry of a page or of an index. */
+  listedEntry: 100,
   /** A character of a value that is encoded again to find changes in place. */
   comparedCharacter: 2,
   /** Any operation on an object or list of a plain state. */

@@ -124,6 +124,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   }
 
   readonly #entryAt = (key: string): SizedEntry => {
+    countAccess(ACCESS_STEPS.listedEntry);
     if (this.#values.open !== null) return { key, value: this.get(key) as Json, storedBytes: undefined };
     const bytes = present(this.#table.read(key), "an entry for each key");
     return { key, value: this.#fixed(parseStored(decodeUtf8(bytes))), storedBytes: bytes.length };

@@ -1,6 +1,7 @@
 import type * as Acorn from "acorn";
 import { COSTLY_GLOBALS, COSTLY_MEMBERS } from "./costly-names.ts";
 import { labelledCall, RUNTIME } from "./insertions.ts";
+import { nameOf } from "./node-steps.ts";
 import type { Wraps } from "./wraps.ts";
 
 type Node = Acorn.AnyNode;
@@ -53,7 +54,15 @@ export class CountedExpressions {
         if (node.properties.some(isSpread)) this.#wraps.pass(node, "object");
         break;
       case "BinaryExpression":
+        this.#planArithmetic(node);
+        break;
       case "AssignmentExpression":
+        if (
+          node.left.type === "MemberExpression" &&
+          node.left.computed &&
+          node.left.property.type !== "Literal"
+        )
+          this.#wraps.add(node.left.property, `${RUNTIME}.key((`, "))");
         this.#planArithmetic(node);
         break;
       case "WithStatement":
@@ -91,10 +100,6 @@ export class CountedExpressions {
     if (!this.#covered.has(node)) this.#wraps.pass(node, "number");
     this.#covered.add(left).add(right);
   }
-}
-
-function nameOf(node: Node): string {
-  return node.type === "Identifier" ? node.name : "";
 }
 
 function costlyMemberOf(node: Node): string | undefined {

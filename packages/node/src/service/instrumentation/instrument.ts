@@ -6,18 +6,12 @@ import { CountedExpressions } from "./counted-expressions.ts";
 import { type AnyFunction, FunctionFrame } from "./function-frame.ts";
 import { Insertions, RUNTIME } from "./insertions.ts";
 import { MarkedMembers } from "./marked-members.ts";
+import { stepsOf } from "./node-steps.ts";
 import { parseScript } from "./syntax.ts";
 import { Wraps } from "./wraps.ts";
 
 type Node = Acorn.AnyNode;
 
-/** The steps of one evaluation of a node, without its children. */
-const STEPS: Partial<Record<Node["type"], number>> = {
-  ...{ BinaryExpression: 0.25, AssignmentExpression: 0.25, UpdateExpression: 0.25, VariableDeclarator: 0.25 },
-  ...{ MemberExpression: 1, Property: 1, CallExpression: 4, ArrayPattern: 4, TemplateElement: 4 },
-  ...{ ArrayExpression: 8, ObjectExpression: 8, ArrowFunctionExpression: 4, FunctionExpression: 4 },
-  ...{ NewExpression: 40, RestElement: 10, YieldExpression: 10, AwaitExpression: 50, ClassBody: 500 },
-};
 const FUNCTION_STEPS = 2;
 const LOOP_STEPS = 3;
 /** A block with fewer steps is counted with the code around it, whether it runs or not. */
@@ -51,12 +45,18 @@ class Instrumenter {
   }
 
   #visit(node: Node): number {
+    const { type } = node;
+    // Half of all nodes are of these types.
+    if (type === "Identifier" || type === "Literal") {
+      this.#wraps.open(node)?.();
+      return 0;
+    }
     this.#frame?.note(node);
     this.#expressions.plan(node);
     this.#marks?.plan(node);
     const close = this.#wraps.open(node);
     const closeFrame = this.#frame?.openSuspension(node);
-    const steps = (STEPS[node.type] ?? 0) + this.#visitByType(node);
+    const steps = stepsOf(node) + this.#visitByType(node);
     closeFrame?.();
     close?.();
     return steps;
@@ -64,9 +64,8 @@ class Instrumenter {
 
   #visitByType(node: Node): number {
     switch (node.type) {
-      case "Identifier":
-      case "Literal":
-        return 0;
+      case "MemberExpression":
+        return this.#visit(node.object) + (node.computed ? this.#visit(node.property) : 0);
       case "FunctionDeclaration":
       case "FunctionExpression":
       case "ArrowFunctionExpression":
@@ -83,21 +82,33 @@ class Instrumenter {
         return this.#visitBlock(node.body);
       case "SwitchCase":
         return this.#visitAll([node.test]) + this.#visitBlock(node.consequent);
+      case "IfStatement":
+        return (
+          this.#visit(node.test) + this.#visitBranch(node.consequent) + this.#visitBranch(node.alternate)
+        );
       case "CatchClause":
         return this.#visitCatch(node);
       default:
-        return this.#visitAll(Object.values(node));
+        return this.#visitChildren(node);
     }
   }
 
   #visitAll(values: readonly unknown[]): number {
     let steps = 0;
-    for (const value of values) {
-      if (typeof value !== "object" || value === null) continue;
-      if (Array.isArray(value)) steps += this.#visitAll(value);
-      else if ("type" in value) steps += this.#visit(value as Node);
-    }
+    for (const value of values) steps += this.#visitValue(value);
     return steps;
+  }
+
+  #visitChildren(node: Node): number {
+    let steps = 0;
+    for (const key in node) steps += this.#visitValue(node[key as keyof Node]);
+    return steps;
+  }
+
+  #visitValue(value: unknown): number {
+    if (typeof value !== "object" || value === null) return 0;
+    if (Array.isArray(value)) return this.#visitAll(value);
+    return "type" in value ? this.#visit(value as Node) : 0;
   }
 
   #visitFunction(node: AnyFunction): number {
@@ -125,6 +136,16 @@ class Instrumenter {
     const steps = this.#visitAll(statements);
     if (opening === undefined || steps < OWN_COUNT_STEPS) return steps;
     opening.text = countOf(steps);
+    return 0;
+  }
+
+  #visitBranch(statement: Acorn.Statement | null | undefined): number {
+    if (!statement) return 0;
+    const opening = this.#insertions.add(statement.start);
+    const steps = this.#visit(statement);
+    if (steps < OWN_COUNT_STEPS) return steps;
+    opening.text = `{${countOf(steps)}`;
+    this.#insertions.add(statement.end, "}");
     return 0;
   }
 

@@ -71,10 +71,10 @@ export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
   given: before((_, [source]) => passOver(source)),
   move: before((self) => lengthOf(self) / 16),
   sort: before((self) => 6 * lengthOf(self) * (32 - Math.clz32(lengthOf(self)))),
-  convert: before((_, [text]) => 4 * lengthOf(text)),
+  convert: before((_, [text]) => 100 + 4 * lengthOf(text)),
   allocate: before((_, args) => (args.length === 1 ? lengthIn(args[0]) : 0)),
   allocateBytes: before((_, [source]) => lengthIn(source) / BYTES_PER_STEP + passOver(source)),
-  transform: after((made, self) => 20 + lengthOf(self) + 4 * passOver(made)),
+  transform: after((made, self) => 80 + lengthOf(self) + 4 * passOver(made)),
   members: after(entriesOf),
   entries: after((made, self, [given]) => entriesOf(self) + Math.max(entriesOf(given), entriesOf(made))),
   sources: after((_, __, [, ...sources]) =>

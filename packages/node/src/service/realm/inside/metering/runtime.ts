@@ -9,7 +9,7 @@ import { charge, countArguments, enter, Frame, leave, levelsOf, step } from "./c
 import { countedSource } from "./generated-functions.ts";
 
 /** Making an error with its stack, and throwing it. */
-const THROW_STEPS = 800;
+const THROW_STEPS = 500;
 
 /** Whether the optional chain that is being evaluated has met null or undefined. */
 let isChainCut = false;
@@ -50,6 +50,11 @@ export const METERING_RUNTIME: object = {
   },
   number(value: unknown): unknown {
     if (typeof value !== "number") step(typeof value === "bigint" ? bigIntSteps(value) : 4);
+    return value;
+  },
+  /** The key of an assignment, which may add a member to a large object. */
+  key(value: unknown): unknown {
+    if (typeof value === "string") step(4 * ENTRY_STEPS);
     return value;
   },
   exponent(value: unknown): unknown {

@@ -1,0 +1,45 @@
+import type { AnyNode } from "acorn";
+
+const STEPS_BY_TYPE = new Map<string, number>(
+  Object.entries({
+    ...{
+      BinaryExpression: 0.25,
+      AssignmentExpression: 0.25,
+      UpdateExpression: 0.25,
+      VariableDeclarator: 0.25,
+    },
+    ...{ MemberExpression: 1, Property: 1, CallExpression: 4, ArrayPattern: 4, TemplateElement: 10 },
+    ...{ ArrayExpression: 8, ObjectExpression: 8, ArrowFunctionExpression: 4, FunctionExpression: 4 },
+    ...{ NewExpression: 40, RestElement: 10, YieldExpression: 10, AwaitExpression: 50, ClassBody: 500 },
+  }),
+);
+
+/** Methods that usually add to a hash table, make a promise, or format a number. */
+const STEPS_BY_METHOD = new Map(
+  Object.entries({ set: 50, add: 50, toFixed: 20, toISOString: 50, catch: 300, finally: 300 }),
+).set("then", 300);
+/** V8 collects the stack of a new error. */
+const ERROR_STEPS = 600;
+const CONCATENATION_STEPS = 20;
+
+/** An estimate of the steps of one evaluation of a node, without its children. */
+export function stepsOf(node: AnyNode): number {
+  const { type } = node;
+  const steps = STEPS_BY_TYPE.get(type) ?? 0;
+  if (type === "CallExpression" && node.callee.type === "MemberExpression")
+    return STEPS_BY_METHOD.get(nameOf(node.callee.property)) ?? steps;
+  if (type === "NewExpression") return nameOf(node.callee).endsWith("Error") ? ERROR_STEPS : steps;
+  if (type !== "BinaryExpression" && type !== "AssignmentExpression") return steps;
+  return node.operator.startsWith("+") && (isText(node.left) || isText(node.right))
+    ? CONCATENATION_STEPS
+    : steps;
+}
+
+/** The name of an identifier, or an empty text. */
+export function nameOf(node: AnyNode): string {
+  return node.type === "Identifier" ? node.name : "";
+}
+
+function isText(node: AnyNode): boolean {
+  return node.type === "Literal" && typeof node.value === "string";
+}
