@@ -74,6 +74,7 @@ type OfferedRule =
   | "checkedIndexes"
   | "clientNames"
   | "eventReaders"
+  | "countedCalls"
   | "searchedNodes";
 
 /** The parameters of an epoch on which the rules of its service depend. */
