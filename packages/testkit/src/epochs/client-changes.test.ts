@@ -188,7 +188,7 @@ test.each(["expireNow", "expireIfForbidden"] as const)("no client can submit %s"
 test("a removed key's waiting operations fail, nothing runs twice, and the commands that a service has scheduled run", () => {
   const cluster = new Cluster(listed, () => new Diary());
   const carol = present(listed.current.replicas[0], "a member").gatewayKey;
-  const waiting = cluster.request(BOB, diaryCommands(`at ${START + HOUR} deadline`, "first", "now bob"));
+  const waiting = cluster.request(BOB, diaryCommands("first", `at ${START + HOUR} deadline`, "now bob"));
   cluster.stage.execute(waiting, cluster.request(carol, diaryCommands("now carol")));
   const replies = cluster.change(REMOVE_BOB);
   expect(replies.map(textsOf)).toEqual([["", "", expect.stringContaining("key was removed")]]);

@@ -82,7 +82,7 @@ test("calls that have no room to wait are refused without running", () => {
 test.each([
   ["a restart", 7, {}],
   ["a raise", 6, { epoch: { number: 1, slotsBefore: 1 } }],
-  ["a restore", 7, { epoch: { number: 1, slotsBefore: 1, restoredAt: 8_000 } }],
+  ["a restore", 7, { epoch: { number: 1, slotsBefore: 1, restoredAt: 1_800_000_000_000 } }],
 ])("a deadline holds after %s", (_, featureLevel, options) => {
   const stage = new Stage({}, { after: scheduled(undefined, { featureLevel }), ...options });
   stage.run(BID);
