@@ -58,6 +58,8 @@ async function main() {
   else {
     const repeated = flags.missing ? ["missing"] : ["missing", "failed"];
     const open = chosen.filter((piece) => repeated.includes(journal.outcomeOf(piece).status));
+    // At its exit, this process ends the pieces that run.
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(2));
     await runPieces(open, Number(flags.jobs), journal);
   }
   console.log(summaryOf(outcomes(), pieces.length, journal.commit));

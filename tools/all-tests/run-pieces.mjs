@@ -57,7 +57,6 @@ async function run({ command, env = {} }, log) {
 
 /** Starts the pieces in their order, `jobs` at a time. No piece runs beside one that is `alone`. */
 export async function runPieces(pieces, jobs, journal) {
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(2));
   const running = new Set();
   let ended = 0;
   for (const piece of pieces) {

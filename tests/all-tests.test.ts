@@ -1,0 +1,52 @@
+// How `npm run test:all` records its pieces. Small shell commands stand for the tests.
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { beforeEach, expect, test } from "vitest";
+
+const load = (name: string) => import(new URL(`../tools/all-tests/${name}.mjs`, import.meta.url).href);
+const [{ Journal }, { runPieces }, { summaryOf }] = await Promise.all(
+  ["journal", "run-pieces", "summary"].map(load),
+);
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "destiny-all-"));
+  return () => rmSync(folder, { recursive: true });
+});
+
+const pieceOf = (name: string, line: string) => ({ name, command: ["sh", "-c", `cd "${folder}"; ${line}`] });
+
+test("a later commit finds the outcomes, the logs and the seed, and its summary names both commits", async () => {
+  const [good, bad] = [pieceOf("good", "true"), pieceOf("bad", "echo $((6 * 7)); false")];
+  const first = new Journal(folder, "aaaa");
+  await runPieces([good, bad], 2, first);
+
+  const later = new Journal(folder, "bbbb");
+  const summary = () =>
+    summaryOf(
+      [good, bad, { name: "new" }].map((piece) => later.outcomeOf(piece)),
+      3,
+      "bbbb",
+    );
+  expect(later.firstSeed).toBe(first.firstSeed);
+  expect(readFileSync(later.outcomeOf(bad).log, "utf8")).toMatch(/^42$/m);
+  expect(summary()).toContain("1 passed, 1 failed, 1 missing");
+  await runPieces([pieceOf("bad", "true")], 1, later);
+  expect(summary()).toContain(
+    "1 passed at aaaa, not this checkout\n  1 passed at bbbb, this checkout\n  1 passed after a failed attempt",
+  );
+  expect(later.outcomeOf({ ...good, parts: ["added.test.ts"] }).status).toBe("missing");
+  expect(new Journal(folder, "bbbb", true).outcomeOf(good).status).toBe("missing");
+});
+
+test("two pieces run at a time, but none beside a piece that must be alone", async () => {
+  const pieces = [
+    pieceOf("a", "until [ -e order ]; do sleep 0.05; done; sleep 0.2; echo a >>order"),
+    pieceOf("b", "echo b >>order"),
+    { ...pieceOf("c", "echo c >>order; sleep 0.2; echo c >>order"), alone: true },
+    pieceOf("d", "echo d >>order"),
+  ];
+  await runPieces(pieces, 2, new Journal(folder, "aaaa"));
+  expect(readFileSync(join(folder, "order"), "utf8").replaceAll("\n", "")).toBe("baccd");
+});
