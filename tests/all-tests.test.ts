@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 
 const load = (name: string) => import(new URL(`../tools/all-tests/${name}.mjs`, import.meta.url).href);
 const [{ Journal }, { runPieces }, { summaryOf }] = await Promise.all(
@@ -12,7 +12,11 @@ const [{ Journal }, { runPieces }, { summaryOf }] = await Promise.all(
 let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "destiny-all-"));
-  return () => rmSync(folder, { recursive: true });
+  const log = vi.spyOn(console, "log").mockReturnValue();
+  return () => {
+    log.mockRestore();
+    rmSync(folder, { recursive: true });
+  };
 });
 
 const pieceOf = (name: string, line: string) => ({ name, command: ["sh", "-c", `cd "${folder}"; ${line}`] });

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { Program } from "./shell.ts";
 import { until } from "./until.ts";
 
@@ -10,6 +11,8 @@ import { until } from "./until.ts";
 export const STEP_MILLIS = 120_000;
 /** Writes that each client must complete at every step. */
 const WRITES_PER_STEP = 20;
+/** Outside a full run, writers leave processor time to the replicas that start, and to the other test file. */
+const PAUSE = IS_FULL_RUN ? "" : "await new Promise((resolve) => setTimeout(resolve, 100));";
 
 /** The source of a program that can import the built modules of a checkout. */
 function programOf(checkout: string, body: string): string {
@@ -41,6 +44,7 @@ await Promise.all(Array.from({ length: 4 }, async () => {
     const { value } = await store.get(key);
     if (new TextDecoder().decode(value) !== key) throw new Error(key + " was acknowledged and is lost");
     console.log("acknowledged " + key);
+    ${PAUSE}
   }
 }));`;
 
@@ -56,6 +60,7 @@ await Promise.all(Array.from({ length: 4 }, async () => {
     const { entry } = await db.getEntry(key);
     if (entry?.value !== key || entry.version !== 1) throw new Error(key + " is " + JSON.stringify(entry));
     console.log("acknowledged " + key);
+    ${PAUSE}
   }
 }));`;
 
