@@ -40,7 +40,7 @@ export class ResourceUses {
   /**
    * Why this version of the service is not ready for these rules; null if no use was seen that they refuse.
    */
-  flawAt(rules: ServiceRules): string | null {
+  flawAt(rules: Pick<ServiceRules, "caughtViolations" | "guardedResources">): string | null {
     if (rules.caughtViolations && this.#caught !== undefined) {
       return (
         `the service has caught an error that fails the call at feature level 5 (${this.#caught.message}): ` +
