@@ -1,12 +1,13 @@
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
-import Module, { createRequire, register } from "node:module";
+import Module, { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 import { present } from "@destiny/core/kernel/invariant";
 import type { CopyData } from "./copy-hooks.ts";
 import type { CompilableModule } from "./load-typescript.ts";
 import { compiledUrlOf, type ProgramModule } from "./program-trace.ts";
+import { registerQuietly } from "./register-hooks.ts";
 import { withoutTypes } from "./strip-types.ts";
 
 type Exports = Record<string, unknown>;
@@ -34,7 +35,7 @@ export async function importCopy(
     (each) => [each.path, { imports: each.imports, source: esSourceOf(each, mark) }] as const,
   );
   const data: CopyData = { mark, isLoading, home: pathToFileURL(home).href, modules: new Map(sources) };
-  register(compiledUrlOf(`copy-hooks.js${mark}`), { data });
+  registerQuietly(compiledUrlOf(`copy-hooks.js${mark}`), { data });
 
   const copy = new CopiedModules(modules, mark, home);
   // `_load` lies below the guard of `require`, so a command of the copy is refused what the original was.

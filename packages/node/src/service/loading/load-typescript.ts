@@ -1,4 +1,5 @@
-import { createRequire, register } from "node:module";
+import { createRequire } from "node:module";
+import { registerQuietly } from "./register-hooks.ts";
 import { readWithoutTypes } from "./strip-types.ts";
 
 /** The part of `process.features` that Node 22.18 and later provide and the types of Node 20 lack. */
@@ -23,7 +24,7 @@ export function loadTypeScript(): void {
   const { typescript } = process.features as Features;
   if (isRegistered || typescript === "transform") return;
   isRegistered = true;
-  register("./typescript-hooks.js", import.meta.url);
+  registerQuietly(new URL("./typescript-hooks.js", import.meta.url));
   // The hooks apply to `import` only.
   const { extensions } = createRequire(import.meta.url);
   for (const extension of [".ts", ".cts"]) {
