@@ -9,6 +9,7 @@ import { originalOf } from "@destiny/core/service/original-error";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
+import { revealFrames } from "@destiny/node/service/output/hidden-stacks";
 import { Connection } from "./connection.ts";
 import type { Calls, Service } from "./define-service.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";
@@ -254,6 +255,6 @@ function toRun({ scheduled: { command, at }, outcome, error }: Ran): ScheduledRu
 function withCause(failure: unknown, thrown: unknown): unknown {
   const error = toDestinyError(failure);
   if (error instanceof DestinyError && error !== failure && thrown !== undefined)
-    error.cause = originalOf(thrown);
+    error.cause = revealFrames(originalOf(thrown));
   return error;
 }

@@ -6,6 +6,8 @@ const TEXT_MAX = 1_000;
 export const FAILURE_TEXT_BYTES_MAX: number = 3 * TEXT_MAX;
 /** Error classes that the JavaScript runtime itself also throws. */
 const RUNTIME_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;
+/** The member in which an error has a text that is equal at all replicas. Only the rule `callerTexts` sets it. */
+export const CALLER_TEXT: symbol = Symbol.for("destiny.caller-text");
 
 /**
  * The text that the client of a failed command gets: the message that the service threw. The text becomes
@@ -24,6 +26,8 @@ export function failureText(error: unknown): string {
 function textOf(error: unknown): string {
   if (typeof error === "string") return error;
   if (!(error instanceof Error)) return "";
+  const known: unknown = Reflect.get(error, CALLER_TEXT);
+  if (typeof known === "string") return known;
   const type = RUNTIME_ERRORS.find((each) => error instanceof each);
   if (type !== undefined && !(error instanceof PlainDataError)) return `the service threw a ${type.name}`;
   // Node's own errors have a code that starts with `ERR_`, and their messages may differ between versions.

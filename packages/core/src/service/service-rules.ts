@@ -42,6 +42,12 @@ const FIRST_SET = {
   limitedCalls: "0.7",
   /** A schema's verdict with `issues: null`, or any other falsy value there, is a success. */
   falsyIssues: "0.7",
+  /** The realm has only listed globals, modules and members, and none of them shows the process. */
+  listedGlobals: "0.7",
+  /** A caller gets a text for a failed assertion, and for an error whose code begins with `ERR_`. */
+  callerTexts: "0.7",
+  /** The program's own files must be UTF-8. */
+  checkedEncoding: "0.7",
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */

@@ -40,6 +40,8 @@ function hasChanged({ object, prototype, keys, descriptors }: Saved): boolean {
     return true;
   for (let at = 0; at < keys.length; at += 1) {
     const { writable, value } = descriptors[at] as PropertyDescriptor;
+    // A realm sets the formatter of stacks during each call.
+    if (keys[at] === "prepareStackTrace") continue;
     if (writable === true && !Object.is(Reflect.get(object, keys[at] as PropertyKey), value)) return true;
   }
   return false;

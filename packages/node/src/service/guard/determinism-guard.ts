@@ -24,6 +24,7 @@ const NOT_AGREED_REASON =
 const TIMER_REASON = "a command must finish its work before it returns";
 const LOCALE_REASON =
   "the result depends on the machine's locale and version of Node. Compare with <, and format in the client";
+export const INTL_TEXT: string = `Intl cannot be used in a service: ${LOCALE_REASON}`;
 
 const TIMER_FUNCTIONS = ["setTimeout", "setInterval", "setImmediate"];
 const NODE_RANDOM_FUNCTIONS = ["randomBytes", "randomFill", "randomInt", "randomUUID"];
@@ -224,13 +225,12 @@ function guardLocale(): void {
 }
 
 function guardIntlMethods(prototype: object): void {
-  const message = `Intl cannot be used in a service: ${LOCALE_REASON}`;
   const substitute = (): never => {
-    throw violation(message);
+    throw violation(INTL_TEXT);
   };
   // Libraries call `format()` to test a time zone, and after an error would cache that the zone is unknown.
   const substituteBound: Substitute = (_original, _self, args) =>
-    args.length === 0 && isStrictRun() ? unusableResult(message) : substitute();
+    args.length === 0 && isStrictRun() ? unusableResult(INTL_TEXT) : substitute();
   for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     if (name !== "constructor" && get === undefined) replaceBuiltIn(prototype, name, substitute);
     if (get === undefined || (name !== "compare" && name !== "format")) continue;

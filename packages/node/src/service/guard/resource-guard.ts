@@ -140,6 +140,11 @@ export function checkUse(resource: Resource, name: string): void {
   if (isRestricted(resource)) policy.onUse(resource, name);
 }
 
+/** Whether the service's definition allows it the environment. */
+export function isEnvironmentAllowed(): boolean {
+  return policy.allow.includes("environment");
+}
+
 function isRestricted(resource: Resource): boolean {
   return currentScope() === "guarded service" && !policy.allow.includes(resource);
 }

@@ -15,6 +15,8 @@ export interface ViolationPolicy {
   readonly falsyIssues?: boolean;
   /** Is told of a violation that has not failed its function. */
   readonly onCaught?: ((violation: Error) => void) | undefined;
+  /** Is given what a function has thrown. */
+  readonly onThrown?: ((error: unknown) => void) | undefined;
   /** Runs the functions in place of the guard, which runs each once. */
   readonly runner?: FunctionGuard | undefined;
 }
@@ -86,6 +88,7 @@ export function runChecked<Result>(run: Run, code: () => Result): Result {
   try {
     result = within(run, code);
   } catch (error) {
+    policy.onThrown?.(error);
     throw policy.isStrict && !(error instanceof DamagedStateError) ? (run.violation ?? error) : error;
   }
   if (policy.isStrict && run.violation !== undefined) throw run.violation;

@@ -2,6 +2,7 @@ import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
 import { originalOf } from "@destiny/core/service/original-error";
 import { withOriginalColumn } from "../instrumentation/insertions.ts";
+import { HIDDEN_CAUSES, wholeStackOf } from "./hidden-stacks.ts";
 
 /** The folder of Destiny's packages, in the two forms that stacks have. */
 const PACKAGES_URL = new URL("../../../../", import.meta.url).href;
@@ -25,7 +26,7 @@ export function describeError(error: unknown): string {
     let next = original;
     do {
       parts.push([headOf(next).slice(0, MESSAGE_LENGTH_MAX), ...framesOf(next)].join("\n"));
-      next = next instanceof Error ? next.cause : undefined;
+      next = next instanceof Error ? (HIDDEN_CAUSES.get(next) ?? next.cause) : undefined;
     } while (next !== undefined && parts.length <= CAUSES_MAX);
     return parts.join("\ncaused by ");
   } catch {
@@ -36,7 +37,7 @@ export function describeError(error: unknown): string {
 /** The lines of an error's stack that are outside Destiny and Node. */
 export function framesOf(error: unknown): string[] {
   if (!(error instanceof Error)) return [];
-  const lines = String(error.stack).replace(error.message, "").replaceAll(COPY_MARK, "").split("\n");
+  const lines = wholeStackOf(error).replace(error.message, "").replaceAll(COPY_MARK, "").split("\n");
   return lines.filter((line) => FRAME.test(line) && !isOwnFrame(line)).map(withOriginalColumn);
 }
 

@@ -92,13 +92,16 @@ const DIFFERING_FUNCTIONS: readonly (readonly [owner: object, name: string, subs
 /**
  * Makes the built-ins behave alike on all supported versions of Node while a service of feature level 4 runs
  * (docs/adr/node-versions.md). Other code sees no change. Returns the function that undoes the installation.
+ * `isActive` may include more code.
  */
-export function installPortableBuiltIns(): () => void {
+export function installPortableBuiltIns(isActive: () => boolean = isPortableScope): () => void {
   const restorers = [
     ...NEWER_MEMBERS.flatMap(([owner, members]) =>
-      Object.entries(members).map(([name, portable]) => replaceMember(owner, name, portable)),
+      Object.entries(members).map(([name, portable]) => replaceMember(owner, name, portable, isActive)),
     ),
-    ...DIFFERING_FUNCTIONS.map(([owner, name, substitute]) => replaceFunction(owner, name, substitute)),
+    ...DIFFERING_FUNCTIONS.map(([owner, name, substitute]) =>
+      replaceFunction(owner, name, substitute, isActive),
+    ),
   ];
   return () => {
     for (const restore of restorers) restore();
@@ -116,21 +119,31 @@ export function installPortableMethods(): void {
     if (isInherited(owner)) replaceFunction(owner, name, substitute);
 }
 
-function replaceMember(owner: object, name: string, portable: unknown): () => void {
+function replaceMember(
+  owner: object,
+  name: string,
+  portable: unknown,
+  isActive = isPortableScope,
+): () => void {
   const native = Object.getOwnPropertyDescriptor(owner, name);
   function get(this: unknown): unknown {
-    if (isPortableScope()) return portable;
+    if (isActive()) return portable;
     return native?.get === undefined ? native?.value : native.get.call(this);
   }
   Object.defineProperty(owner, name, { ...shadowableAccessor(owner, name, get), configurable: true });
   return () => (native ? Object.defineProperty(owner, name, native) : Reflect.deleteProperty(owner, name));
 }
 
-function replaceFunction(owner: object, name: string, substitute: Substitute): () => void {
+function replaceFunction(
+  owner: object,
+  name: string,
+  substitute: Substitute,
+  isActive = isPortableScope,
+): () => void {
   const original = Reflect.get(owner, name) as AnyFunction;
   const { replacement } = {
     replacement(this: unknown, ...args: unknown[]): unknown {
-      return isPortableScope() ? substitute(original, this, args) : original.apply(this, args);
+      return isActive() ? substitute(original, this, args) : original.apply(this, args);
     },
   };
   Reflect.set(owner, name, Object.defineProperties(replacement, Object.getOwnPropertyDescriptors(original)));

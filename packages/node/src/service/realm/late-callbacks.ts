@@ -49,12 +49,38 @@ export function sharedGlobal(name: string): unknown {
   const reads = READS_BODY.filter((each) => each in original.prototype);
   const members = Object.fromEntries(reads.map((each) => [each, { value: pending }]));
   return new Proxy(original, {
-    construct: (...given) => Object.defineProperties(Reflect.construct(...given), members),
+    construct: (type, args, derived) =>
+      Object.defineProperties(
+        Reflect.construct(type, name === "File" ? dated(args) : args, derived),
+        members,
+      ),
   });
+}
+
+/** The arguments of a `File`, which would otherwise read the machine's clock. */
+function dated(args: unknown[]): unknown[] {
+  const { type, endings, lastModified = 0 } = Object(args[2]);
+  return args.length < 2 ? args : [args[0], args[1], { type, endings, lastModified }];
+}
+
+const entered = new Set<CallLocalStorage>();
+
+/** Ends what `enterWith` has begun. It would last for a turn of the event loop, which has other calls at each replica. */
+export function leaveStorages(): void {
+  for (const storage of entered) {
+    storage.enterWith(undefined);
+    storage.disable();
+    entered.delete(storage);
+  }
 }
 
 /** Node keeps every `AsyncLocalStorage` that is enabled, and each slows all promises. `run` enables it again. */
 export class CallLocalStorage extends AsyncLocalStorage<unknown> {
+  override enterWith(store: unknown): void {
+    entered.add(this);
+    super.enterWith(store);
+  }
+
   override run<Result>(store: unknown, callback: (...args: unknown[]) => Result, ...args: unknown[]): Result {
     try {
       return super.run(store, callback, ...args);

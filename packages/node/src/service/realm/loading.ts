@@ -66,6 +66,11 @@ export function refuseInOwnFile(name: string, callee: Callee): void {
   if (current !== undefined && isCalledFrom(OWN_FILE, callee, GUARD_FILE)) refuseAction(name);
 }
 
+/** Whether one of the program's own files has called the running built-in. */
+export function isReadByOwnFile(): boolean {
+  return isCalledFrom(OWN_FILE, isReadByOwnFile, GUARD_FILE);
+}
+
 /** The clock outside a call. Under the released rules, a constant such as the present year keeps its value. */
 export function fixedTime(): number {
   if (current?.isStrict !== true) return Math.floor(performance.timeOrigin);

@@ -5,15 +5,18 @@ import type { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
 import { OWN_FILE } from "../guard/call-sites.ts";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
-import { currentLoading } from "./loading.ts";
+import { currentLoading, refuseAction } from "./loading.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
 import type { Compilation, ModuleScript } from "./module-script.ts";
+import { ShownPaths } from "./shown-paths.ts";
 
 type Exports = Record<string, unknown>;
 
 /** The realm in which modules run. */
 export interface ModuleRealm {
   readonly global: Pick<typeof globalThis, "Object" | "Promise">;
+  /** Whether the realm follows the rule `listedGlobals`. */
+  readonly isListed?: boolean;
   /** The function that a module's script gives in this realm. */
   functionOf(script: Script): (...args: unknown[]) => unknown;
   /** A module of Node or Destiny. Throws for any other name. */
@@ -49,6 +52,7 @@ export class ModuleInstances {
       : Object.getOwnPropertyNames(Object(this.#exportsOf(id)));
   /** Node copies the named exports of a CommonJS module when an ES module first imports that module. */
   readonly #copied = new Map<string, PropertyDescriptorMap>();
+  readonly #paths = new ShownPaths();
 
   constructor(graph: ModuleGraph, realm: ModuleRealm, compilation: Compilation = {}) {
     this.compilation = compilation;
@@ -63,24 +67,37 @@ export class ModuleInstances {
   }
 
   /** The function `require` of the module at this path. */
-  requireAt(path: string): (name: string) => unknown {
+  requireAt(shown: string): (name: string) => unknown {
+    const path = this.#paths.real(shown);
     const require = (name: string): unknown => {
       if (!isBuiltin(name)) this.#realm.checkRequire();
       const id = currentLoading()
         ? this.#graph.resolve(path, "require", name)
         : this.#graph.resolveLate(path, name);
       if (this.#graph.at(id)?.es === undefined)
-        return this.#exportsOf(id, this.#commonJs.get(path) ?? { id: path, filename: path });
+        return this.#exportsOf(id, this.#commonJs.get(path) ?? { id: shown, filename: shown });
       const namespace = this.import(id);
       const marked = "default" in namespace ? { __proto__: null, __esModule: true, ...namespace } : namespace;
       return namespace["module.exports"] ?? marked;
     };
-    const main = process.mainModule && this.#commonJs.get(process.mainModule.filename);
+    const main = this.#commonJs.get(
+      this.#realm.isListed ? this.#graph.entry : (process.mainModule?.filename ?? ""),
+    );
     return Object.assign(require, {
       main,
       cache: {},
-      resolve: (name: string) => createRequire(path).resolve(name),
+      resolve: (name: string) => this.#fileOf(path, name),
     });
+  }
+
+  #shown(path: string): string {
+    return this.#realm.isListed ? this.#paths.shown(path) : path;
+  }
+
+  #fileOf(importer: string, name: string): string {
+    return this.#realm.isListed
+      ? refuseAction("require.resolve() or import.meta.resolve()")
+      : createRequire(importer).resolve(name);
   }
 
   #evaluate(id: string): void {
@@ -133,10 +150,12 @@ export class ModuleInstances {
 
   #accessOf(id: string, { imports }: EsModule, linked: Linked): ModuleAccess {
     let meta: object | undefined;
+    const path = this.#shown(id);
+    const main = id === (this.#realm.isListed ? this.#graph.entry : process.argv[1]);
     const resolve = (name: string): string =>
       (/^(\.|\/|\w+:)/.test(name)
-        ? new URL(name, pathToFileURL(id))
-        : pathToFileURL(createRequire(id).resolve(name))
+        ? new URL(name, pathToFileURL(path))
+        : pathToFileURL(this.#fileOf(id, name))
       ).href;
     return {
       link: (getters) => {
@@ -149,13 +168,7 @@ export class ModuleInstances {
         });
       },
       get meta() {
-        meta ??= {
-          url: pathToFileURL(id).href,
-          filename: id,
-          dirname: dirname(id),
-          resolve,
-          main: id === process.argv[1],
-        };
+        meta ??= { url: pathToFileURL(path).href, filename: path, dirname: dirname(path), resolve, main };
         return meta;
       },
       import: (name) =>
@@ -169,13 +182,20 @@ export class ModuleInstances {
     if (typeof member === "number") return this.#link(id).getters[member] as Getter;
     let value: unknown;
     if (member === null) return () => (value ??= this.#namespaceOf(id));
-    if (member !== "default" && this.#graph.at(id) === undefined && !(member in this.#exportsOf(id)))
+    const isProvided = member !== "default" && this.#graph.at(id) === undefined;
+    if (isProvided && !this.#hasPlaceholders(id) && !(member in this.#exportsOf(id)))
       throw new SyntaxError(`a module imports ${member} from ${id}, which a service cannot use`);
     if (member === "default") return () => (value ??= this.#exportsOf(id));
     return () => (value ??= this.#copied.get(id)?.[member]?.value ?? this.#exportsOf(id)[member]);
   }
 
+  /** Such a module has a value for every name. */
+  #hasPlaceholders(id: string): boolean {
+    return this.#realm.isListed === true && isBuiltin(id);
+  }
+
   #namespaceOf(id: string): Exports {
+    if (this.#hasPlaceholders(id)) return this.#exportsOf(id);
     const known = this.#namespaces.get(id);
     if (known !== undefined) return known;
     const bindings = this.#graph.at(id)?.es
@@ -195,10 +215,11 @@ export class ModuleInstances {
     const compiled = this.#graph.at(id);
     if (compiled === undefined) return this.#realm.provided(id);
     const exports = new this.#realm.global.Object() as Exports;
+    const filename = this.#shown(id);
     const module = {
-      id,
-      filename: id,
-      path: dirname(id),
+      id: filename,
+      filename,
+      path: dirname(filename),
       exports,
       parent,
       loaded: false,
@@ -206,10 +227,17 @@ export class ModuleInstances {
       paths: [],
     };
     this.#commonJs.set(id, module);
-    const { require } = Object.assign(module, { require: this.requireAt(id) });
+    const { require } = Object.assign(module, { require: this.requireAt(filename) });
     try {
       const isStrict = this.compilation.isStrict && OWN_FILE.test(id);
-      this.#functionOf(compiled.script, isStrict).call(exports, exports, require, module, id, module.path);
+      this.#functionOf(compiled.script, isStrict).call(
+        exports,
+        exports,
+        require,
+        module,
+        filename,
+        module.path,
+      );
     } catch (error) {
       this.#commonJs.delete(id);
       throw error;

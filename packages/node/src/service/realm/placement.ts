@@ -20,8 +20,8 @@ export interface ModuleSource {
 interface Compiled {
   readonly program: RealmProgram;
   readonly line: readonly ServiceVersion[];
-  /** Why a strict evaluation has failed, or null; by whether it was allowed the environment. */
-  readonly refusals: Map<boolean, string | null>;
+  /** Why a strict evaluation has failed, or null; by its realm, and by whether it was allowed the environment. */
+  readonly refusals: Map<string, string | null>;
 }
 
 /** The levels of a version that comes into force at the newest feature level. */
@@ -96,30 +96,34 @@ function place(source: ModuleSource, version: ServiceVersion, levels: ServiceLev
   if (typeof found === "string") return found;
   const place = found.line.findIndex((each) => isSameService(each, version));
   if (place < 0) return "it defines other versions each time that it loads";
-  const { program } = found;
   const {
     guardedResources,
     strictLoading,
     markedMembers,
+    listedGlobals,
     countedCalls: isCounted,
   } = rulesInForce(levels, version.rules);
+  const program = listedGlobals ? found.program.listed : found.program;
   if (!guardedResources && program.hasMachineModule)
     return "it imports a module of Node that reaches the machine, which its rules let commands use";
   if (!strictLoading) return { program, place, rules: { ...LENIENT, isCounted } };
   const rules = { isStrict: true, allowsEnvironment: version.allow?.includes("environment") === true };
-  return strictRefusal(found, rules) ?? { program, place, rules: { ...rules, markedMembers, isCounted } };
+  return (
+    strictRefusal(found, program, rules) ?? { program, place, rules: { ...rules, markedMembers, isCounted } }
+  );
 }
 
-function strictRefusal({ program, refusals }: Compiled, rules: LoadingRules): string | null {
-  if (!refusals.has(rules.allowsEnvironment)) {
+function strictRefusal({ refusals }: Compiled, program: RealmProgram, rules: LoadingRules): string | null {
+  const key = `${program.realm.isListed} ${rules.allowsEnvironment}`;
+  if (!refusals.has(key)) {
     try {
       program.evaluate(rules);
-      refusals.set(rules.allowsEnvironment, null);
+      refusals.set(key, null);
     } catch (error) {
-      refusals.set(rules.allowsEnvironment, causeOf(error));
+      refusals.set(key, causeOf(error));
     }
   }
-  return refusals.get(rules.allowsEnvironment) ?? null;
+  return refusals.get(key) ?? null;
 }
 
 function causeOf(error: unknown): string {

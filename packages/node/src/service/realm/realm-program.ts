@@ -3,6 +3,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isDefinition, isSameService } from "../../configuration/program.ts";
 import { inScope } from "../built-ins/command-scope.ts";
+import { withoutProcessData } from "../guard/process-data.ts";
 import { firstEnvironment } from "../loading/first-environment.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
@@ -27,6 +28,7 @@ export interface Evaluation {
 export const LENIENT: LoadingRules = { isStrict: false, allowsEnvironment: true };
 
 let processRealm: Realm | undefined;
+let listedRealm: Realm | undefined;
 
 /** A program whose modules can be evaluated any number of times, with the same outcome. */
 export class RealmProgram {
@@ -37,10 +39,19 @@ export class RealmProgram {
   readonly #graph: ModuleGraph;
   readonly #wanted: ServiceId | undefined;
   readonly #readings = new Map<string, unknown>();
+  #listed: RealmProgram | undefined;
 
   /** Throws, with the cause, for a program that cannot run in a realm. A test names the `wanted` service. */
-  constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
+  constructor(modules: readonly ProgramModule[] | RealmProgram, wanted?: ServiceId) {
     this.#wanted = wanted;
+    if (modules instanceof RealmProgram) {
+      this.#graph = modules.#graph;
+      this.modules = modules.modules;
+      this.hasMachineModule = modules.hasMachineModule;
+      listedRealm ??= new Realm(false, true);
+      this.realm = listedRealm;
+      return;
+    }
     this.#graph = new ModuleGraph(modules);
     this.modules = modules;
     // Outside strict mode, a change to a frozen built-in would be lost without an error.
@@ -52,6 +63,12 @@ export class RealmProgram {
     this.hasMachineModule = trial.hasMachineModule;
     processRealm ??= new Realm(false);
     this.realm = processRealm;
+  }
+
+  /** The same program for those of its versions that have the rule `listedGlobals`. They run in another realm. */
+  get listed(): RealmProgram {
+    this.#listed ??= new RealmProgram(this, this.#wanted);
+    return this.#listed;
   }
 
   /** Runs the program's modules from their beginnings. Throws what a module throws, or what the rules refuse. */
@@ -70,7 +87,7 @@ export class RealmProgram {
 
   #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
     const instances = new ModuleInstances(this.#graph, realm, rules);
-    const variables = inScope("replica", firstEnvironment);
+    const variables = realm.isListed && !rules.allowsEnvironment ? {} : inScope("replica", firstEnvironment);
     const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
     const load = (): unknown => {
       try {
@@ -83,7 +100,9 @@ export class RealmProgram {
       }
     };
     realm.enter(instances);
-    const exported = inScope("replica", () => whileLoading(loading, () => realm.run(load)));
+    const exported = inScope("replica", () =>
+      whileLoading(loading, () => withoutProcessData(() => realm.run(load))),
+    );
     const service = loading.served ?? exported;
     if (!isDefinition(service)) throw new Error("the program gives no result of defineService");
     return { line: lineOf(service), enter: () => realm.enter(instances), serves: service === loading.served };
@@ -109,7 +128,7 @@ function withOwnPromises(
   try {
     const evaluation = evaluate();
     // In the trial, Node may load modules of its own for the first time, and those leave promises too.
-    if (pending.size > 0 && !evaluation.serves && realm === processRealm)
+    if (pending.size > 0 && !evaluation.serves && (realm === processRealm || realm === listedRealm))
       throw new Error("a module goes on working after it has loaded");
     return evaluation;
   } finally {

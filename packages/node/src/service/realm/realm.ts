@@ -8,8 +8,10 @@ import { PLAIN_PROTOTYPES } from "@destiny/core/service/data-errors";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { checkUse } from "../guard/resource-guard.ts";
 import { RUNTIME } from "../instrumentation/insertions.ts";
+import { withHiddenFrames } from "../output/hidden-stacks.ts";
 import { adopterInto } from "./adopt-value.ts";
 import type * as Inside from "./inside/main.ts";
+import { leaveStorages } from "./late-callbacks.ts";
 import { refuseAction } from "./loading.ts";
 import { MACHINE_MODULES } from "./machine-modules.ts";
 import { resetMeter } from "./metering/meter.ts";
@@ -25,6 +27,7 @@ const INSIDE_FILE = fileURLToPath(new URL("../../../dist/service/realm/inside.cj
 const EMPTY = new vm.Script("");
 /** A constant is faster than a member of the global object, and programs do not list it. */
 const DECLARE_RUNTIME = new vm.Script(`const ${RUNTIME} = this.${RUNTIME}; delete this.${RUNTIME};`);
+const STACK_FRAMES = 10;
 const LIBRARY_FILE = /\/destiny\/dist\/index\.js$/;
 
 let insideScript: vm.Script | undefined;
@@ -39,6 +42,8 @@ export class Realm implements ModuleRealm {
     microtaskMode: "afterEvaluate",
   }) as typeof globalThis;
   readonly inside = {} as typeof Inside;
+  /** Whether the realm follows the rule `listedGlobals`. */
+  readonly isListed: boolean;
   /** Throws if a module has changed a built-in, which only a realm for a trial lets it do. */
   readonly checkBuiltIns: () => void;
   /** Whether a program has imported a module of Node that reaches the machine. */
@@ -56,7 +61,8 @@ export class Realm implements ModuleRealm {
   /** How many calls of {@link run} are under way. */
   #depth = 0;
 
-  constructor(isTrial: boolean) {
+  constructor(isTrial: boolean, isListed = false) {
+    this.isListed = isListed;
     const { global } = this;
     Object.assign(global, this.#node.copiedGlobals, { structuredClone: clonerInto(global) });
     PLAIN_PROTOTYPES.add(global.Object.prototype).add(global.Array.prototype);
@@ -70,11 +76,15 @@ export class Realm implements ModuleRealm {
       (name: string) => own[name] ?? this.#node.get(name),
       Uint8Array,
     );
-    this.checkBuiltIns = this.inside.prepareBuiltIns(globalThis, isTrial);
+    this.checkBuiltIns = this.inside.prepareBuiltIns(
+      globalThis,
+      isTrial,
+      isListed ? (name) => this.#node.get(name) : undefined,
+    );
     this.#node.freeze();
     Reflect.set(global, RUNTIME, this.inside.METERING_RUNTIME);
     DECLARE_RUNTIME.runInContext(global);
-    Object.defineProperties(global, this.#node.sharedGlobals);
+    if (!isListed) Object.defineProperties(global, this.#node.sharedGlobals);
     this.#builtInNames = new Set(Reflect.ownKeys(global));
   }
 
@@ -83,6 +93,8 @@ export class Realm implements ModuleRealm {
     if (instances !== this.#entered) this.#exchangeGlobals(instances);
     resetMeter(instances.compilation.isCounted === true);
     this.inside.forgetLastMatch();
+    // This is the only member of a built-in that a service can set.
+    if (this.isListed) this.global.Error.stackTraceLimit = STACK_FRAMES;
   }
 
   #exchangeGlobals(instances: ModuleInstances): void {
@@ -119,6 +131,7 @@ export class Realm implements ModuleRealm {
     if (DESTINY.test(name)) return this.inside.PACKAGES[name] ?? refuseAction(name);
     if (!isBuiltin(name))
       throw Object.assign(new Error(`Cannot find module '${name}'`), { code: "MODULE_NOT_FOUND" });
+    if (this.isListed) return this.inside.listedModule(name);
     const plain = name.replace(/^node:/, "");
     // With `createRequire`, a command can read files that are not among the program's modules.
     this.hasMachineModule ||= MACHINE_MODULES.has(plain) || plain === "module";
@@ -128,6 +141,7 @@ export class Realm implements ModuleRealm {
 
   /** Runs code of a program. Streams schedule their callbacks by the process's `nextTick`, and get the realm's. */
   run<Result>(run: () => Result): Result {
+    if (this.isListed) return withHiddenFrames(run);
     const { nextTick } = process;
     this.#depth += 1;
     if (this.#hasStreams) this.#takeTicks();
@@ -160,6 +174,7 @@ export class Realm implements ModuleRealm {
   /** Runs the callbacks that a service's function has left. They may change a variable before the next call. */
   endCall(): void {
     runGuarded(undefined, () => this.runMicrotasks());
+    leaveStorages();
   }
 
   checkRequire(): void {

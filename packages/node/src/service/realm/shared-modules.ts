@@ -17,6 +17,7 @@ export * from "../guard/violations.ts";
 export * from "../instrumentation/function-frame.ts";
 export * from "../instrumentation/insertions.ts";
 export * from "../instrumentation/instrument.ts";
+export * from "../output/hidden-stacks.ts";
 export * from "./loading.ts";
 export * from "./metering/budgets.ts";
 export * from "./metering/meter.ts";

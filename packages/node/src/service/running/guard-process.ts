@@ -5,6 +5,7 @@ import { setPortable } from "../built-ins/command-scope.ts";
 import { freezeBuiltIns } from "../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../built-ins/list-built-ins.ts";
 import { installDeterminismGuard, useUtc } from "../guard/determinism-guard.ts";
+import { hideProcessData } from "../guard/process-data.ts";
 import { installPortableBuiltIns, installPortableMethods } from "../portable/portable-built-ins.ts";
 import { usePortablePowers } from "../portable/portable-powers.ts";
 import { loadInRealm, type ModuleSource } from "../realm/placement.ts";
@@ -43,6 +44,7 @@ export function shareBuiltIns(): void {
   installDeterminismGuard();
   if (hardening !== "when shared") return;
   hardening = "done";
+  hideProcessData();
   const replaced = listBuiltIns();
   installPortableBuiltIns();
   freezeBuiltIns(new Set([...replaced, ...listBuiltIns()]));

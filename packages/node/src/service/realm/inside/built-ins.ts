@@ -6,6 +6,11 @@ import { guardBuiltIns } from "../../guard/determinism-guard.ts";
 import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
 import { countingGuard } from "../metering/budgets.ts";
+import { prepareErrors } from "./listed/errors.ts";
+import { guardLocaleAlways } from "./listed/intl.ts";
+import { keepListedLanguage } from "./listed/language.ts";
+import { type GuardedModules, listedGlobals } from "./listed/node-parts.ts";
+import { structuredClone } from "./listed/structured-clone.ts";
 import { findCostlyBuiltIns } from "./metering/counted-built-ins.ts";
 import { instrumentGeneratedFunctions } from "./metering/generated-functions.ts";
 import { ownNodeClasses } from "./node-classes.ts";
@@ -28,24 +33,20 @@ const RETURNED = ["Object", "Function", "Array", "ArrayBuffer", "Uint8Array"] as
 /**
  * Makes the built-ins of this realm deterministic, and freezes them unless the realm is for a trial. `outer` is
  * the global object of the process. Returns a function that throws if a built-in has changed.
+ * With `listedFrom`, the realm follows the rule `listedGlobals`.
  */
-export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
+export function prepareBuiltIns(outer: Global, isTrial: boolean, listedFrom?: GuardedModules): () => void {
+  if (listedFrom) keepListedLanguage();
   const replaced = [...listBuiltIns()];
   fixClock();
-  // Before version 24, Node adds these symbols only to the process.
-  for (const name of ["dispose", "asyncDispose"])
-    if (!(name in Symbol)) Object.defineProperty(Symbol, name, { value: Reflect.get(outer.Symbol, name) });
-  Object.assign(Math, { random: () => fixedRandom() });
-  Object.assign(Error, { prepareStackTrace: undefined });
-  Object.assign(process, { nextTick: afterCall });
-  Object.assign(globalThis, { global: globalThis, queueMicrotask: afterCall, ...WITHOUT_COLLECTOR });
-  Object.defineProperty(globalThis, Symbol.toStringTag, { value: "global" });
+  addOwnMembers(outer);
   guardBuiltIns("realm");
   replaced.push(...listBuiltIns());
-  installPortableBuiltIns();
+  if (listedFrom) hideMachine();
+  else installPortableBuiltIns();
   installMetering();
   for (const name of [...ERRORS, ...RETURNED]) acceptInstances(globalThis[name], outer[name]);
-  const classes = ownNodeClasses(outer);
+  const classes: Record<string, object> = listedFrom ? {} : ownNodeClasses(outer);
   for (const [name, own] of Object.entries(classes)) {
     acceptInstances(own, Reflect.get(outer, name));
     if (!isTrial) freezeBuiltIns([own, Reflect.get(own, "prototype")]);
@@ -62,7 +63,7 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
   );
   // The replica then recognises what a service throws.
   for (const name of ERRORS) Object.setPrototypeOf(globalThis[name].prototype, outer[name].prototype);
-  Object.assign(globalThis, classes);
+  Object.assign(globalThis, listedFrom ? listedGlobals(outer, listedFrom) : classes);
   if (isTrial)
     return watchChanges([
       ...builtIns,
@@ -70,9 +71,32 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean): () => void {
     ]);
 
   freezeBuiltIns(builtIns, true);
+  fixGlobals();
+  return () => undefined;
+}
+
+function addOwnMembers(outer: Global): void {
+  // Before version 24, Node adds these symbols only to the process.
+  for (const name of ["dispose", "asyncDispose"])
+    if (!(name in Symbol)) Object.defineProperty(Symbol, name, { value: Reflect.get(outer.Symbol, name) });
+  Object.assign(Math, { random: () => fixedRandom() });
+  Object.assign(Error, { prepareStackTrace: undefined });
+  Object.assign(process, { nextTick: afterCall });
+  Object.assign(globalThis, { global: globalThis, queueMicrotask: afterCall, ...WITHOUT_COLLECTOR });
+  Object.defineProperty(globalThis, Symbol.toStringTag, { value: "global" });
+}
+
+function fixGlobals(): void {
   for (const [name, { writable }] of Object.entries(Object.getOwnPropertyDescriptors(globalThis)))
     Object.defineProperty(globalThis, name, { configurable: false, ...(writable && { writable: false }) });
-  return () => undefined;
+}
+
+/** A loading module finds the same built-ins as a call, so a package chooses the same code on every Node. */
+function hideMachine(): void {
+  installPortableBuiltIns(() => true);
+  guardLocaleAlways();
+  prepareErrors();
+  Object.assign(globalThis, { structuredClone });
 }
 
 function installMetering(): void {

@@ -15,6 +15,7 @@ import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";
 import { afterCall, prepareBuiltIns } from "./built-ins.ts";
+import { listedModule } from "./listed/node-parts.ts";
 import { METERING_RUNTIME } from "./metering/runtime.ts";
 
 export {
@@ -23,6 +24,7 @@ export {
   convertSnapshot,
   entryInspector,
   flawOfCommand,
+  listedModule,
   METERING_RUNTIME,
   prepareBuiltIns,
 };

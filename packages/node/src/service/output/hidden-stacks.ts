@@ -1,0 +1,42 @@
+// The frames of a stack show the machine's paths and the version of Node. The log gets them, and a service does not.
+
+const frames = new WeakMap<object, readonly object[]>();
+
+/** For the errors that a service gets in place of Node's own: what Node has thrown. */
+export const HIDDEN_CAUSES: WeakMap<object, unknown> = new WeakMap();
+
+/** For `Error.prepareStackTrace`: gives only the error's name and message. */
+export function hideFrames(error: object, sites: readonly object[]): string {
+  frames.set(error, sites);
+  const type =
+    [TypeError, RangeError, SyntaxError, ReferenceError].find((each) => error instanceof each) ?? Error;
+  return [textAt(error, "name") ?? type.name, textAt(error, "message")].filter(Boolean).join(": ");
+}
+
+/** Runs no getter, because V8 decides when a stack is formatted. */
+function textAt(error: object, key: string): string | undefined {
+  const value: unknown = Object.getOwnPropertyDescriptor(error, key)?.value;
+  return typeof value === "string" ? value : undefined;
+}
+
+/** An error's stack, with the frames that {@link hideFrames} has left out. */
+export function wholeStackOf(error: Error): string {
+  return [String(error.stack), ...(frames.get(error) ?? [])].join("\n    at ");
+}
+
+/** Runs a service's code, which may catch an error of the replica and read its stack. */
+export function withHiddenFrames<Result>(run: () => Result): Result {
+  const { prepareStackTrace } = Error;
+  Error.prepareStackTrace = hideFrames;
+  try {
+    return run();
+  } finally {
+    Error.prepareStackTrace = prepareStackTrace;
+  }
+}
+
+/** Gives a thrown error its frames back, for the test that has made the call. */
+export function revealFrames(error: unknown): unknown {
+  if (error instanceof Error && Reflect.set(error, "stack", wholeStackOf(error))) frames.delete(error);
+  return error;
+}

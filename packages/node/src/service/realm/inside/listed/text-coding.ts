@@ -1,0 +1,42 @@
+import { Buffer as NodeBuffer } from "node:buffer";
+import { TextDecoder as NodeDecoder, TextEncoder as NodeEncoder } from "node:util";
+import { callMethod, callNode, forNode, sizeOf } from "./node-calls.ts";
+import { refuseUnlisted } from "./unlisted.ts";
+
+/** The realm's `TextEncoder`. */
+export class TextEncoder {
+  get encoding(): string {
+    return "utf-8";
+  }
+
+  encode(text: unknown = ""): Uint8Array {
+    return new globalThis.Uint8Array(callMethod(NodeBuffer, "from", [`${text}`], 0.5) as Uint8Array);
+  }
+
+  encodeInto(text: unknown, target: unknown): object {
+    return { ...(callMethod(new NodeEncoder(), "encodeInto", [text, target], 0.5) as object) };
+  }
+}
+
+/** The realm's `TextDecoder`. Other encodings than Unicode's depend on the version and the build of Node. */
+export class TextDecoder {
+  readonly encoding: string;
+  readonly fatal: boolean;
+  readonly ignoreBOM: boolean;
+  readonly #decoder: NodeDecoder;
+
+  constructor(label: unknown = "utf-8", options?: { fatal?: unknown; ignoreBOM?: unknown }) {
+    const name = `${label}`;
+    if (!/^utf-?8$|^utf-16(le)?$/i.test(name)) refuseUnlisted(`TextDecoder for ${name}`);
+    const flags = { fatal: Boolean(options?.fatal), ignoreBOM: Boolean(options?.ignoreBOM) };
+    this.#decoder = callNode("TextDecoder", 200, () => new NodeDecoder(name, flags));
+    this.encoding = this.#decoder.encoding;
+    this.fatal = flags.fatal;
+    this.ignoreBOM = flags.ignoreBOM;
+  }
+
+  decode(input?: unknown, options?: { stream?: unknown }): string {
+    const [bytes, stream] = [forNode(input), Boolean(options?.stream)];
+    return callNode("decode()", sizeOf(bytes), () => this.#decoder.decode(bytes, { stream }));
+  }
+}

@@ -1,0 +1,158 @@
+import nodeUrl from "node:url";
+import { countSteps } from "../../metering/meter.ts";
+import { callNode, sizeOf } from "./node-calls.ts";
+import { type Members, membersNamed } from "./unlisted.ts";
+
+type Pair = [string, string];
+
+const PARTS = "href origin protocol username password host hostname port pathname search hash";
+const STEPS_PER_CHARACTER = 4;
+
+const textsOf = (given: readonly unknown[]): Pair =>
+  given.slice(0, given[1] === undefined ? 1 : 2).map((each) => `${each}`) as Pair;
+
+/** The time for an international host name grows with the square of its length. */
+function stepsToParse(texts: readonly string[]): number {
+  const size = sizeOf(...texts);
+  const mayBeInternational = texts.some((text) => /[^ -~]|%|xn--/i.test(text));
+  return 100 + size * (STEPS_PER_CHARACTER + (mayBeInternational ? size / 8 : 0));
+}
+
+/** For the `searchParams` of a URL: Node's object for that URL. */
+const owners = new WeakMap<object, nodeUrl.URL>();
+
+class URLSearchParams {
+  readonly #own: nodeUrl.URLSearchParams;
+
+  static {
+    for (const name of ["append", "delete", "get", "getAll", "has", "set", "sort", "toString"] as const) {
+      Reflect.set(URLSearchParams.prototype, name, function (this: URLSearchParams, ...given: unknown[]) {
+        const args = /^(append|set)$/.test(name) ? (given.map(String) as Pair) : textsOf(given);
+        const result = callNode(`${name}()`, this.#stepsWith(args), () => this.#inner[name](...args));
+        return Array.isArray(result) ? [...result] : result;
+      });
+    }
+  }
+
+  constructor(given?: unknown) {
+    const text = Object(given) === given ? "" : `${given ?? ""}`;
+    this.#own = callNode(
+      "URLSearchParams",
+      STEPS_PER_CHARACTER * text.length,
+      () => new nodeUrl.URLSearchParams(text),
+    );
+    if (Object(given) !== given) return;
+    for (const pair of Symbol.iterator in Object(given) ? Object(given) : Object.entries(Object(given))) {
+      const texts = Array.from(pair, String) as Pair;
+      if (texts.length !== 2) throw new TypeError("each parameter needs a name and a value");
+      callNode("URLSearchParams", sizeOf(...texts), () => this.#inner.append(...texts));
+    }
+  }
+
+  get #inner(): nodeUrl.URLSearchParams {
+    return owners.get(this)?.searchParams ?? this.#own;
+  }
+
+  #stepsWith(texts: readonly string[]): number {
+    return STEPS_PER_CHARACTER * sizeOf(String(owners.get(this) ?? this.#inner), ...texts);
+  }
+
+  get size(): number {
+    return this.#inner.size;
+  }
+
+  *entries(): Generator<Pair> {
+    for (const [name, value] of this.#inner) {
+      countSteps(10);
+      yield [name, value];
+    }
+  }
+
+  *keys(): Generator<string> {
+    for (const [name] of this) yield name;
+  }
+
+  *values(): Generator<string> {
+    for (const [, value] of this) yield value;
+  }
+
+  forEach(visit: (value: string, name: string, all: this) => void, self?: unknown): void {
+    for (const [name, value] of this) visit.call(self, value, name, this);
+  }
+
+  [Symbol.iterator](): Generator<Pair> {
+    return this.entries();
+  }
+
+  get [Symbol.toStringTag](): string {
+    return "URLSearchParams";
+  }
+}
+
+class URL {
+  readonly #inner: nodeUrl.URL;
+  #parameters: URLSearchParams | undefined;
+
+  static {
+    for (const name of PARTS.split(" ")) {
+      Object.defineProperty(URL.prototype, name, {
+        get(this: URL) {
+          return Reflect.get(this.#inner, name);
+        },
+        set(this: URL, value: unknown) {
+          const text = `${value}`;
+          const steps = stepsToParse([this.#inner.href, text]);
+          callNode(`url.${name}`, steps, () => Reflect.set(this.#inner, name, text));
+        },
+      });
+    }
+  }
+
+  constructor(...given: unknown[]) {
+    const texts = textsOf(given);
+    this.#inner = callNode("URL", stepsToParse(texts), () => new nodeUrl.URL(...texts));
+  }
+
+  static canParse(...given: unknown[]): boolean {
+    return URL.parse(...given) !== null;
+  }
+
+  static parse(...given: unknown[]): URL | null {
+    try {
+      return new URL(...given);
+    } catch (error) {
+      if (Object(error).code === "ERR_INVALID_URL") return null;
+      throw error;
+    }
+  }
+
+  get searchParams(): URLSearchParams {
+    this.#parameters ??= new URLSearchParams();
+    owners.set(this.#parameters, this.#inner);
+    return this.#parameters;
+  }
+
+  toString(): string {
+    return this.#inner.href;
+  }
+
+  toJSON(): string {
+    return this.#inner.href;
+  }
+
+  get [Symbol.toStringTag](): string {
+    return "URL";
+  }
+}
+
+/** `node:url`. */
+export function urlModule(): Members {
+  const converters = membersNamed(
+    "domainToASCII domainToUnicode fileURLToPath",
+    (name) => (given: unknown) => {
+      const text = `${given}`;
+      return callNode(`url.${name}()`, stepsToParse([text]), () => Reflect.get(nodeUrl, name)(text));
+    },
+  );
+  return { URL, URLSearchParams, ...converters };
+}
