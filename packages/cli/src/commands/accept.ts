@@ -9,7 +9,7 @@ import { type Accepted, acceptGenesis } from "@destiny/node/operator/founding/ac
 import { openFirstState, verifyState } from "@destiny/node/operator/founding/first-state";
 import { reviewGenesis } from "@destiny/node/operator/founding/review";
 import { checkPinnedProgram } from "@destiny/node/operator/init/pinned-program";
-import { describeLaterProgram, describeProgram } from "@destiny/node/operator/local/describe-program";
+import { describeProgram, describeRestoredProgram } from "@destiny/node/operator/local/describe-program";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, InvalidArgumentError } from "commander";
 import { withProgress } from "../export/describe-export.ts";
@@ -112,7 +112,7 @@ async function checkProgram(
 ): Promise<void> {
   const found = await (start === undefined
     ? describeProgram(program, founding)
-    : describeLaterProgram(program));
+    : describeRestoredProgram(program));
   if (start === undefined ? isSameService(service, found) : service.name === found.name) return;
   throw new UsageError(
     `the genesis names ${describeService(service)}, and --program has ${describeService(found)}: name the cluster's program`,

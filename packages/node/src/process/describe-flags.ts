@@ -10,3 +10,5 @@ export const CONTINUES_STATE = "continues-state";
 
 /** The message that precedes the id of a service which runs outside its realm. */
 export const OUTSIDE_REALM = "outside the realm";
+/** Flag that says, beside {@link CONTINUES_STATE}, that a new cluster would begin with that data. */
+export const FROM_EXPORT = "from-export";

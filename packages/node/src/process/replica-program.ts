@@ -19,9 +19,16 @@ import { checkNoOpenEdit } from "../service/edits/edits-file.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { noteModules } from "../service/realm/placement.ts";
 import { mayBeginOutside } from "../service/running/foreseen-places.ts";
+import { checkForFounding } from "../service/running/founding-check.ts";
 import { hardenWhenShared, shareBuiltIns, useFeatureLevel } from "../service/running/guard-process.ts";
 import { guardService } from "../service/running/guard-service.ts";
-import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN, OUTSIDE_REALM } from "./describe-flags.ts";
+import {
+  CONTINUES_STATE,
+  DESCRIBE_SERVICE,
+  FOUNDING_ON_STDIN,
+  FROM_EXPORT,
+  OUTSIDE_REALM,
+} from "./describe-flags.ts";
 import { endProcess } from "./end-process.ts";
 import { tellParent } from "./parent-channel.ts";
 import { restartWith } from "./restart.ts";
@@ -169,8 +176,11 @@ async function inspect(file: string, program: Program): Promise<ProgramCode | un
  */
 async function sendServiceId(program: Program): Promise<never> {
   const continues = process.argv.includes(`--${CONTINUES_STATE}`);
-  if (!continues && program !== STORE_PROGRAM) {
-    noteModules(program, modulesOf(present(process.argv[1], "the program's file")));
+  if ((!continues || process.argv.includes(`--${FROM_EXPORT}`)) && program !== STORE_PROGRAM) {
+    const modules = modulesOf(present(process.argv[1], "the program's file"));
+    noteModules(program, modules);
+    const warning = checkForFounding(program, modules);
+    if (warning !== undefined) process.send?.({ warning });
     if (mayBeginOutside(program)) process.send?.(OUTSIDE_REALM);
   }
   hardenWhenShared();

@@ -9,6 +9,7 @@ import {
   CONTINUES_STATE,
   DESCRIBE_SERVICE,
   FOUNDING_ON_STDIN,
+  FROM_EXPORT,
   OUTSIDE_REALM,
 } from "../../process/describe-flags.ts";
 import { entryPath } from "../../process/launch.ts";
@@ -50,6 +51,11 @@ export async function describeLaterProgram(file: string): Promise<ServiceId> {
   return (await askProgram(file, [`--${CONTINUES_STATE}`])).service;
 }
 
+/** Like {@link describeLaterProgram}, for a new cluster that begins with an export. */
+export async function describeRestoredProgram(file: string): Promise<ServiceId> {
+  return (await askProgram(file, [`--${CONTINUES_STATE}`, `--${FROM_EXPORT}`])).service;
+}
+
 async function askProgram(
   file: string,
   flags: readonly string[],
@@ -66,8 +72,9 @@ async function askProgram(
   child.stdin?.on("error", () => undefined).end(JSON.stringify(founding));
   let reportedId: ServiceId | null = null;
   let isOutsideRealm = false;
-  child.on("message", (message: ServiceId | typeof OUTSIDE_REALM | null) => {
+  child.on("message", (message: ServiceId | typeof OUTSIDE_REALM | { warning: string } | null) => {
     if (message === OUTSIDE_REALM) isOutsideRealm = true;
+    else if (message !== null && "warning" in message) process.stderr.write(`warning: ${message.warning}\n`);
     else reportedId = message;
   });
   const [output, errorOutput, [code]] = await Promise.all([

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -8,6 +8,7 @@ import { isDefinition } from "../../configuration/program.ts";
 import { keepFirstEnvironment } from "./first-environment.ts";
 import { withImportAdvice } from "./import-advice.ts";
 import { loadTypeScript } from "./load-typescript.ts";
+import { flawOfEncoding } from "./source-encoding.ts";
 
 /**
  * Loads the service of a module: the default export, or else the only export created by `defineService` that
@@ -44,7 +45,12 @@ export async function importModule(
   try {
     return (await import(pathToFileURL(path).href)) as Record<string, unknown>;
   } catch (error) {
-    const cause = describe?.(error) ?? `${String(error)}${placeOf(error, path)}`;
+    // A file in UTF-16 is a syntax error for Node.
+    const encoding =
+      error instanceof SyntaxError
+        ? flawOfEncoding([{ path, content: readFileSync(path, "latin1") }])
+        : undefined;
+    const cause = encoding ?? describe?.(error) ?? `${String(error)}${placeOf(error, path)}`;
     throw new ConfigurationError(`${path} cannot be loaded: ${withImportAdvice(cause, error)}`);
   }
 }

@@ -5,7 +5,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import { failureText } from "@destiny/core/service/failure-text";
 import { type RulesName, serviceRulesOf } from "@destiny/core/service/service-rules";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { guardBy } from "../guard/guard-rules.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { VIOLATION_GUARD } from "../guard/violations.ts";
@@ -185,7 +185,7 @@ test("the listed functions count the recorded steps", () => {
     return Math.round(100 * work.units);
   });
   expect(steps.join(" ")).toMatchInlineSnapshot(
-    `"1876 1860 1878 2060 1998 1805 2439 2301 4218 3277 12561 2236 2741 2365 2545 2369 2739 1820 3109"`,
+    `"1876 1860 1878 2060 1998 1805 2439 2301 4218 3277 12561 2236 2741 2365 2545 2369 2739 1820 3669"`,
   );
 });
 
@@ -230,6 +230,31 @@ test("a package finds the same process and paths on every machine", () => {
   expect(serviceOf(["library", "import.meta.url"], { library }).outcomes()).toEqual([
     [1, "v20.19.0", [], "/service/1/module.js", "function", "undefined"],
     "file:///service/0/module.js",
+  ]);
+});
+
+test("each version of one program has the globals of its own rules", () => {
+  const content = `import { defineService } from "destiny";
+    const members = { name: "s", initial: () => ({}), commands: { run: () => typeof WebAssembly } };
+    export default defineService({ ...members, version: 2, rules: "0.7", previous: defineService({ ...members, rules: "0.6" }) });`;
+  const source = () => [{ path: "/app/versions.mjs", content, exports: null, imports: {} }];
+  const results = [
+    ["2", "0.7"],
+    ["1", "0.6"],
+  ].map(([version, rules]) => {
+    const service = new RealmService(placeTested(source, { name: "s", version, rules } as never) as never);
+    service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+    return new TextDecoder().decode(service.apply(encodeJson(["run"])));
+  });
+  expect(results).toEqual([expect.stringContaining("undefined"), expect.stringContaining("object")]);
+});
+
+test("the console prints copies of a service's values, and an error with its frames", () => {
+  const log = vi.spyOn(console, "log").mockReturnValue();
+  onTestFinished(() => log.mockRestore());
+  serviceOf(['(state.a = [1], console.log("is", state, new Set([2]), new Error("b")))']).run(0);
+  expect(log.mock.calls).toStrictEqual([
+    ["is", { a: [1] }, new Set([2]), expect.stringContaining("service.mjs:3")],
   ]);
 });
 

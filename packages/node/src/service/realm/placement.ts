@@ -6,6 +6,7 @@ import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/vers
 import { isInstance, isSameService, type Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
+import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { describeError } from "../output/error-description.ts";
 import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
 import type { RealmVersion } from "./realm-service.ts";
@@ -101,9 +102,12 @@ function place(source: ModuleSource, version: ServiceVersion, levels: ServiceLev
     strictLoading,
     markedMembers,
     listedGlobals,
+    checkedEncoding,
     countedCalls: isCounted,
   } = rulesInForce(levels, version.rules);
   const program = listedGlobals ? found.program.listed : found.program;
+  const flaw = checkedEncoding ? flawOfEncoding(program.modules) : undefined;
+  if (flaw !== undefined) return flaw;
   if (!guardedResources && program.hasMachineModule)
     return "it imports a module of Node that reaches the machine, which its rules let commands use";
   if (!strictLoading) return { program, place, rules: { ...LENIENT, isCounted } };

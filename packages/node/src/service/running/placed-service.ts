@@ -8,8 +8,9 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
+import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { warnOfSmallStack } from "../realm/metering/stack-room.ts";
-import { needsRealm, placeOf } from "../realm/placement.ts";
+import { ENTERED, needsRealm, placeOf } from "../realm/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
 import { shareBuiltIns, shareMethods, useFeatureLevel } from "./guard-process.ts";
 
@@ -27,6 +28,8 @@ export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Se
   if (typeof placed === "object") {
     shareMethods(parametersOf(epoch));
     if (placed.rules.isCounted === true) warnOfSmallStack(log);
+    const why = flawOfEncoding(placed.program.modules);
+    if (why !== undefined) log("warn", "a text of the service is misread", { why });
     return new RealmService(placed);
   }
   if (placed !== undefined) warnOfPlace(placed, epoch, log);
@@ -43,12 +46,13 @@ function warnOfPlace(why: string, epoch: Genesis, log: HostLog): void {
   log("warn", `the service runs outside its realm, so ${risk}`, { why });
 }
 
-/** Why a version whose rules need the realm cannot run there; null if it can, or need not. */
-export function flawOfPlace(version: ServiceVersion | undefined, epoch: Genesis): string | null {
-  const why = version && needsRealm(version) ? placeOf(version, parametersOf(epoch)) : undefined;
+/** Why a version whose rules need the realm cannot run there, in an epoch or a new cluster; null if it can, or need not. */
+export function flawOfPlace(version: ServiceVersion | undefined, epoch?: Genesis): string | null {
+  const why =
+    version && needsRealm(version) ? placeOf(version, epoch ? parametersOf(epoch) : ENTERED) : undefined;
   return typeof why === "string"
     ? `the program cannot run under the rules "${version?.rules}", because ${why}: ` +
-        "remove that use from the service's modules, or name what they use of the machine in allow"
+        "remove that from the service's modules, or name what they use of the machine in allow"
     : null;
 }
 

@@ -1,0 +1,20 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { isInstance, type Program } from "../../configuration/program.ts";
+import { flawOfEncoding } from "../loading/source-encoding.ts";
+import type { ModuleSource } from "../realm/placement.ts";
+import { flawOfPlace } from "./placed-service.ts";
+
+/**
+ * Throws a `ConfigurationError` for a program that no replica would start, before a genesis binds the founders to
+ * that program. Returns a warning, if there is one.
+ */
+export function checkForFounding(program: Program, modules: ModuleSource): string | undefined {
+  const flaw = isInstance(program) ? null : flawOfPlace(program);
+  if (flaw !== null) throw new ConfigurationError(flaw);
+  try {
+    return flawOfEncoding(modules());
+  } catch {
+    // The modules of a program that cannot run twice are not known. Such a program runs outside the realm.
+    return undefined;
+  }
+}
