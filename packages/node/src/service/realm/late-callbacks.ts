@@ -1,6 +1,8 @@
 // Node's asynchronous functions as a realm has them. At each replica, their callbacks would run between other
 // commands, so these callbacks never run.
+
 import { AsyncLocalStorage } from "node:async_hooks";
+import { Transform } from "node:stream";
 import zlib from "node:zlib";
 import { currentLoading, refuseAction } from "./loading.ts";
 
@@ -31,13 +33,18 @@ export function zlibModule(): Members {
   const members: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(zlib);
   const stopped = (stream: object): object => Object.assign(stream, { _transform() {} });
   for (const [name, member] of Object.entries(members)) {
-    if (!(name.startsWith("create") || `create${name}` in zlib)) continue;
+    const type: unknown = members[name.replace(/^create/, "")]?.value;
+    if (!(typeof type === "function" && type.prototype instanceof Transform)) continue;
     member.value = new Proxy(member.value, {
       apply: (...given) => stopped(Reflect.apply(...given) ?? given[1]),
       construct: (...given) => stopped(Reflect.construct(...given)),
     });
   }
-  return Object.assign(Object.defineProperties({}, members), withoutCallbacks(zlib, "zlib"));
+  // Some of these members are read-only in Node 26, so they cannot be assigned.
+  return Object.defineProperties(
+    {},
+    { ...members, ...Object.getOwnPropertyDescriptors(withoutCallbacks(zlib, "zlib")) },
+  ) as Members;
 }
 
 /** A global of the process. A web stream ignores its source or sink, and a body is never read. */
