@@ -6,6 +6,8 @@ import { PLANTED_BUGS } from "../../packages/testkit/dist/mutants/catalogue.js";
 import { RELEASES } from "../released-tests/suites.mjs";
 
 const CAMPAIGNS = "tests/long/campaigns.test.ts";
+/** Unit tests that take minutes in a full run. Each file is a piece. */
+const SLOW_UNITS = /^packages\/check\/src\/campaign\//;
 /** Projects whose outcome a busy machine cannot change. */
 const COMPUTING = ["unit", "campaigns"];
 /** Files that measure time, or that listen on fixed ports which another file uses too. */
@@ -43,7 +45,8 @@ async function testFilePieces() {
     .map(({ project, moduleId }) => ({ project: project.name, file: relative(".", moduleId) }))
     .filter(({ file }) => file !== CAMPAIGNS);
   await vitest.close();
-  const nameOf = ({ project, file }) => `${project}:${project === "unit" ? folderOf(file) : file}`;
+  const nameOf = ({ project, file }) =>
+    `${project}:${project === "unit" && !SLOW_UNITS.test(file) ? folderOf(file) : file}`;
   return groupsOf(tests, nameOf).map(([name, group]) =>
     vitestPiece(
       name,
