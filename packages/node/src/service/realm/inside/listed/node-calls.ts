@@ -3,7 +3,7 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import { types } from "node:util";
 import { HIDDEN_CAUSES } from "../../../output/hidden-stacks.ts";
-import { countSteps } from "../../metering/meter.ts";
+import { countSteps, noteThrown } from "../../metering/meter.ts";
 
 const CALL_STEPS = 30;
 const ERROR_STEPS = 2_000;
@@ -16,6 +16,7 @@ export function callNode<Result>(name: string, steps: number, call: () => Result
   try {
     return call();
   } catch (thrown) {
+    noteThrown(thrown);
     countSteps(ERROR_STEPS);
     const { code, name: type } = thrown as { code?: unknown; name?: unknown };
     const error = new (type === "RangeError" ? RangeError : TypeError)(`${name} has refused its input`);

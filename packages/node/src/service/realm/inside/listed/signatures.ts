@@ -2,7 +2,7 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import nodeCrypto, { type KeyObject as NodeKey } from "node:crypto";
 import { HIDDEN_CAUSES } from "../../../output/hidden-stacks.ts";
-import { countSteps } from "../../metering/meter.ts";
+import { countSteps, noteThrown } from "../../metering/meter.ts";
 import { fromNode } from "./buffer.ts";
 import { callCrypto, listedHash } from "./hashes.ts";
 import { callMethod, callNode, forNode, optionsForNode, sizeOf } from "./node-calls.ts";
@@ -82,6 +82,7 @@ function parseKey(name: keyof typeof LISTED_KEYS, source: unknown, given: unknow
         : nodeCrypto[name]({ ...options, key } as never);
     if (read !== undefined && stepsOf(read) !== undefined) return read;
   } catch (error) {
+    noteThrown(error);
     cause = error;
   }
   const error = new Error(`crypto.${name}() needs ${LISTED_KEYS[name]}`);
