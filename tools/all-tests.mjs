@@ -36,6 +36,11 @@ function refuse(reason) {
   process.exit(2);
 }
 
+function checkCounts() {
+  for (const name of ["jobs", "seeds"])
+    if (!/^[1-9]\d*$/.test(flags[name] ?? "1")) refuse(`--${name} takes a whole number from 1 on.`);
+}
+
 function chosenOf(pieces) {
   const matching = patterns.flatMap((pattern) => {
     const found = pieces.filter(({ name }) => new RegExp(pattern).test(name));
@@ -45,8 +50,7 @@ function chosenOf(pieces) {
 }
 
 async function main() {
-  for (const name of ["jobs", "seeds"])
-    if (!/^[1-9]\d*$/.test(flags[name] ?? "1")) refuse(`--${name} takes a whole number from 1 on.`);
+  checkCounts();
   const journal = new Journal(flags.folder, currentCommit(), flags["this-commit"]);
   const pieces = await allPieces({ first: journal.firstSeed, max: flags.seeds });
   const chosen = chosenOf(pieces);

@@ -12,23 +12,26 @@ type Taker = (share: ReadShare) => void;
 export class OwnShares {
   readonly #jobs: Jobs;
   readonly #signed = new BoundedMap<Digest, ReadShare>(SHARES_KEPT);
-  readonly #signing = new Map<Digest, Taker[]>();
+  readonly #signing = new Map<Digest, Set<Taker>>();
 
   constructor(jobs: Jobs) {
     this.#jobs = jobs;
   }
 
-  /** Passes on the share that is signed or being signed. Returns false if there is none. */
+  /**
+   * Passes on the share that is signed or being signed. Returns false if there is none. A taker that waits
+   * already is called only once.
+   */
   reuse(subject: Digest, take: Taker): boolean {
     const signed = this.#signed.get(subject);
-    if (signed === undefined) return this.#signing.get(subject)?.push(take) !== undefined;
+    if (signed === undefined) return this.#signing.get(subject)?.add(take) !== undefined;
     take(signed);
     return true;
   }
 
   sign(claim: ReadClaim, take: Taker): void {
     if (this.reuse(claim.subject, take)) return;
-    const takers = [take];
+    const takers = new Set([take]);
     this.#signing.set(claim.subject, takers);
     this.#jobs.certify(claim, (result) => {
       this.#signing.delete(claim.subject);

@@ -45,6 +45,8 @@ export class ReadSigner {
   readonly #budget = new ReadBudget<ReplicaId>(PEER_UNITS_PER_TICK);
   readonly #waitingByPeer = new Map<ReplicaId, Map<Digest, WaitingQuestion>>();
   readonly #shares: OwnShares;
+  /** One function for each peer, so that a peer waits only once for a signature, however often it asks. */
+  readonly #senders = new Map<ReplicaId, (share: ReadShare) => void>();
 
   constructor(options: ReadSignerOptions, shares: OwnShares) {
     this.#shares = shares;
@@ -103,7 +105,8 @@ export class ReadSigner {
   /** Returns the units of work, or null if this replica has not executed enough. */
   #sendShare(peer: ReplicaId, subject: Digest, source: ReadSource, question: Uint8Array): number | null {
     const { port, hash } = this.#options;
-    const send = (share: ReadShare): void => port.send(peer, share);
+    const send = this.#senders.get(peer) ?? ((share: ReadShare): void => port.send(peer, share));
+    this.#senders.set(peer, send);
     if (this.#shares.reuse(subject, send)) return 1;
     const answer = unlessMalformed(() => source.answer(question));
     if (answer === "later") return null;
