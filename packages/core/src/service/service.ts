@@ -28,7 +28,9 @@ export interface Service {
   /** The rules that the service's definition names. */
   readonly rules?: RulesName | undefined;
   /** Set by the replica's host if queries may rely on running among the commands. */
-  readonly orderedReads?: OrderedReads | undefined;
+  readonly readsWithSlot?: OrderedReads | undefined;
+  /** @deprecated The host of version 0.6.0 set this member. Nothing reads it. */
+  readonly orderedReads?: "verified" | "current" | undefined;
   /**
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
    * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the

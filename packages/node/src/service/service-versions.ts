@@ -185,7 +185,7 @@ export class ServiceVersions {
       service = this.#indexes?.wrap(service, mayRefuse) ?? service;
       service = {
         ...service,
-        orderedReads: made instanceof RealmService ? made.orderedReads : { verified: true },
+        readsWithSlot: made instanceof RealmService ? made.readsWithSlot : { verified: true },
       };
     }
     this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses, made };

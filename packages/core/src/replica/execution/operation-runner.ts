@@ -177,7 +177,7 @@ export class OperationRunner {
   runBorrowed(operation: Uint8Array, caller: Digest, isLocal = false): Outcome | null {
     this.work.units = 0;
     if (operation[0] !== OperationKind.Query) return MALFORMED;
-    if (!isLocal && this.#options.service.orderedReads?.includes?.(operation.subarray(1))) return null;
+    if (!isLocal && this.#options.service.readsWithSlot?.includes?.(operation.subarray(1))) return null;
     const occasion = { caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
     this.#invocation?.begin(occasion, 0);
     const outcome = this.#call(operation, occasion);

@@ -103,7 +103,7 @@ export class StateQueries {
   #createUnanimous(): UnanimousReads | undefined {
     const { parameters = {}, state, self, jobs, faults, hash, outbox, port, runId } = this.#options;
     if (runId === undefined || !rulesOf(parameters).unanimousReads) return undefined;
-    if (this.#options.service.orderedReads?.verified === true) return undefined;
+    if (this.#options.service.readsWithSlot?.verified === true) return undefined;
     // Outside the realm, a query shares the variables of its modules with the commands.
     if (parameters.uncountedCollections === true || faults.n > VOUCHING_MEMBERS_MAX) return undefined;
     return new UnanimousReads({

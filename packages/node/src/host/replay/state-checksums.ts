@@ -52,7 +52,7 @@ export class StateChecksums {
       apply: (operation, invocation) => service.apply(operation, invocation),
       query: (question, invocation) => service.query(question, invocation),
       ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
-      orderedReads: service.orderedReads,
+      readsWithSlot: service.readsWithSlot,
       state: this.#observeState(service.state),
     };
   }

@@ -27,7 +27,7 @@ function serviceOf(rules: string) {
     service,
     add: () => decodeJson(service.apply(Buffer.from(`["add"]${tagOfVersion("2")}`))),
     read: (...call: string[]) => decodeJson(service.query(encodeJson(call), invocation())),
-    isOrdered: (text: string) => service.orderedReads.includes?.(Buffer.from(text)),
+    isOrdered: (text: string) => service.readsWithSlot.includes?.(Buffer.from(text)),
   };
 }
 
@@ -41,14 +41,14 @@ test("under the rules 0.6, only the query with a cache is ordered, also by its e
     "",
     "[".repeat(50_000) + "]".repeat(50_000),
   ];
-  expect([service.orderedReads.verified, ...others.map(isOrdered)]).not.toContain(true);
+  expect([service.readsWithSlot.verified, ...others.map(isOrdered)]).not.toContain(true);
   expect([read("cached"), add(), read("plain"), read("cached")]).toEqual([0, [1, null], 1, 1]);
   expect(service.queryReport.ordered).toEqual([{ name: "cached", cause: "kept at service.mjs:6" }]);
 });
 
 test("under the rules 0.7, a query's cache reaches no command, ends at a checkpoint, and is then reported", () => {
   const { service, add, read, isOrdered } = serviceOf("0.7");
-  expect([service.orderedReads.verified, isOrdered('["cached"]')]).toEqual([false, false]);
+  expect([service.readsWithSlot.verified, isOrdered('["cached"]')]).toEqual([false, false]);
   expect([read("cached"), add(), read("cached")]).toEqual([0, [1, null], 0]);
   service.state.onCheckpoint?.();
   expect([read("plain"), read("cached"), add()]).toEqual([1, 1, [2, null]]);

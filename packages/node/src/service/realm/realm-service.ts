@@ -101,7 +101,7 @@ export class RealmService implements Service {
   }
 
   /** Under rules before "0.6", verified reads are ordered, as in the released versions. */
-  get orderedReads(): OrderedReads {
+  get readsWithSlot(): OrderedReads {
     const { length } = this.#orderedQueries;
     return {
       verified: !this.#version.rules.isStrict || (length > 0 && length === this.contract.queries.size),
