@@ -147,7 +147,7 @@ test("a wrong flag or file ends the gateway with status 2 and the cause", { time
   const cases = [
     ["--listen", "7080", "HOST:PORT"],
     ["--listen", taken, "change --listen"],
-    ["--token-file", file, "a token has 16 to 1024"],
+    ["--token-file", file, "tokens, and may have 64"],
     ["--idempotency-file", file, "no file of idempotency keys"],
     ["--idempotency-file", directory, "no regular file"],
     ["--idempotency-file", locked, "another gateway uses"],
