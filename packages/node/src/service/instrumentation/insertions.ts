@@ -10,7 +10,7 @@ const [OPENING, CLOSING] = [" /*<$*/", "/*$>*/"];
 /** The text of an arrow function ends inside an insertion. */
 const INSERTION = / \/\*<\$\*\/.*?(?:\/\*\$>\*\/|$)/g;
 /** How V8 prints a call of {@link labelledCall}. */
-const PRINTED_CALL = /\$destiny\[\("(.*?)" , "\w+"\)\]\(\.\.\.\)(?:\?\.\$destiny)?/g;
+const PRINTED_CALL = /\$destiny\[\("(.*?)" , "\w+"\)\](?:\(\.\.\.\))?(?:\?\.\$destiny)?/g;
 
 /** The texts with which modules have last been evaluated, by the names that their files have in a stack. */
 export const RUNNING_TEXTS: Map<string, string> = new Map();
@@ -79,6 +79,13 @@ function printed(node: Acorn.AnyNode): string {
       return printed(node.expression);
     case "CallExpression":
       return `${printed(node.callee)}(...)`;
+    case "BinaryExpression":
+    case "LogicalExpression":
+      return `(${printed(node.left)} ${node.operator} ${printed(node.right)})`;
+    case "ArrayExpression":
+      return `[${node.elements.map((each) => (each ? printed(each) : ""))}]`;
+    case "SpreadElement":
+      return `(...${printed(node.argument)})`;
     case "MemberExpression":
       return node.computed
         ? `${printed(node.object)}[${printed(node.property)}]`

@@ -16,6 +16,13 @@ const FUNCTION_STEPS = 2;
 const LOOP_STEPS = 3;
 /** A block with fewer steps is counted with the code around it, whether it runs or not. */
 const OWN_COUNT_STEPS = 40;
+const ENDS_WITH_EXPRESSION: ReadonlySet<Node["type"]> = new Set([
+  "ExpressionStatement",
+  "VariableDeclaration",
+  "ReturnStatement",
+  "ThrowStatement",
+  "PropertyDefinition",
+]);
 
 /** A script that the parser refuses stays as it is, and V8 reports its error. */
 export function instrument(source: string, marksMembers = false): string {
@@ -33,6 +40,7 @@ class Instrumenter {
   readonly #wraps = new Wraps(this.#insertions);
   readonly #expressions = new CountedExpressions(this.#wraps);
   readonly #marks: MarkedMembers | undefined;
+  readonly #omittedSemicolons = new Set<number>();
   #frame: FunctionFrame | undefined;
 
   constructor(marksMembers: boolean) {
@@ -40,7 +48,13 @@ class Instrumenter {
   }
 
   instrument(source: string): string {
-    this.#visit(parseScript(source, (node) => this.#expressions.noteAlias(node)));
+    this.#visit(
+      parseScript(
+        source,
+        (node) => this.#expressions.noteAlias(node),
+        (at) => this.#omittedSemicolons.add(at),
+      ),
+    );
     return this.#insertions.applyTo(source);
   }
 
@@ -59,6 +73,9 @@ class Instrumenter {
     const steps = stepsOf(node) + this.#visitByType(node);
     closeFrame?.();
     close?.();
+    // After an inserted parenthesis, the next line could continue the statement.
+    if (ENDS_WITH_EXPRESSION.has(type) && this.#omittedSemicolons.has(node.end))
+      this.#insertions.add(node.end, ";");
     return steps;
   }
 
@@ -150,13 +167,14 @@ class Instrumenter {
   }
 
   #visitCatch({ param, body }: Acorn.CatchClause): number {
-    let name = param?.type === "Identifier" ? param.name : "";
-    if (!param) {
-      name = `${RUNTIME}Error`;
-      this.#insertions.add(body.start, `(${name})`);
-    }
-    const opening = this.#insertions.add(body.start + 1);
-    opening.text = `${RUNTIME}.caught(${Math.ceil(this.#visitAll([param, body.body]))},${name});`;
+    const name = param?.type === "Identifier" ? param.name : `${RUNTIME}Error`;
+    const isPattern = param && param.type !== "Identifier";
+    if (!param) this.#insertions.add(body.start, `(${name})`);
+    const opening = this.#insertions.add(isPattern ? param.start : body.start + 1);
+    const count = `${RUNTIME}.caught(${Math.ceil(this.#visitAll([param, body.body]))},${name});`;
+    // The runtime must see the error before a pattern reads its members.
+    opening.text = isPattern ? `${name}){${count}try{throw ${name}}catch(` : count;
+    if (isPattern) this.#insertions.add(body.end, "}");
     return 0;
   }
 }

@@ -19,9 +19,13 @@ export function parse(
 }
 
 /** As {@link parse}, with nodes for parentheses. The script may be the argument of `eval` in a method. */
-export function parseScript(text: string, onNode: (node: Acorn.AnyNode) => void): Acorn.Program {
+export function parseScript(
+  text: string,
+  onNode: (node: Acorn.AnyNode) => void,
+  onInsertedSemicolon: (at: number) => void,
+): Acorn.Program {
   const options = { preserveParens: true, allowSuperOutsideMethod: true, checkPrivateFields: false };
-  return parseWith(text, options, onNode);
+  return parseWith(text, { ...options, onInsertedSemicolon }, onNode);
 }
 
 /** Calls `onNode` from Acorn's interface for plugins, which saves a walk over the tree. */

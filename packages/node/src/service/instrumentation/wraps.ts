@@ -21,7 +21,7 @@ export class Wraps {
 
   /** Passes the node's value through a function of the runtime. */
   pass(node: Node, through: string): void {
-    this.add(node, `${RUNTIME}.${through}(`, ")");
+    this.add(node, labelledCall(through, node), ")");
   }
 
   /** Passes the object of `object.name` through a function of the runtime, which also gets the name. */

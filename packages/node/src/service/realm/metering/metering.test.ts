@@ -63,6 +63,11 @@ with (new Proxy({ a: [1] }, { has: () => true })) return a.map((x) => x)
 const r = /a/g; return [r.test("aa"), r.lastIndex, r.exec("aa").index, "ab".replace(/(a)/, () => RegExp.$1 + 1)]
 switch (n) { case 0: const a = [new Map(), new Set()]; default: return a.length }
 try { throw { a: 1 } } catch ({ a }) { return a }
+function* g() { let a = 1; yield\r[a] = [2]; a += n++\r[n] = [a] } return [[...g()].length, n]
+class P { static apply(a, text) { return text.length } } return P.apply(1, "x".repeat(140000))
+const o = {}, a = "a"; try { o[a + a].push(1) } catch ({ message }) { return message }
+const o = { a: 1 }; try { (o.a ?? []).map(String) } catch ({ message }) { return message }
+let u; return Math.max(...u)
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
 
 const [counted, uncounted] = [

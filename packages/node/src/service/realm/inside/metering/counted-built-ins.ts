@@ -88,7 +88,8 @@ export function callee(given: unknown): unknown {
 export function on(receiver: unknown, name: string): unknown {
   if (meter.call === undefined && name !== "eval" && name !== "bind") return receiver;
   if (name === "call" || name === "bind") return countedVersions.get(receiver) ?? receiver;
-  const isApplied = name === "apply" && typeof receiver === "function";
+  const isApplied =
+    name === "apply" && typeof receiver === "function" && receiver.apply === Function.prototype.apply;
   const Wrapper = (isApplied ? byKind.function : wrappersFor(receiver))?.get(name);
   if (Wrapper === undefined) return receiver;
   return new Wrapper((isApplied ? callee(receiver) : receiver) as never);
