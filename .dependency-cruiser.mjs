@@ -56,7 +56,7 @@ const corePartMayImport = {
   effects: ["kernel", "wire", "state-tree"],
   log: ["kernel", "wire", "effects"],
   link: ["kernel", "wire", "frames"],
-  service: ["kernel", "wire", "state-tree"],
+  service: ["files", "kernel", "wire", "state-tree"],
   agreement: ["kernel", "wire", "effects"],
   ordering: ["kernel", "parameters", "wire", "effects", "agreement"],
   replica: ["kernel", "parameters", "wire", "effects", "state-tree", "service", "agreement", "ordering"],

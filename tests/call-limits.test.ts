@@ -7,8 +7,10 @@ import { Random } from "@destiny/core/kernel/random";
 import { defineService } from "@destiny/core/service/define-service";
 import { entryPath } from "@destiny/node/process/launch";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { testService } from "destiny/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { costlyService } from "./support/costly-service.ts";
+import { first, second } from "./support/limited-service.ts";
 import { installedNode } from "./support/other-node.ts";
 import { CURRENT } from "./support/released-builds.ts";
 import { Program } from "./support/shell.ts";
@@ -89,7 +91,9 @@ class Caller {
   }
 }
 
-test.each(SEEDS.flatMap((seed) => ["0.7", "0.6"].map((rules) => ({ seed, rules }))))(
+test.each(
+  SEEDS.flatMap((seed) => (IS_FULL_RUN ? ["0.7", "0.6"] : ["0.7"]).map((rules) => ({ seed, rules }))),
+)(
   "unequal replicas agree around each limit, with the rules $rules and the seed $seed",
   async ({ seed, rules }) => {
     const cluster = await startUnequal(costlyService(new Random(seed), rules));
@@ -132,3 +136,12 @@ async function expectServiceBesideLoops(cluster: TestCluster, caller: Caller): P
   await Promise.all(loops);
   expect(ended).toEqual(Array(8).fill(expect.stringMatching(WORK)));
 }
+
+test("testService applies the limit to accesses, and an upgrade's check applies it to each entry", async () => {
+  const tested = testService(first);
+  const client = tested.client("ann");
+  await client.read(100);
+  await expect(client.read(500)).rejects.toThrow(WORK);
+  for (const value of [1, 100_000]) await client.put(value);
+  await expect(async () => tested.upgrade(second)).rejects.toThrow(/"100000".*limit of 1000 units/);
+});

@@ -6,14 +6,19 @@ import { EditableService } from "./support/editable-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
+/** The first calls compute so much that they take turns. Then a regular expression backtracks, which is not counted. */
+const COSTLY_CALLS = 6;
+const BODY = `for (let i = 0; i < 6e5; i++); if (++state.value > ${COSTLY_CALLS}) /(a+)+b/.test("a".repeat(99));`;
+
 test("a function that never returns is logged, SIGTERM ends the replicas, and a corrected service goes on", async () => {
-  using service = new EditableService("for (;;);");
+  using service = new EditableService(BODY, "0.7");
   const cluster = await TestCluster.start({ replicas: 3, ...service.plan });
   const { directory, processes } = cluster.local;
   const again = new LocalCluster(directory, { service: service.plan.module });
   try {
     const seed = cluster.seedAt(0);
     const client = await cluster.client({ seed });
+    await Promise.all(Array.from({ length: COSTLY_CALLS }, () => service.call(client, "edited")));
     await service.call(client, "count");
     service.call(client, "edited").catch(() => undefined);
     const reportOf = (id: number): string | undefined =>
@@ -34,7 +39,7 @@ test("a function that never returns is logged, SIGTERM ends the replicas, and a 
     const exited = processes.get(id)?.exited;
     await cluster.local.stop();
     expect(await exited).toMatchObject({ signal: "SIGTERM" });
-    service.edit('throw new Error("refused");');
+    service.edit(`if (state.value === ${COSTLY_CALLS}) throw new Error("refused"); ${BODY}`);
     await again.start();
     expect(await service.call(await cluster.client(), "count")).toBe(2);
   } finally {

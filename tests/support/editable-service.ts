@@ -19,7 +19,10 @@ export class EditableService {
   /** The part of a test cluster's plan that runs this service. */
   readonly plan = { module: join(this.#folder, "service.mjs"), service: ID };
 
-  constructor(body: string) {
+  readonly #members: string;
+
+  constructor(body: string, rules?: string) {
+    this.#members = rules === undefined ? "" : `rules: "${rules}",`;
     this.edit(body);
   }
 
@@ -28,7 +31,7 @@ export class EditableService {
       this.plan.module,
       `import { defineService } from ${JSON.stringify(LIBRARY)};
       export default defineService({
-        name: "editable",
+        name: "editable",${this.#members}
         initial: () => ({ calls: 0, value: 0 }),
         commands: { edited(state, _, context) { ${body} }, count: (state) => ++state.calls },
       });`,

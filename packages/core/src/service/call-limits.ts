@@ -21,7 +21,7 @@ export interface CallLimits {
 }
 
 /** The limits with the rule `limitedCalls`. Depth and arguments fit into V8's default stack. */
-export const CALL_LIMITS: CallLimits = {
+const CALL_LIMITS: CallLimits = {
   workMax: 200_000,
   depthMax: 1_000,
   argumentsMax: 50_000,
@@ -39,7 +39,7 @@ export const RELEASED_CALL_LIMITS: CallLimits = {
 };
 
 /** The highest `limits.work`: about a minute. */
-export const RAISED_WORK_MAX = 60_000_000;
+const RAISED_WORK_MAX = 60_000_000;
 
 /** The limits of a version's calls. Throws a TypeError if its `limits` are invalid. */
 export function callLimitsOf(

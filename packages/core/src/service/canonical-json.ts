@@ -1,6 +1,8 @@
 import { DecodeError } from "../wire/reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 import { PLAIN_PROTOTYPES, PlainDataError, type Step } from "./data-errors.ts";
+import { countAccess } from "./function-guard.ts";
+import { ACCESS_STEPS } from "./work.ts";
 
 /** Plain data: the values that survive encoding as JSON and decoding unchanged. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
@@ -19,6 +21,19 @@ const SHORT_LIST = 16;
 const LABELS = new Map<string, readonly [string, string]>();
 const LABELS_MAX = 1_024;
 const { charCodeAt } = String.prototype;
+
+let isCounted = false;
+
+/** Runs code that encodes or copies a service's value, as work of the running call. A value can contain one part many times. */
+export function counting<Result>(run: () => Result): Result {
+  const outer = isCounted;
+  isCounted = true;
+  try {
+    return run();
+  } finally {
+    isCounted = outer;
+  }
+}
 
 /** Parses JSON that {@link encodeJson} has made, and that therefore needs no checks. */
 export const parseStored: (text: string) => Json = JSON.parse;
@@ -128,6 +143,7 @@ export function checkScalar(value: unknown): null | boolean | number | string {
       if (!Number.isFinite(value)) throw new PlainDataError(`${value} is not plain data`);
       return value;
     case "string":
+      if (isCounted) countAccess(value.length * ACCESS_STEPS.character);
       if (!isWellFormed(value))
         throw new PlainDataError("text with half of a surrogate pair is not plain data");
       return value;
@@ -191,6 +207,7 @@ function stringifyList(list: readonly unknown[], depth: number, dropsUndefined: 
 
 function checkContainer(value: object, depth: number): void {
   if (depth >= DEPTH_MAX) throw new PlainDataError(`more than ${DEPTH_MAX} levels are not plain data`);
+  if (isCounted) countAccess(ACCESS_STEPS.container + (Array.isArray(value) ? 4 * value.length : 0));
   const prototype: object | null = Object.getPrototypeOf(value);
   if (
     prototype !== Object.prototype &&

@@ -5,7 +5,15 @@
 // of errors become part of replies, so changing one needs a new feature level.
 
 import { encodeUtf8 } from "../wire/utf8.ts";
-import { encodeJson, type Json, jsonText, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
+import {
+  counting,
+  encodeJson,
+  type Json,
+  jsonText,
+  ownedCopy,
+  PlainDataError,
+  type Step,
+} from "./canonical-json.ts";
 
 /**
  * The name of a value in errors, and the steps below that name: `["state", "items", 3]` is `state.items[3]`.
@@ -27,7 +35,7 @@ export function encodeData(value: unknown, path: Path, rulesOf = true): Uint8Arr
 /** The text of {@link encodeData}. */
 export function dataText(value: unknown, path: Path, rulesOf = true): string {
   try {
-    return jsonText(value, rulesOf);
+    return counting(() => jsonText(value, rulesOf));
   } catch (error) {
     throw rulesOf ? withPath(error, path) : error;
   }
@@ -39,7 +47,7 @@ export function dataText(value: unknown, path: Path, rulesOf = true): string {
  */
 export function encodeWrapped(list: readonly unknown[], path: Path, rulesOf = true): Uint8Array {
   try {
-    return encodeJson(list, rulesOf);
+    return counting(() => encodeJson(list, rulesOf));
   } catch (error) {
     throw rulesOf ? withPath(error, path, 1) : error;
   }

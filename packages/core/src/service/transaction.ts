@@ -1,4 +1,4 @@
-import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
+import { checkScalar, counting, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 import { StateOutsideCommandError } from "./data-errors.ts";
 import { type Draft, type DraftOwner, type Location, ROOT_NAME } from "./draft.ts";
 import { freezeData } from "./freeze-data.ts";
@@ -112,6 +112,8 @@ export class Transaction implements DraftOwner {
     this.#undoSteps.push(undo);
     // Items move, so a change of a list concerns all its readers.
     if (this.observer !== undefined && Array.isArray(draft.target)) this.observer.wrote(draft.name);
+    for (const value of values)
+      if (typeof value === "string") countAccess(value.length * ACCESS_STEPS.character);
   }
 
   located(error: unknown, draft: Draft): unknown {
@@ -138,7 +140,9 @@ export class Transaction implements DraftOwner {
       // An object that was moved or removed is skipped. If it is still in the state, it is copied at its new
       // position.
       if (!draft.isInPlace()) continue;
-      for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
+      counting(() => {
+        for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
+      });
     }
     if (this.growth !== undefined) this.#reserve?.(this.growth.total(this.#changed));
     for (const [target, key, copy] of replacements) {

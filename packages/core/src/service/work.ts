@@ -39,6 +39,9 @@ export const ACCESS_STEPS = {
   collection: 50,
   /** An entry of a page or of an index. */
   listedEntry: 100,
+  /** An object or list, and a character of a long text, in a value that is encoded or copied. */
+  container: 30,
+  character: 0.5,
   /** A character of a value that is encoded again to find changes in place. */
   comparedCharacter: 2,
   /** Any operation on an object or list of a plain state. */

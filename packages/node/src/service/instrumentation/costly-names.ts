@@ -2,15 +2,19 @@
 // them. `realm/inside/metering/built-in-costs.ts` has the rules.
 
 const ITERATING = "map filter forEach reduce reduceRight";
-const SEARCHING = "some every find findIndex findLast findLastIndex includes lastIndexOf";
-const COPYING = "fill reverse copyWithin toReversed with";
+const SEARCHING = "some every find findIndex findLast findLastIndex";
+const SCANNING = "includes lastIndexOf reverse copyWithin toReversed with";
 
 /** The methods of values. */
 export const COSTLY_METHODS = {
   list: {
     eachItem: ITERATING as string,
-    scan: `${SEARCHING} ${COPYING} toSpliced` as string,
-    result: "slice concat flatMap",
+    untilFound: SEARCHING as string,
+    fill: "fill",
+    scan: `${SCANNING} toSpliced` as string,
+    result: "slice",
+    concat: "concat",
+    flatMap: "flatMap",
     search: "indexOf",
     move: "shift unshift splice",
     sort: "sort toSorted",
@@ -19,15 +23,20 @@ export const COSTLY_METHODS = {
   },
   bytes: {
     eachItem: `${ITERATING} join` as string,
-    scan: `${SEARCHING} ${COPYING}` as string,
+    untilFound: SEARCHING as string,
+    fill: "fill",
+    scan: SCANNING as string,
     result: "slice",
     search: "indexOf",
     given: "set",
     sort: "sort toSorted",
   },
   text: {
-    scan: "includes lastIndexOf isWellFormed toWellFormed trim trimStart trimEnd",
-    transform: "split replace replaceAll match matchAll search toLowerCase toUpperCase normalize",
+    scan: "isWellFormed toWellFormed trim trimStart trimEnd",
+    transform: "split replace replaceAll matchAll toLowerCase toUpperCase",
+    normalize: "normalize",
+    matchText: "match search",
+    contains: "includes lastIndexOf",
     result: "repeat padStart padEnd",
     search: "indexOf",
   },
@@ -50,6 +59,7 @@ export const COSTLY_FUNCTIONS = {
   },
   Reflect: { members: "ownKeys", reflectApply: "apply", reflectConstruct: "construct" },
   Array: { from: "from" },
+  Uint8Array: { from: "from" },
   JSON: { parse: "parse", stringify: "stringify" },
   console: { print: "log info warn error debug trace dir table assert" },
   globalThis: {

@@ -49,6 +49,7 @@ export class CountedExpressions {
         break;
       case "ArrayExpression":
         if (node.elements.some(isSpread)) this.#wraps.pass(node, "list");
+        for (const each of node.elements.filter(isSpread)) this.#wraps.pass(each.argument, "checkLength");
         break;
       case "ObjectExpression":
         if (node.properties.some(isSpread)) this.#wraps.pass(node, "object");

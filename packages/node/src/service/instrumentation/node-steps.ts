@@ -10,7 +10,7 @@ const STEPS_BY_TYPE = new Map<string, number>(
     },
     ...{ MemberExpression: 1, Property: 1, CallExpression: 4, ArrayPattern: 4, TemplateElement: 10 },
     ...{ ArrayExpression: 8, ObjectExpression: 8, ArrowFunctionExpression: 4, FunctionExpression: 4 },
-    ...{ NewExpression: 40, RestElement: 10, YieldExpression: 10, AwaitExpression: 50, ClassBody: 500 },
+    ...{ NewExpression: 40, RestElement: 10, YieldExpression: 10, AwaitExpression: 400, ClassBody: 500 },
   }),
 );
 

@@ -1,3 +1,4 @@
+import { RELEASED_CALL_LIMITS } from "@destiny/core/service/call-limits";
 import type { EntryMap } from "@destiny/core/service/collection-changes";
 import { serviceRulesOf } from "@destiny/core/service/service-rules";
 import { rulesIn } from "@destiny/core/service/versions/conversion";
@@ -9,6 +10,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { inScope } from "../built-ins/command-scope.ts";
 import { tryCheck } from "../guard/guarded-conversion.ts";
 import { allowing } from "../guard/resource-guard.ts";
+import { runStep } from "../realm/metering/budgets.ts";
 
 /** How long a replica checks entries before it serves again. */
 export const SLICE_MILLIS = 10;
@@ -63,7 +65,9 @@ export class DataCheck {
       const before = { entries: stored, rules: collectionsOf(running) };
       const inspect = trial.converters.entryInspector(before, { entries: converted, rules });
       this.#scan = scan;
-      this.#slice = () => guarded((read) => this.#visit(scan, converted, inspect, read));
+      const limits = next.callLimits ?? RELEASED_CALL_LIMITS;
+      this.#slice = () =>
+        runStep(limits, () => guarded((read) => this.#visit(scan, converted, inspect, read)));
       this.#slice();
     }
     if (this.#flaws.length === 0) return null;

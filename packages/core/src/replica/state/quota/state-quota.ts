@@ -35,7 +35,7 @@ export const QUOTA_LIMITS = {
 } as const;
 
 /** From feature level 7, scheduled commands may exceed each limit by these bytes, so that they run in time. */
-export const SCHEDULED_EXCESS = { share: 16_777_216, quota: 67_108_864, disks: 4_194_304 } as const;
+const SCHEDULED_EXCESS = { share: 16_777_216, quota: 67_108_864, disks: 4_194_304 } as const;
 
 const RECORD_KEY = Uint8Array.of(0);
 const NO_RECORD = Uint8Array.of(0);

@@ -2,13 +2,10 @@
 import type { CallLimits } from "@destiny/core/service/call-limits";
 import type { FunctionGuard } from "@destiny/core/service/function-guard";
 import type { Invocation } from "@destiny/core/service/invocation";
-import { CountedCall, countSteps, meter, noteThrown, STEPS_PER_UNIT } from "./meter.ts";
+import { CountedCall, countSteps, meter, noteThrown, resetMeter, STEPS_PER_UNIT } from "./meter.ts";
 
-/**
- * The computing of an ordered call is charged in whole multiples of this many units. An ordinary call is
- * therefore charged nothing, and an edit that keeps its results also keeps the replicated debts.
- */
-export const CHARGED_UNITS = 128;
+/** An ordered call that computes less is charged nothing for that. */
+const CHARGED_UNITS_MIN = 128;
 /** The least charge for a call that reaches a limit. It covers loading the modules anew. */
 const FAILURE_UNITS = 40_000;
 
@@ -34,17 +31,29 @@ export function runCall<Result>(
       work.units = before + Math.max(FAILURE_UNITS, limits.isCatchable ? 0 : limits.workMax);
       onLimit?.();
     } else if (invocation?.isOrdered !== true) work.units += units;
-    else if (limits.isCharged) work.units += CHARGED_UNITS * Math.floor(units / CHARGED_UNITS);
+    else if (limits.isCharged) work.units += roundedCharge(units);
   }
 }
 
+/** Rounds down to a power of two, so that a small correction of a program keeps the replicated debts. */
+function roundedCharge(units: number): number {
+  return units < CHARGED_UNITS_MIN ? 0 : 1 << (31 - Math.clz32(units));
+}
+
 /** Runs background work, in which each run of a user's function has the limits of a call. */
-export function runStep<Result>(limits: CallLimits, code: () => Result, onLimit: () => void): Result {
+export function runStep<Result>(
+  limits: CallLimits,
+  code: () => Result,
+  onLimit: () => void = () => undefined,
+): Result {
   step = { limits, onLimit, units: 0 };
   try {
     return code();
   } finally {
     step = undefined;
+    // A trial that is ended by force skips the `finally` blocks inside it.
+    meter.call = undefined;
+    resetMeter(meter.isInstrumented);
   }
 }
 

@@ -4,7 +4,7 @@ import { loadAddon } from "@destiny/crypto/native-addon";
 import type { HostLog } from "../../../observability/host-log.ts";
 
 /** V8's default is 984 KiB, and systems give a process 8 MiB. */
-export const STACK_KIB = 7_500;
+const STACK_KIB = 7_500;
 /** As many arguments as nearly fill such a stack. */
 const PROBED_ARGUMENTS = 850_000;
 

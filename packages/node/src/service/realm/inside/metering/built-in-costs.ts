@@ -15,6 +15,7 @@ export type CostRuleName = { [Owner in keyof Owners]: keyof Owners[Owner] }[keyo
 const BYTES_PER_STEP = 8;
 /** An entry of a hash table, such as a member of a large object. */
 export const ENTRY_STEPS = 20;
+const SHORT_TEXT = 32;
 const PRINT_STEPS = 5_000;
 const CLONE_STEPS = 500;
 const { apply } = Reflect;
@@ -31,15 +32,31 @@ function passOver(value: unknown, length = lengthOf(value)): number {
   return Array.isArray(value) ? length : length / BYTES_PER_STEP;
 }
 
-/** An argument that gives a length. The built-in refuses an invalid one. */
+/** An argument that gives a length or a position. */
 function lengthIn(given: unknown): number {
-  return typeof given === "number" && given >= 0 && given < 2 ** 32 ? given : 0;
+  const length = typeof given === "number" || typeof given === "string" ? Number(given) : 0;
+  return length > 0 ? length : 0;
 }
 
-function before(stepsOf: (self: unknown, args: unknown[]) => number): CostRule {
+/** The search for a long text may compare that text at each position. */
+function comparisons(text: unknown, sought: unknown): number {
+  if (typeof text !== "string" || typeof sought !== "string" || sought.length <= SHORT_TEXT) return 0;
+  return (Math.max(0, text.length - sought.length) * sought.length) / 32;
+}
+
+/** A match from the beginning of a text. A pattern with `^` usually reads little of it, as in a tokenizer. */
+function matchSteps(pattern: unknown, text: unknown, found: unknown): number {
+  const { index } = Object(found) as RegExpExecArray;
+  if (Array.isArray(found))
+    return index === undefined ? lengthOf(text) + 4 * found.length : (index + lengthOf(found[0])) / 4;
+  const isAnchored = pattern instanceof RegExp && !pattern.multiline && pattern.source.startsWith("^");
+  return lengthOf(text) / (isAnchored ? 128 : 4);
+}
+
+function before(stepsOf: (self: unknown, args: unknown[]) => number, next: CostRule = apply): CostRule {
   return (builtIn, self, args) => {
     charge(stepsOf(self, args));
-    return apply(builtIn, self, args);
+    return next(builtIn, self, args);
   };
 }
 
@@ -72,18 +89,42 @@ export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
   move: before((self) => lengthOf(self) / 16),
   sort: before((self) => 6 * lengthOf(self) * (32 - Math.clz32(lengthOf(self)))),
   convert: before((_, [text]) => 100 + 4 * lengthOf(text)),
-  allocate: before((_, args) => (args.length === 1 ? lengthIn(args[0]) : 0)),
-  allocateBytes: before((_, [source]) => lengthIn(source) / BYTES_PER_STEP + passOver(source)),
-  transform: after((made, self) => 80 + lengthOf(self) + 4 * passOver(made)),
+  allocate: before((_, args) => (args.length === 1 && typeof args[0] === "number" ? lengthIn(args[0]) : 0)),
+  allocateBytes: before((_, [source, options]) => {
+    const lengths = [source, Object(source).length, Object(options).maxByteLength];
+    return Math.max(...lengths.map(lengthIn)) / BYTES_PER_STEP + passOver(source);
+  }),
+  // The callback counts the items that it gets.
+  untilFound: before((self) => lengthOf(self) / 64),
+  fill: before((self, [, from, to]) =>
+    passOver(self, Math.min(lengthIn(to) || lengthOf(self), lengthOf(self)) - lengthIn(from)),
+  ),
+  concat: before((self, args) => args.reduce<number>((sum, each) => sum + passOver(each), lengthOf(self))),
+  contains: before((self, [sought]) => passOver(self) / 2 + comparisons(self, sought)),
+  // Sorting a run of combining marks takes quadratic time.
+  normalize: before((self) => 80 + lengthOf(self) * (1 + lengthOf(self) / 128)),
+  transform: before(
+    (self, [sought]) => 80 + lengthOf(self) + comparisons(self, sought),
+    after((made) => 4 * passOver(made)),
+  ),
+  matchText: after((found, self, [pattern]) => 40 + matchSteps(pattern, self, found)),
+  flatMap(builtIn, self, [map, given]) {
+    const counted = (...args: unknown[]): unknown => result(map as BuiltIn, given, args);
+    charge(2 * lengthOf(self));
+    return builtIn.call(self, typeof map === "function" ? counted : map);
+  },
   members: after(entriesOf),
   entries: after((made, self, [given]) => entriesOf(self) + Math.max(entriesOf(given), entriesOf(made))),
   sources: after((_, __, [, ...sources]) =>
     sources.reduce<number>((sum, each) => sum + entriesOf(Reflect.ownKeys(Object(each))), 0),
   ),
-  search: after((at, self, [, from]) => {
-    const end = typeof at === "number" && at >= 0 ? at : lengthOf(self);
-    return passOver(self, end - lengthIn(from)) / 2;
-  }),
+  search: before(
+    (self, [sought]) => comparisons(self, sought),
+    after((at, self, [, from]) => {
+      const end = typeof at === "number" && at >= 0 ? at : lengthOf(self);
+      return passOver(self, end - lengthIn(from)) / 2;
+    }),
+  ),
   digits: before((self, [text]) => (typeof self === "bigint" ? 20 * bigIntSteps(self) : 20 * lengthOf(text))),
   apply: passing(1),
   reflectApply: passing(2),
@@ -97,10 +138,8 @@ export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
     const continues = pattern.global || pattern.sticky;
     const from = continues ? lengthIn(pattern.lastIndex) : 0;
     const found = apply(builtIn, self, args);
-    let end = pattern.sticky ? from : lengthOf(args[0]);
-    if (found && continues) end = lengthIn(pattern.lastIndex);
-    else if (Array.isArray(found)) end = (found as RegExpExecArray).index + lengthOf(found[0]);
-    charge(20 + (end - from) / 4);
+    const end = found ? lengthIn(pattern.lastIndex) : lengthOf(pattern.sticky ? "" : args[0]);
+    charge(20 + (continues ? Math.max(0, end - from) / 4 : matchSteps(pattern, args[0], found)));
     return found;
   },
   join(builtIn, self, args) {

@@ -4,7 +4,7 @@ import { freezeClass } from "@destiny/core/service/freeze-class";
 import { COSTLY_FUNCTIONS, COSTLY_METHODS } from "../../../instrumentation/costly-names.ts";
 import { meter } from "../../metering/meter.ts";
 import { type BuiltIn, COST_RULES, type CostRule, type CostRuleName } from "./built-in-costs.ts";
-import { enter, leave } from "./counters.ts";
+import { checkLength, enter, leave } from "./counters.ts";
 
 type Kind = keyof typeof COSTLY_METHODS;
 /** For each costly name, a class with one method of that name, which counts a call on the wrapped receiver. */
@@ -73,7 +73,7 @@ function run(rule: CostRule, builtIn: BuiltIn, self: unknown, args: unknown[]): 
   try {
     // As in `texts.map(JSON.parse)`.
     if (rule === COST_RULES.eachItem && args.length > 0) args[0] = callee(args[0]);
-    return rule(builtIn, self, args);
+    return rule(builtIn, checkLength(self), args);
   } finally {
     leave(depth);
   }

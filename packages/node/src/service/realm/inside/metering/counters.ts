@@ -17,6 +17,12 @@ export function charge(steps: number): void {
   if (steps > 0) step(Math.ceil(Math.min(steps, Number.MAX_SAFE_INTEGER)));
 }
 
+/** Throws for a list that no call could go through. A list with holes is made in few steps at any length. */
+export function checkLength<Value>(value: Value): Value {
+  if (Array.isArray(value) && value.length > meter.stepsMax) exceed("workMax");
+  return value;
+}
+
 /** Counts the beginning of a function, and returns the argument for {@link leave}. */
 export function enter(steps: number, levels: number): number {
   step(steps);

@@ -5,7 +5,7 @@ import { RUNTIME } from "../../../instrumentation/insertions.ts";
 import { noteThrown } from "../../metering/meter.ts";
 import { bigIntSteps, ENTRY_STEPS } from "./built-in-costs.ts";
 import { callee, isEval, on } from "./counted-built-ins.ts";
-import { charge, countArguments, enter, Frame, leave, levelsOf, step } from "./counters.ts";
+import { charge, checkLength, countArguments, enter, Frame, leave, levelsOf, step } from "./counters.ts";
 import { countedSource } from "./generated-functions.ts";
 
 /** Making an error with its stack, and throwing it. */
@@ -16,7 +16,7 @@ let isChainCut = false;
 
 /** What instrumented code calls. A function that takes the value of an expression returns that value. */
 export const METERING_RUNTIME: object = {
-  ...{ step, enter, leave, levelsOf, on, callee },
+  ...{ step, enter, leave, levelsOf, on, callee, checkLength },
   mark: (value: unknown) => markObject(value),
   frame: (steps: number, levels: number) => new Frame(steps, levels),
   source: (given: unknown, source: unknown) => (isEval(given) ? countedSource(source) : source),
@@ -58,7 +58,7 @@ export const METERING_RUNTIME: object = {
     return value;
   },
   exponent(value: unknown): unknown {
-    if (typeof value === "bigint") charge(4 * Number(value));
+    if (typeof value === "bigint") charge(4 * Number(value) + (Number(value) * Number(value)) / 256);
     return value;
   },
   /** A proxy in a `with` statement may claim all names. */
