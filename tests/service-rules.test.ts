@@ -26,7 +26,7 @@ const members = {
   },
 };
 export const v1 = defineService(members);
-export default defineService({ ...members, version: 2, previous: v1, rules: "0.6" });`;
+export default defineService({ ...members, version: 2, previous: v1, rules: "RULES" });`;
 const BILL = ["1200", 5, "undefined"];
 
 async function succeeds(...args: string[]): Promise<void> {
@@ -35,7 +35,7 @@ async function succeeds(...args: string[]): Promise<void> {
 }
 
 /** A cluster whose version 1 came into force at level 4, and which has the newest level. */
-async function raised() {
+async function raised(rules = "0.6") {
   const folder = mkdtempSync(join(tmpdir(), "destiny-rules-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   mkdirSync(join(folder, "node_modules"));
@@ -44,7 +44,7 @@ async function raised() {
     join(folder, "node_modules/destiny"),
   );
   const program = join(folder, "billing.mjs");
-  writeFileSync(program, PROGRAM);
+  writeFileSync(program, PROGRAM.replace("RULES", rules));
   writeFileSync(join(folder, "node_modules/mode.mjs"), "export default () => process.env.NODE_ENV;");
   const { v1, default: v2 } = await import(pathToFileURL(program).href);
   const service = { name: "billing", version: "1" };
@@ -64,15 +64,18 @@ async function raised() {
   return { folder, program, local, db, v1, v2 };
 }
 
-test("a raise changes no result, and the next version gets the rules that it names", async () => {
-  const { local, db, v2 } = await raised();
-  await succeeds("upgrade", "--dir", local.directory, "--service", "2");
-  expect(local.genesis.parameters.serviceLevel).toBeUndefined();
-  expect(await v2(db).find("%63onstructor")).toEqual(["undefined", true]);
-  await expect(v2(db).checkOnce()).rejects.toThrow("toLocaleString() cannot be used");
-  await expect(v2(db).mode()).rejects.toThrow("NODE_ENV cannot be used");
-  expect(await v2(db).packageMode()).toBe("production");
-});
+test.each(IS_FULL_RUN ? ["0.7", "0.6"] : ["0.7"])(
+  "a raise changes no result, and the next version gets the rules %s that it names",
+  async (rules) => {
+    const { local, db, v2 } = await raised(rules);
+    await succeeds("upgrade", "--dir", local.directory, "--service", "2");
+    expect(local.genesis.parameters.serviceLevel).toBeUndefined();
+    expect(await v2(db).find("%63onstructor")).toEqual(["undefined", true]);
+    await expect(v2(db).checkOnce()).rejects.toThrow("toLocaleString() cannot be used");
+    await expect(v2(db).mode()).rejects.toThrow("NODE_ENV cannot be used");
+    expect(await v2(db).packageMode()).toBe("production");
+  },
+);
 
 test.runIf(IS_FULL_RUN)(
   "a version keeps its rules in a restart, a join, an audit and a restore",

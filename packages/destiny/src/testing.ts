@@ -45,7 +45,7 @@ export interface TestOptions {
   /**
    * Whether the service's file is loaded into a realm, as at a replica. A call that depends on a module's variable
    * then rejects, and mocks and spies do not reach the service. If absent, true for a service with `rules: "0.6"`
-   * that the test imports.
+   * or later that the test imports.
    */
   readonly realm?: boolean | undefined;
 }

@@ -35,7 +35,7 @@ function passOver(value: unknown, length = lengthOf(value)): number {
 /** An argument that gives a length or a position. */
 function lengthIn(given: unknown): number {
   const length = typeof given === "number" || typeof given === "string" ? Number(given) : 0;
-  return length > 0 ? length : 0;
+  return Math.max(length || 0, 0);
 }
 
 /** The search for a long text may compare that text at each position. */
