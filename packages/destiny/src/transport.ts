@@ -1,6 +1,6 @@
 import { resultOf } from "@destiny/client/calls/operation-result";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import type { Subscriptions } from "@destiny/client/live/subscriptions";
+import type { Subscriber } from "@destiny/client/live/subscription";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { ReceiptOption } from "@destiny/client/session/queue/receipt-option";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
@@ -59,7 +59,7 @@ export interface Transport {
   /** The client's public key in hexadecimal. */
   readonly id: string;
   readonly events?: EventAccess;
-  readonly subscriptions?: Pick<Subscriptions, "subscribe">;
+  readonly subscriptions?: { subscribe(operation: Uint8Array, subscriber: Subscriber): () => void };
   readonly issuer?: ReceiptIssuer;
   execute(operation: Operation, options: CallOptions, receipt?: ReceiptOption): Promise<Executed>;
   close(): Promise<void>;
