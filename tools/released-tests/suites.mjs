@@ -28,9 +28,9 @@ export const COMPARED = new RegExp(
   `^((${FOLDERS.join("|")})/.*|tests/(${WITH_PROCESSES.join("|")}))\\.test\\.ts$`,
 );
 
-/** Matches the other files that are taken from the release: its example programs and units, and the helpers and data of its tests. */
+/** Matches the other files that are taken from the release: its example programs, units and manual, and the helpers and data of its tests. */
 export const SUPPORT =
-  /^(deploy\/systemd|examples|tests\/support|tests\/recorded)\/(?!.*\.test\.ts$)|^tests\/package\.json$|^benchmarks\/peers\/etcd-cluster\.ts$|\/test-certificates\.ts$/;
+  /^(deploy\/systemd|examples|tests\/support|tests\/recorded)\/(?!.*\.test\.ts$)|^(docs\/.*|README)\.md$|^tests\/package\.json$|^benchmarks\/peers\/etcd-cluster\.ts$|\/test-certificates\.ts$/;
 
 /** Matches the test files that `tests/released/VERSION-tests.tar.xz` holds for CI. */
 export const RECORDED =
