@@ -64,7 +64,7 @@ async function raised(rules = "0.6") {
   return { folder, program, local, db, v1, v2 };
 }
 
-test.each(IS_FULL_RUN ? ["0.7", "0.6"] : ["0.7"])(
+test.each(["0.7", "0.6"])(
   "a raise changes no result, and the next version gets the rules %s that it names",
   async (rules) => {
     const { local, db, v2 } = await raised(rules);

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { IS_FULL_RUN } from "../test-scope.ts";
 import { StockRun } from "./stock-run.ts";
 
-const LEVELS = IS_FULL_RUN ? [5, 6, NEWEST_FEATURE_LEVEL] : [NEWEST_FEATURE_LEVEL];
+const LEVELS = IS_FULL_RUN ? [5, 6, NEWEST_FEATURE_LEVEL] : [6, NEWEST_FEATURE_LEVEL];
 const RUNS = Array.from({ length: IS_FULL_RUN ? 20 : 2 }, (_, index) =>
   LEVELS.map((level) => ({ name: index % 2 === 0 ? "destiny" : "dqpbft", level, seed: index + 1 })),
 ).flat();
