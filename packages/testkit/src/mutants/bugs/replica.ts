@@ -183,6 +183,6 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
         replace: "this.#executedByPeer.set(from, status.executed);\n    this.#kept.push(status);",
       },
     ],
-    test: ["packages/check/src/run/retention.test.ts", "S14, as the garbage collector finds it: destiny"],
+    test: ["packages/check/src/run/retention.test.ts", "survive garbage collection in destiny"],
   },
 });
