@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { packOwnCopy } from "@destiny/cli/create/pack-own-copy";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
 import { Program, run } from "../support/shell.ts";
@@ -51,7 +52,8 @@ async function whileRunning(line: string, use: (printed: string) => Promise<void
 }
 
 beforeAll(async () => {
-  await run(ROOT, "npm", "pack", "--pack-destination", folder);
+  // `npm pack` would build the checkout again, while other tests run its files.
+  await packOwnCopy(folder, AbortSignal.timeout(HANG_MILLIS));
   await typeAll(linesOf("Install"));
 }, HANG_MILLIS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

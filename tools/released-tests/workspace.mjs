@@ -1,6 +1,6 @@
 // A copy of the built checkout, in which the files of a release can lie at their own paths.
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, statSync, symlinkSync } from "node:fs";
+import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -23,9 +23,8 @@ const OWN_MODULES = ["@destiny", "destiny"];
 export function copyCheckout(folder) {
   const [installed, linked] = [ROOT, folder].map((each) => join(each, "node_modules"));
   mkdirSync(linked);
-  // Hard links are much quicker to delete than copies. tar replaces a link, and does not write through it.
-  const canLink = statSync(ROOT).dev === statSync(folder).dev;
-  execFileSync("cp", [canLink ? "-RPl" : "-RP", ...COPIED, folder], { cwd: ROOT });
+  // No hard links: deleting one changes its file's ctime, and a replica of another test then refuses to start from that file.
+  execFileSync("cp", ["-RP", ...COPIED, folder], { cwd: ROOT });
   execFileSync("cp", ["-RP", ...OWN_MODULES, linked], { cwd: installed });
   for (const name of readdirSync(installed))
     if (!OWN_MODULES.includes(name)) symlinkSync(join(installed, name), join(linked, name));
