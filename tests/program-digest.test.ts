@@ -3,9 +3,12 @@ import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { STORE_PROGRAM } from "@destiny/node/configuration/program";
-import { inspectProgram } from "@destiny/node/service/approval/program-files";
+import { inspectProgram, modulesOf } from "@destiny/node/service/approval/program-files";
 import { digestOfModules, digestOfProgram } from "@destiny/node/service/loading/program-digest";
 import { compiledUrlOf, traceProgram } from "@destiny/node/service/loading/program-trace";
+import { noteModules } from "@destiny/node/service/realm/placement";
+import { flawOfPlace } from "@destiny/node/service/running/placed-service";
+import { defineService } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 
 const LIMIT = { timeout: 120_000 };
@@ -100,6 +103,14 @@ test("a program whose file has changed since the process started has no digest",
   const given = { file: join(directory, "shop.mjs"), program: STORE_PROGRAM, directory, mayDiffer: false };
   const code = await inspectProgram({ ...given, served: () => new Promise(() => undefined) });
   expect(String(code.loadedDigest())).toContain("shop.mjs has changed since the process started");
+});
+
+test("the refusal of a changed file advises a new start", LIMIT, () => {
+  const shop = defineService({ name: "shop", version: 1, rules: "0.7", initial: () => ({}), commands: {} });
+  noteModules(shop, modulesOf(join(write({ "shop.mjs": ES }), "shop.mjs")));
+  expect(flawOfPlace(shop)).toMatch(
+    /shop\.mjs has changed since the process started.*: start the process again/,
+  );
 });
 
 test("a program that asks for taken ports of TCP and UDP is traced to its last import", LIMIT, () => {

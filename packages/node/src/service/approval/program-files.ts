@@ -4,7 +4,7 @@ import { isInstance, type Program, STORE_PROGRAM, versionsOf } from "../../confi
 import { digestOfModules } from "../loading/program-digest.ts";
 import { type ProgramModule, traceProgram } from "../loading/program-trace.ts";
 import { sourceDigestOf } from "../loading/source-digest.ts";
-import { type ModuleSource, noteModules } from "../realm/placement.ts";
+import { ChangedFileError, type ModuleSource, noteModules } from "../realm/placement.ts";
 import type { ProgramCode } from "./approved-code.ts";
 import { dropUnboundCopy, loadCopy, saveCopy } from "./program-copy.ts";
 
@@ -123,7 +123,7 @@ function traceOf(file: string, mode: "run" | "read" = "run"): Trace {
     const execArgv = process.execArgv.filter((option) => !/^--(inspect|watch)/.test(option));
     const modules = traceProgram(file, { mode, execArgv, args: process.argv.slice(2) });
     const changed = [...linksIn(file), ...modules.map(({ path }) => path)].find(hasChangedSinceStart);
-    if (changed !== undefined) return new Error(`${changed} has changed since the process started`);
+    if (changed !== undefined) return new ChangedFileError(changed);
     return { modules, digest: digestOfModules(modules) };
   } catch (error) {
     return error as Error;

@@ -18,6 +18,13 @@ export interface ModuleSource {
   readonly needsRun?: () => boolean;
 }
 
+/** What a {@link ModuleSource} throws if a file may no longer be the one that the process has loaded. */
+export class ChangedFileError extends Error {
+  constructor(path: string) {
+    super(`${path} has changed since the process started`);
+  }
+}
+
 interface Compiled {
   readonly program: RealmProgram;
   readonly line: readonly ServiceVersion[];

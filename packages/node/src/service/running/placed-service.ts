@@ -10,7 +10,7 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { warnOfSmallStack } from "../realm/metering/stack-room.ts";
-import { ENTERED, needsRealm, placeOf } from "../realm/placement.ts";
+import { ChangedFileError, ENTERED, needsRealm, placeOf, sourceOf } from "../realm/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
 import { shareBuiltIns, shareMethods, useFeatureLevel } from "./guard-process.ts";
 
@@ -48,12 +48,22 @@ function warnOfPlace(why: string, epoch: Genesis, log: HostLog): void {
 
 /** Why a version whose rules need the realm cannot run there, in an epoch or a new cluster; null if it can, or need not. */
 export function flawOfPlace(version: ServiceVersion | undefined, epoch?: Genesis): string | null {
-  const why =
-    version && needsRealm(version) ? placeOf(version, epoch ? parametersOf(epoch) : ENTERED) : undefined;
-  return typeof why === "string"
-    ? `the program cannot run under the rules "${version?.rules}", because ${why}: ` +
-        "remove that from the service's modules, or name what they use of the machine in allow"
-    : null;
+  if (version === undefined || !needsRealm(version)) return null;
+  const why = placeOf(version, epoch ? parametersOf(epoch) : ENTERED);
+  if (typeof why !== "string") return null;
+  const advice = hasChangedFile(version)
+    ? "start the process again when nothing changes the program's files, or their owners, modes or links"
+    : "remove that from the service's modules, or name what they use of the machine in allow";
+  return `the program cannot run under the rules "${version.rules}", because ${why}: ${advice}`;
+}
+
+function hasChangedFile(version: ServiceVersion): boolean {
+  try {
+    sourceOf(version)?.();
+    return false;
+  } catch (error) {
+    return error instanceof ChangedFileError;
+  }
 }
 
 /** The versions that an upgrade passes, from a new evaluation if all later ones run in the realm. */
