@@ -3,6 +3,7 @@
 const TESTS = "\\.test\\.ts$|^(tests|examples|benchmarks)/";
 const CORE = "^packages/core/src/";
 const REPLICA = `${CORE}replica/`;
+const SERVICE = `${CORE}service/`;
 const GATEWAY = "^packages/gateway/src/";
 const NODE = "^packages/node/src/";
 
@@ -57,9 +58,21 @@ const corePartMayImport = {
   log: ["kernel", "wire", "effects"],
   link: ["kernel", "wire", "frames"],
   service: ["kernel", "wire", "state-tree"],
+  "key-value": ["kernel", "wire", "state-tree", "service"],
+  traits: ["kernel", "wire", "service", "key-value"],
   agreement: ["kernel", "wire", "effects"],
   ordering: ["kernel", "parameters", "wire", "effects", "agreement"],
-  replica: ["kernel", "parameters", "wire", "effects", "state-tree", "service", "agreement", "ordering"],
+  replica: [
+    "kernel",
+    "parameters",
+    "wire",
+    "effects",
+    "state-tree",
+    "service",
+    "traits",
+    "agreement",
+    "ordering",
+  ],
 };
 
 /** A part of the replica may import these parts and no other. Each names only parts above it, so there is no circle. */
@@ -86,6 +99,23 @@ const replicaSubfolders = {
   checkpoints: ["transfer", "forms", "released"],
   reads: ["unanimous", "live"],
 };
+
+/** A part of core/service may import these parts and no other. Each names only parts above it. */
+const servicePartMayImport = {
+  values: [],
+  interface: ["values"],
+  storage: ["values", "interface"],
+  released: ["values", "interface"],
+  "plain-state": ["values", "interface", "storage", "released"],
+  collections: ["values", "interface", "storage", "released"],
+  calling: ["values", "interface", "storage"],
+  versions: ["values", "interface", "storage", "plain-state", "collections", "calling"],
+};
+servicePartMayImport.defining = Object.keys(servicePartMayImport);
+servicePartMayImport["define-service"] = ["defining"];
+
+/** The subfolders of these parts, lowest first, as in `nodeSubfolders`. */
+const serviceSubfolders = { collections: ["index"] };
 
 /** A folder of the node may import these folders of the node and no other. No folder imports `operator`, so a replica never loads it. */
 const nodeFolderMayImport = {
@@ -232,6 +262,7 @@ export default {
       to: { path: GATEWAY, pathNot: `${GATEWAY}metrics/` },
     },
     ...layersOf("replica", REPLICA, replicaPartMayImport, replicaSubfolders),
+    ...layersOf("service", SERVICE, servicePartMayImport, serviceSubfolders),
     ...layersOf("node", NODE, nodeFolderMayImport, nodeSubfolders),
     {
       name: "core-agreements-are-strangers",
@@ -264,10 +295,17 @@ export default {
     {
       name: "replica-knows-no-service",
       comment:
-        "A replica runs any service. What differs between the store, collections and others is in service/traits.",
+        "A replica runs any service. What differs between the store, collections and others is in core/traits.",
       severity: "error",
       from: { path: REPLICA, pathNot: TESTS },
-      to: { path: `${CORE}service/(key-value|collections?)(/|\\.ts$)` },
+      to: { path: SERVICE, pathNot: `${SERVICE}(values|interface)/` },
+    },
+    {
+      name: "store-is-no-defined-service",
+      comment: "The key-value store implements the interface of a service itself, without defineService.",
+      severity: "error",
+      from: { path: `${CORE}key-value/`, pathNot: TESTS },
+      to: { path: SERVICE, pathNot: `${SERVICE}(values|interface|storage)/` },
     },
     {
       name: "core-is-pure",

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { destiny } from "./support/command.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { reportDependences } from "@destiny/node/dependence/report-dependences";

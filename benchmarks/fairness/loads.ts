@@ -1,8 +1,8 @@
-import { encodePut } from "@destiny/core/service/key-value";
-import { intervalOfPrefix } from "@destiny/core/service/key-value/bytes";
-import { type EtcdStep, encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import { encodeRequest, type TransactionRequest } from "@destiny/core/service/key-value/requests";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { intervalOfPrefix } from "@destiny/core/key-value/bytes";
+import { type EtcdStep, encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodeRequest, type TransactionRequest } from "@destiny/core/key-value/requests";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 
 type Operations = readonly Uint8Array[];

@@ -1,9 +1,9 @@
 // What a range costs in a small and in a large store. Usage: npm run bench:range -- --help
 import { formatTable, note, printJson, printLine } from "@destiny/cli/output/print";
-import { encodePut, VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
-import { encodeRequest, type Step } from "@destiny/core/service/key-value/requests";
-import { decodeResult } from "@destiny/core/service/key-value/results";
+import { encodePut, VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
+import { encodeRequest, type Step } from "@destiny/core/key-value/requests";
+import { decodeResult } from "@destiny/core/key-value/results";
 import { Command, InvalidArgumentError } from "commander";
 import { StoredState } from "./stored-state.ts";
 

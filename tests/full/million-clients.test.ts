@@ -1,12 +1,12 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { encodeGet, KeyValue } from "@destiny/core/key-value/key-value";
 import { defaultParameters } from "@destiny/core/parameters";
 import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Executor } from "@destiny/core/replica/execution/executor";
 import { ClientTable } from "@destiny/core/replica/state/clients/client-table";
 import { Membership } from "@destiny/core/replica/state/members/membership";
-import { encodeGet, KeyValue } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { encodeBatch } from "@destiny/core/wire/batch";
 import { Request } from "@destiny/core/wire/request";

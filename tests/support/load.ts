@@ -2,8 +2,8 @@ import type { Client } from "@destiny/client/client";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { verifyReply } from "@destiny/client/verify-reply";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { decodeValue, encodeGet } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { decodeValue, encodeGet } from "@destiny/core/key-value/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { TestCluster } from "./test-cluster.ts";
 import { until } from "./until.ts";
 

@@ -18,7 +18,7 @@ export async function limitsPage() {
   // These modules compute their figures, so the figures are taken from the running code.
   const computed = {
     "core/parameters": { ...DEFAULT_RETENTION, ...defaultParameters(3) },
-    "core/service/key-value": await load("core/service/key-value"),
+    "core/key-value/key-value": await load("core/key-value/key-value"),
   };
   const template = readFileSync(new URL("limits.template", import.meta.url), "utf8");
   const page = template.replaceAll(/\{\{(\w+) (\S+) (\S+)\}\}/g, (_, format, module, name) =>

@@ -7,7 +7,7 @@ export const RELEASES = { "0.4.0": "140c7c16", "0.5.0": "87bb41d5", "0.6.0": "f5
 const FOLDERS = [
   "examples/(auction|shipments)",
   "packages/client/src(?!/links)",
-  "packages/core/src/service",
+  "packages/core/src/(key-value|service)",
   "packages/destiny/src",
   "packages/gateway/src",
   "packages/node/src/(gateway|service)",

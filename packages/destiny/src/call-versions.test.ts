@@ -1,10 +1,10 @@
 // `npm run types` checks the types in this file.
 
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
-import { encodeJson } from "@destiny/core/service/canonical-json";
-import type { ServiceEvent } from "@destiny/core/service/invocation";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { withVersion } from "@destiny/core/service/versions/version-tag";
+import type { ServiceEvent } from "@destiny/core/service/interface/invocation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { withVersion } from "@destiny/core/service/interface/version-tag";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";

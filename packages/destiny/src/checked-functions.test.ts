@@ -1,4 +1,4 @@
-import { withVersion } from "@destiny/core/service/versions/version-tag";
+import { withVersion } from "@destiny/core/service/interface/version-tag";
 import { type } from "arktype";
 import * as v from "valibot";
 import { expect, expectTypeOf, test } from "vitest";

@@ -2,10 +2,10 @@
 
 import { bytesOf } from "@destiny/client/store/parse-transaction";
 import { checkOptionNames } from "@destiny/core/kernel/options";
-import type { DefinedService } from "@destiny/core/service/define-service";
-import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/service/key-value";
-import { encodePutCommand } from "@destiny/core/service/key-value/plain-operations";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/key-value/key-value";
+import { encodePutCommand } from "@destiny/core/key-value/plain-operations";
+import type { DefinedService } from "@destiny/core/service/defining/define-service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "./call.ts";

@@ -5,15 +5,15 @@ import type {
   CommandsOver,
   NoFunctions,
   QueriesOver,
-} from "@destiny/core/service/call-types";
-import { partsOf } from "@destiny/core/service/checked-function";
+} from "@destiny/core/service/calling/call-types";
+import { partsOf } from "@destiny/core/service/calling/checked-function";
+import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/calling/event-kinds";
 import type {
-  Collection,
   CollectionKinds,
   Collections,
   ConvertEach,
   RepairEach,
-} from "@destiny/core/service/collection";
+} from "@destiny/core/service/collections/collection";
 import {
   type AnyDefinition,
   buildService,
@@ -23,14 +23,14 @@ import {
   type DefinedService,
   type Holding,
   type ServiceDefinition,
-} from "@destiny/core/service/define-service";
-import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/event-kinds";
-import { OperationKind } from "@destiny/core/service/operation";
-import type { RulesName } from "@destiny/core/service/service-rules";
+} from "@destiny/core/service/defining/define-service";
+import { revertedDefinition } from "@destiny/core/service/defining/reverted-definition";
+import type { Collection } from "@destiny/core/service/interface/collection-types";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import type { RulesName } from "@destiny/core/service/interface/service-rules";
+import { withVersion } from "@destiny/core/service/interface/version-tag";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { Compatibility, Signatures } from "@destiny/core/service/versions/from-previous";
-import { revertedDefinition } from "@destiny/core/service/versions/reverted-definition";
-import { withVersion } from "@destiny/core/service/versions/version-tag";
 import type { Call } from "./call.ts";
 import type { Connection } from "./connection.ts";
 import { DEFINITION_SITES } from "./definition-sites.ts";

@@ -1,7 +1,7 @@
 import type { Executed } from "@destiny/client/proofs/verified-reply";
-import { KeyValue } from "@destiny/core/service/key-value";
-import { decodeOperation, OperationKind } from "@destiny/core/service/operation";
-import type { Service } from "@destiny/core/service/service";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { decodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";
 import { Connection } from "./connection.ts";

@@ -15,13 +15,13 @@ import {
   UnlistedError,
 } from "@destiny/client/client-errors";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { readRefusal } from "@destiny/core/key-value/refusal";
+import { MalformedOperation } from "@destiny/core/service/interface/service";
 import {
   type RefusalDetails,
   readFailure,
   type VersionMismatch,
-} from "@destiny/core/service/failure-details";
-import { readRefusal } from "@destiny/core/service/key-value/refusal";
-import { MalformedOperation } from "@destiny/core/service/service";
+} from "@destiny/core/service/values/failure-details";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";

@@ -7,7 +7,7 @@ import {
   encodeEventPage,
   encodeEventQuestion,
 } from "@destiny/core/replica/state/events/event-questions";
-import { event } from "@destiny/core/service/event-kinds";
+import { event } from "@destiny/core/service/calling/event-kinds";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { type ReadScript, ScriptedEvents } from "@destiny/testkit/client/scripted-events";

@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noExplicitAny: each way of looking takes each thing.
 import { inspect, isDeepStrictEqual } from "node:util";
-import { decodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { describe, expect, test } from "vitest";
 import { collection, defineService } from "./index.ts";
 import { testService } from "./testing.ts";

@@ -13,7 +13,7 @@ import {
   encodeKeyedCommand,
   LIBRARY_FINGERPRINT,
 } from "@destiny/core/replica/state/idempotency/keyed-command";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { DestinyError } from "./errors.ts";
 import type { Transport } from "./transport.ts";

@@ -1,10 +1,10 @@
 import { replyFromJson } from "@destiny/client/proofs/reply-json";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { TimeAnswer } from "@destiny/core/replica/execution/invocation/running-invocation";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
-import { KeyValue } from "@destiny/core/service/key-value";
-import { refusal } from "@destiny/core/service/refusal";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
+import { refusal } from "@destiny/core/service/values/refusal";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { decodeOutcome, encodeOutcome, isStamped } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";

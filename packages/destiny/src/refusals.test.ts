@@ -1,7 +1,7 @@
 // `npm run types` checks the types in this file.
 
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, expectTypeOf, test } from "vitest";

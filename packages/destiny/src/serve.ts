@@ -1,4 +1,4 @@
-import type { Service as RawService } from "@destiny/core/service/service";
+import type { Service as RawService } from "@destiny/core/service/interface/service";
 
 /** What a replica can run: what `defineService` made, or a state machine of one's own. */
 export type Servable = { create(): RawService } | RawService;

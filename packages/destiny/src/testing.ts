@@ -2,10 +2,10 @@
 
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
-import type { CollectionProgress } from "@destiny/core/service/background-work";
-import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
-import type { AnyEvents } from "@destiny/core/service/event-kinds";
-import { originalOf } from "@destiny/core/service/original-error";
+import type { AnyEvents } from "@destiny/core/service/calling/event-kinds";
+import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
+import { decodeJson, type Json } from "@destiny/core/service/values/canonical-json";
+import { originalOf } from "@destiny/core/service/values/original-error";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { checkFoundingValue } from "@destiny/node/genesis/founding-data";

@@ -1,12 +1,17 @@
 import type { IncomingMessage } from "node:http";
 import { cursorOf } from "@destiny/client/events/cursor";
-import { PlainDataError } from "@destiny/core/service/canonical-json";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
-import { withReadersAdvice } from "@destiny/core/service/event-readers";
-import { readFailure } from "@destiny/core/service/failure-details";
-import { OperationKind } from "@destiny/core/service/operation";
-import { encodeWrapped } from "@destiny/core/service/plain-data";
-import { UNSTATED, versionOf, withoutVersion, withVersion } from "@destiny/core/service/versions/version-tag";
+import { withReadersAdvice } from "@destiny/core/service/interface/event-readers";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import {
+  UNSTATED,
+  versionOf,
+  withoutVersion,
+  withVersion,
+} from "@destiny/core/service/interface/version-tag";
+import { PlainDataError } from "@destiny/core/service/values/canonical-json";
+import { readFailure } from "@destiny/core/service/values/failure-details";
+import { encodeWrapped } from "@destiny/core/service/values/plain-data";
 import { decodeCursorResult } from "@destiny/core/wire/cursor-result";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { RouteContext } from "./backend/backend.ts";

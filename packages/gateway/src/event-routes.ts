@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import { decodeJson } from "@destiny/core/service/canonical-json";
-import { versionOf } from "@destiny/core/service/versions/version-tag";
+import { versionOf } from "@destiny/core/service/interface/version-tag";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import type { RouteContext } from "./backend/backend.ts";
 import { requireApplications } from "./backend/execute.ts";

@@ -5,8 +5,8 @@ import { ClosedError, DeadlineError, OverloadedError, RefusedError } from "@dest
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { KeyValue, VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
-import { decodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { KeyValue, VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { decodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeRelayed } from "@destiny/core/wire/relayed";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";

@@ -1,10 +1,10 @@
-import { command, internal, query } from "@destiny/core/service/checked-function";
+import { command, internal, query } from "@destiny/core/service/calling/checked-function";
 import { defineService } from "@destiny/core/service/define-service";
-import { withDetails } from "@destiny/core/service/failure-details";
-import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
-import { OperationKind } from "@destiny/core/service/operation";
-import { refusal } from "@destiny/core/service/refusal";
-import { InvalidArguments } from "@destiny/core/service/service";
+import type { Invocation, ServiceEvent } from "@destiny/core/service/interface/invocation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import { InvalidArguments } from "@destiny/core/service/interface/service";
+import { withDetails } from "@destiny/core/service/values/failure-details";
+import { refusal } from "@destiny/core/service/values/refusal";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import {
   type BedOptions,

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { LiveStream } from "@destiny/client/live/live-stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { decodeJson } from "@destiny/core/service/canonical-json";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { UNSTATED, versionOf, withVersion } from "@destiny/core/service/versions/version-tag";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { UNSTATED, versionOf, withVersion } from "@destiny/core/service/interface/version-tag";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { parseJson } from "@destiny/system/files/read-json";
 import type { RouteContext } from "./backend/backend.ts";

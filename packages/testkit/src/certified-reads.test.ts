@@ -12,7 +12,7 @@ import {
   encodeEventQuestion,
   encodeEventRequest,
 } from "@destiny/core/replica/state/events/event-questions";
-import type { Invocation } from "@destiny/core/service/invocation";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { type Message, MessageKind, NOTHING } from "@destiny/core/wire/messages";
 import { ReadAsk, ReadFollow, ReadShare, subjectOf } from "@destiny/core/wire/read-messages";

@@ -1,5 +1,5 @@
 import { LATE_PROOFS_MAX } from "@destiny/core/replica/replies/late-proofs";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { MessageKind } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";

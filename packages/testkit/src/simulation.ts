@@ -8,7 +8,7 @@ import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { ClientPolicy } from "@destiny/core/replica/state/clients/client-policy";
 import type { Identities } from "@destiny/core/replica/state/members/membership";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import type { Epoch } from "@destiny/core/wire/handover";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";

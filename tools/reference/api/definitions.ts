@@ -6,5 +6,5 @@
 export type {
   CollectionsDefinition,
   ServiceDefinition,
-} from "../../../packages/core/src/service/define-service.ts";
+} from "../../../packages/core/src/service/defining/define-service.ts";
 export type { ReceiptOptions } from "../../../packages/destiny/src/receipt.ts";

@@ -1,7 +1,7 @@
 import { COUNTER_MAX, type Micros, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeReading } from "@destiny/core/wire/clock-reading";
 import { Forward } from "@destiny/core/wire/forward";
 import { Request } from "@destiny/core/wire/request";

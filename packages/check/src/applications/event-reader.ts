@@ -4,7 +4,7 @@ import { Random } from "@destiny/core/kernel/random";
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { encodeEventRequest } from "@destiny/core/replica/state/events/event-questions";
-import type { EventFilter } from "@destiny/core/service/invocation";
+import type { EventFilter } from "@destiny/core/service/interface/invocation";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { unlessMalformed } from "@destiny/core/wire/reader";

@@ -1,5 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
+import { encodeGet } from "@destiny/core/key-value/key-value";
 import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
 import { drivenQueries } from "@destiny/core/replica/machine/driven";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
@@ -7,8 +8,7 @@ import type { PollSource } from "@destiny/core/replica/reads/polls";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { READ_TICK_MILLIS, type ReadResult, StateReads } from "@destiny/core/replica/reads/state-reads";
 import type { Replica } from "@destiny/core/replica/replica";
-import { encodeGet } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeOutcome } from "@destiny/core/wire/reply";
 import type { ClientCall } from "../harness/client-call.ts";
 import type { Harness } from "../harness/harness.ts";

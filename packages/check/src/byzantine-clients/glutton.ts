@@ -1,6 +1,6 @@
 import type { Random } from "@destiny/core/kernel/random";
-import { encodePut } from "@destiny/core/service/key-value";
-import { encodeOperation } from "@destiny/core/service/operation";
+import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodeOperation } from "@destiny/core/service/interface/operation";
 import { type ClientPowers, ownOperation, submitToSome } from "./behaviour.ts";
 
 const ACTS = 5;

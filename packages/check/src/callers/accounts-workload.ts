@@ -1,7 +1,7 @@
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
-import { collection } from "@destiny/core/service/collection";
-import { defineService } from "@destiny/core/service/define-service";
-import { OperationKind } from "@destiny/core/service/operation";
+import { collection } from "@destiny/core/service/collections/collection";
+import { defineService } from "@destiny/core/service/defining/define-service";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { demand } from "../oracles/violation.ts";
 import { oneOf } from "../plan/plan.ts";
 import { Connection } from "./connection.ts";

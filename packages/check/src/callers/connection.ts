@@ -1,6 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
 import { invariant } from "@destiny/core/kernel/invariant";
-import { encodeOperation, type OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, type OperationKind } from "@destiny/core/service/interface/operation";
 import { httpErrorOf } from "@destiny/gateway/http/http-error";
 import { pause } from "@destiny/system/time/waits";
 import { oneOf } from "../plan/plan.ts";

@@ -1,6 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
-import { decodeValue, encodeGet, encodePut } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { pause } from "@destiny/system/time/waits";
 import { expect, test, vi } from "vitest";
 import { subjectOf } from "../campaign/subject.ts";

@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
-import { decodeResult } from "@destiny/core/service/key-value/results";
+import { decodeResult } from "@destiny/core/key-value/results";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { decodeOutcome } from "@destiny/core/wire/reply";

@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 
 /** A service that replicas run in the place of the checker's store. Its owner judges the results. */
 export interface PlayedService {

@@ -1,9 +1,9 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import type { Invocation } from "@destiny/core/service/invocation";
-import { KeyValue } from "@destiny/core/service/key-value";
-import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import { decodeRequest, isStoreRequest, type StoreRequest } from "@destiny/core/service/key-value/requests";
-import { decodeResult, type StoreResult } from "@destiny/core/service/key-value/results";
+import { isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { decodeRequest, isStoreRequest, type StoreRequest } from "@destiny/core/key-value/requests";
+import { decodeResult, type StoreResult } from "@destiny/core/key-value/results";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
 
 /** A command about a lease that a replica's service has run without an error. */
 export interface LeaseCommand {

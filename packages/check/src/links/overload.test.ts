@@ -1,8 +1,8 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { encodePut } from "@destiny/core/key-value/key-value";
 import { newClusterParameters } from "@destiny/core/parameters";
-import { encodePut } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { expect, test } from "vitest";
 import { LinkedCluster } from "./linked-cluster.ts";

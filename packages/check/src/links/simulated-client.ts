@@ -7,7 +7,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { Random } from "@destiny/core/kernel/random";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { repliesOf } from "@destiny/core/parameters";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { fromDigest, toDigest } from "@destiny/core/wire/reader";

@@ -1,5 +1,5 @@
 import type { EventPage } from "@destiny/client/events/read-log";
-import type { EventFilter, ServiceEvent } from "@destiny/core/service/invocation";
+import type { EventFilter, ServiceEvent } from "@destiny/core/service/interface/invocation";
 import { demand } from "./violation.ts";
 
 /** What a reader has asked for and accepted. */

@@ -1,13 +1,8 @@
 import { present } from "@destiny/core/kernel/invariant";
-import type { Interval } from "@destiny/core/service/key-value/bytes";
-import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
-import type {
-  EtcdAnswer,
-  EtcdFailure,
-  EtcdResult,
-  KeysResult,
-} from "@destiny/core/service/key-value/etcd/results";
-import type { Listed, Stored } from "@destiny/core/service/key-value/results";
+import type { Interval } from "@destiny/core/key-value/bytes";
+import type { EtcdRequest, EtcdStep } from "@destiny/core/key-value/etcd/requests";
+import type { EtcdAnswer, EtcdFailure, EtcdResult, KeysResult } from "@destiny/core/key-value/etcd/results";
+import type { Listed, Stored } from "@destiny/core/key-value/results";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import { type KeyChange, ModelKeys } from "./model-keys.ts";
 

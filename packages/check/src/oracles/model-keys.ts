@@ -1,5 +1,5 @@
-import type { Comparison, Step } from "@destiny/core/service/key-value/requests";
-import type { Revisions, StepResult, Stored } from "@destiny/core/service/key-value/results";
+import type { Comparison, Step } from "@destiny/core/key-value/requests";
+import type { Revisions, StepResult, Stored } from "@destiny/core/key-value/results";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 
 const UNKEPT: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };

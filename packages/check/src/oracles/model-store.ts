@@ -1,23 +1,10 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import type { ServiceEvent } from "@destiny/core/service/invocation";
-import {
-  decodeEtcdRequest,
-  type EtcdRequest,
-  isEtcdRequest,
-} from "@destiny/core/service/key-value/etcd/requests";
-import { type EtcdResult, encodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
-import {
-  decodeRequest,
-  type StoreRequest,
-  type TransactionRequest,
-} from "@destiny/core/service/key-value/requests";
-import {
-  encodeChange,
-  encodeResult,
-  type Stored,
-  type StoreResult,
-} from "@destiny/core/service/key-value/results";
-import { OperationKind } from "@destiny/core/service/operation";
+import { decodeEtcdRequest, type EtcdRequest, isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { type EtcdResult, encodeEtcdResult } from "@destiny/core/key-value/etcd/results";
+import { decodeRequest, type StoreRequest, type TransactionRequest } from "@destiny/core/key-value/requests";
+import { encodeChange, encodeResult, type Stored, type StoreResult } from "@destiny/core/key-value/results";
+import type { ServiceEvent } from "@destiny/core/service/interface/invocation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { NOTHING } from "@destiny/core/wire/messages";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";

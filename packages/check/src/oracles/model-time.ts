@@ -1,5 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { batchReadingOf, isBatchReading } from "@destiny/core/wire/batch-reading";
 import { decodeOutcome, encodeOutcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";

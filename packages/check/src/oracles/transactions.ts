@@ -1,6 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { decodeResult } from "@destiny/core/service/key-value/results";
-import { OperationKind } from "@destiny/core/service/operation";
+import { decodeResult } from "@destiny/core/key-value/results";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { decodeOutcome, type Reply } from "@destiny/core/wire/reply";
 import type { Observer } from "../harness/observer.ts";

@@ -1,6 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Random } from "@destiny/core/kernel/random";
-import { OPERATORS } from "@destiny/core/service/key-value/requests";
+import { OPERATORS } from "@destiny/core/key-value/requests";
 import type { CommandDecision } from "./decisions.ts";
 import { oneOf, type Plan } from "./plan.ts";
 import {

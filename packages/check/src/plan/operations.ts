@@ -1,5 +1,5 @@
-import { encodeDelete, encodeGet, encodePut } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeDelete, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { KeyedOperation } from "./decisions.ts";
 
 /** First byte of an operation's body (the key-value service's). */

@@ -1,10 +1,6 @@
-import { encodeDelete, encodeGet, encodePut } from "@destiny/core/service/key-value";
-import { intervalOf } from "@destiny/core/service/key-value/bytes";
-import {
-  type EtcdRequest,
-  encodeEtcdRequest,
-  isEtcdQuery,
-} from "@destiny/core/service/key-value/etcd/requests";
+import { intervalOf } from "@destiny/core/key-value/bytes";
+import { type EtcdRequest, encodeEtcdRequest, isEtcdQuery } from "@destiny/core/key-value/etcd/requests";
+import { encodeDelete, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
 import {
   type Comparison,
   encodeRequest,
@@ -12,8 +8,8 @@ import {
   onlyReads,
   type Step,
   type StoreRequest,
-} from "@destiny/core/service/key-value/requests";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+} from "@destiny/core/key-value/requests";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** A put, get or delete. Values are single bytes, so that comparisons often hold. */

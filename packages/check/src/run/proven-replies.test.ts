@@ -1,9 +1,9 @@
 import { findProtocol, type Protocol } from "@destiny/core/catalogue";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { encodePut } from "@destiny/core/key-value/key-value";
 import type { Parameters } from "@destiny/core/parameters";
-import { encodePut } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf } from "../campaign/subject.ts";

@@ -1,13 +1,9 @@
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
 import type { SpareSessions } from "@destiny/client/calls/spare-sessions";
 import { LeaseRenewal, LOCK_TTL_MILLIS, type RenewalPort } from "@destiny/client/store/lease-renewal";
-import {
-  encodeRequest,
-  SHORT_RESULT_BYTES,
-  type StoreRequest,
-} from "@destiny/core/service/key-value/requests";
-import { decodeResult } from "@destiny/core/service/key-value/results";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeRequest, SHORT_RESULT_BYTES, type StoreRequest } from "@destiny/core/key-value/requests";
+import { decodeResult } from "@destiny/core/key-value/results";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { VirtualTiming } from "../links/virtual-timing.ts";
 
 /** The lease of a lock with the default time to live, renewed in virtual time on the library's schedule. */

@@ -3,10 +3,10 @@ import type { Outbox } from "@destiny/core/effects/port";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { PeerLinks } from "@destiny/core/kernel/peer-links";
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import { Timer } from "@destiny/core/ordering/dqbft/timers";
 import { COMPOSITION } from "@destiny/core/ordering/orderer";
 import type { Driven } from "@destiny/core/replica/machine/driven";
-import { KeyValue } from "@destiny/core/service/key-value";
 import { LinkedCluster } from "../links/linked-cluster.ts";
 
 /** What a reckless replica believes of each link. */

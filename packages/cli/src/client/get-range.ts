@@ -1,4 +1,4 @@
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 import type { Connection, KeyRange, Page } from "destiny";
 import type { ClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";

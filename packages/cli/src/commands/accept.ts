@@ -1,4 +1,4 @@
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { readClientId } from "@destiny/node/configuration/key-files";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { readServiceMemory } from "@destiny/node/configuration/service-memory";

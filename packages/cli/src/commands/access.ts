@@ -1,5 +1,5 @@
 import { dirname, join } from "node:path";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import type { Survey } from "@destiny/node/operator/changes/survey";

@@ -1,7 +1,7 @@
-import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { encodeWrapped } from "@destiny/core/service/plain-data";
-import { UNSTATED, versionOf, withVersion } from "@destiny/core/service/versions/version-tag";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { UNSTATED, versionOf, withVersion } from "@destiny/core/service/interface/version-tag";
+import { decodeJson, type Json } from "@destiny/core/service/values/canonical-json";
+import { encodeWrapped } from "@destiny/core/service/values/plain-data";
 import { Command } from "commander";
 import { type Call, type Connection, DestinyError } from "destiny";
 import { explainUnknownCall } from "../client/call-names.ts";

@@ -1,4 +1,4 @@
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 import { Command } from "commander";
 import { keyRangeOf, type RangeFlags } from "../client/key-range.ts";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";

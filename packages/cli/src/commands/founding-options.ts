@@ -1,4 +1,4 @@
-import { encodeJson } from "@destiny/core/service/canonical-json";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { readFoundingFile } from "@destiny/node/genesis/founding-data";
 import type { Genesis } from "@destiny/node/genesis/genesis";

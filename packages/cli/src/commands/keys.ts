@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
-import type { ServiceId } from "@destiny/core/service/service";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { fingerprintOfCard, type MemberCard } from "@destiny/node/configuration/member-card";
 import { describeService } from "@destiny/node/configuration/program";

@@ -1,5 +1,5 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 import { Command } from "commander";
 import type { Connection, Lease } from "destiny";
 import { type ClientOptions, seedOf, withClientOptions } from "../cluster/find-cluster.ts";

@@ -1,4 +1,4 @@
-import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
+import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";

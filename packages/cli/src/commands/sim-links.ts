@@ -2,7 +2,7 @@ import type { LinksResult } from "@destiny/check/links/links-meter";
 import { type LinksScenario, simulateLinks } from "@destiny/check/links/simulate-links";
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
+import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
 import { sharedCores } from "@destiny/experiments/calibrate/shared-cores";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { LIST_REPLICAS_MAX } from "@destiny/node/operator/init/init-cluster";

@@ -1,5 +1,5 @@
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { outsideWarningsOf } from "@destiny/node/operator/changes/realm-remarks";
 import { isReportedOutside, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";

@@ -1,4 +1,4 @@
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import type { OnProgress } from "@destiny/node/operator/export/export-reader";

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { DEFAULT_RETENTION, newClusterParameters } from "@destiny/core/parameters";
-import { encodeJson } from "@destiny/core/service/canonical-json";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { readClientId } from "@destiny/node/configuration/key-files";
 import { describeService, isSameService } from "@destiny/node/configuration/program";

@@ -1,5 +1,5 @@
 import { randomFillSync, randomInt } from "node:crypto";
-import { encodePutCommand } from "@destiny/core/service/key-value/plain-operations";
+import { encodePutCommand } from "@destiny/core/key-value/plain-operations";
 
 /** How many values are generated in advance, so that generating them is not measured. */
 const VALUES = 256;

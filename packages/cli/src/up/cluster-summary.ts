@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES } from "@destiny/node/configuration/replica-files";

@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { disagreementRemarksOf } from "@destiny/node/live/disagreement-remarks";
 import { divergences } from "@destiny/node/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";

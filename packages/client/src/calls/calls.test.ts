@@ -1,5 +1,5 @@
-import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
-import { ownRequestRefusal } from "@destiny/core/service/key-value/refusal";
+import { ownRequestRefusal } from "@destiny/core/key-value/refusal";
+import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/values/failure-text";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { Bundler } from "@destiny/testkit/client/bundler";

@@ -1,5 +1,5 @@
-import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/values/failure-text";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { Executed, VerifiedReply } from "../proofs/verified-reply.ts";

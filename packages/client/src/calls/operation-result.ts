@@ -1,4 +1,4 @@
-import { withReadersAdvice } from "@destiny/core/service/event-readers";
+import { withReadersAdvice } from "@destiny/core/service/interface/event-readers";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 
 /** A command or query was executed and failed in the same way at every replica. The state is unchanged. */

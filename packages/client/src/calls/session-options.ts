@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
-import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import { type ClientId, sessionOf } from "@destiny/core/wire/client-id";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { Ed25519, Ed25519Key } from "@destiny/crypto/signatures/ed25519";

@@ -1,6 +1,6 @@
 import { invariant } from "@destiny/core/kernel/invariant";
 import { ShapeError } from "@destiny/core/kernel/json-shape";
-import { decodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import {
   decodeHandover,
   type Epoch,

@@ -1,4 +1,4 @@
-import { decodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type ClusterDescription, withGenesis } from "../cluster-description.ts";
 import { EpochChain } from "./epoch-chain.ts";

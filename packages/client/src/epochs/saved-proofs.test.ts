@@ -1,4 +1,4 @@
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { encodeOutcome, rootOfReply } from "@destiny/core/wire/reply";
 import { readStatement } from "@destiny/core/wire/statement";

@@ -1,4 +1,4 @@
-import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { sameBytes } from "@destiny/core/wire/reply";
 import type { ClusterDescription, EarlierEpoch } from "../cluster-description.ts";
 

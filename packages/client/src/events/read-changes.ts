@@ -6,7 +6,7 @@ import {
   decodeChangeQuestion,
   encodeChangeRequest,
 } from "@destiny/core/replica/state/events/change-questions";
-import type { ChangePage } from "@destiny/core/service/traits/service-traits";
+import type { ChangePage } from "@destiny/core/service/interface/service-traits";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { sameBytes } from "@destiny/core/wire/reply";
 import type { PageReader } from "../reads/page-reader.ts";

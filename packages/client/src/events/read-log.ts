@@ -9,7 +9,7 @@ import {
   type LogFacts,
   type NumberedEvent,
 } from "@destiny/core/replica/state/events/event-questions";
-import type { EventFilter } from "@destiny/core/service/invocation";
+import type { EventFilter } from "@destiny/core/service/interface/invocation";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { sameBytes } from "@destiny/core/wire/reply";
 import type { CertifiedReader, ReadOptions } from "../reads/certified-reader.ts";

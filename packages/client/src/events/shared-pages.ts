@@ -1,5 +1,5 @@
 import type { Audience } from "@destiny/core/replica/state/events/event-questions";
-import type { EventFilter } from "@destiny/core/service/invocation";
+import type { EventFilter } from "@destiny/core/service/interface/invocation";
 import type { Timing } from "@destiny/system/time/running-time";
 import { clusterDescriptionToJson } from "../cluster-description.ts";
 import type { CertifiedReader } from "../reads/certified-reader.ts";

@@ -1,5 +1,5 @@
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import type { EventFilter } from "@destiny/core/service/invocation";
+import type { EventFilter } from "@destiny/core/service/interface/invocation";
 
 /**
  * Options of an `EventStream`. They have a file of their own, so that programs for browsers can import this

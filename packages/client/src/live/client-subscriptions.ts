@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { ExecuteOptions } from "../calls/calls.ts";
 import type { Client } from "../calls/client.ts";

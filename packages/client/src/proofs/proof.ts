@@ -1,7 +1,7 @@
 import { ShapeError } from "@destiny/core/kernel/json-shape";
-import { decodeJson, encodeJson, type Json } from "@destiny/core/service/canonical-json";
-import { decodeExisted, decodeValue } from "@destiny/core/service/key-value";
-import { storeResultToJson } from "@destiny/core/service/key-value/describe";
+import { storeResultToJson } from "@destiny/core/key-value/describe";
+import { decodeExisted, decodeValue } from "@destiny/core/key-value/key-value";
+import { decodeJson, encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { sameBytes } from "@destiny/core/wire/reply";

@@ -1,9 +1,9 @@
-import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
-import { type FailureDetails, readFailure } from "@destiny/core/service/failure-details";
-import { describeOperation, describeResult } from "@destiny/core/service/key-value/describe";
-import { readRefusal } from "@destiny/core/service/key-value/refusal";
-import { OperationKind } from "@destiny/core/service/operation";
-import { versionOf } from "@destiny/core/service/versions/version-tag";
+import { describeOperation, describeResult } from "@destiny/core/key-value/describe";
+import { readRefusal } from "@destiny/core/key-value/refusal";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import { versionOf } from "@destiny/core/service/interface/version-tag";
+import { decodeJson, type Json } from "@destiny/core/service/values/canonical-json";
+import { type FailureDetails, readFailure } from "@destiny/core/service/values/failure-details";
 import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";

@@ -1,4 +1,4 @@
-import { setRevision } from "@destiny/core/service/key-value/result-revisions";
+import { setRevision } from "@destiny/core/key-value/result-revisions";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { encodeOutcome, sameBytes } from "@destiny/core/wire/reply";

@@ -4,8 +4,8 @@ import {
   encodeDelete,
   encodeGet,
   encodePut,
-} from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+} from "@destiny/core/key-value/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { SubmitOptions } from "../calls/connect-options.ts";
 import { type Answered, call, type Submitter } from "./service-client.ts";
 

@@ -1,7 +1,7 @@
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import { defineService } from "@destiny/core/service/define-service";
-import { KeyValue } from "@destiny/core/service/key-value";
-import { decodeOperation, OperationKind } from "@destiny/core/service/operation";
-import type { Service } from "@destiny/core/service/service";
+import { decodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";
 import { KeyValueClient } from "./key-value-client.ts";

@@ -1,7 +1,7 @@
-import type { Answer, Arguments, Name } from "@destiny/core/service/call-types";
-import type { DefinedService } from "@destiny/core/service/define-service";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { withVersion } from "@destiny/core/service/versions/version-tag";
+import type { Answer, Arguments, Name } from "@destiny/core/service/calling/call-types";
+import type { DefinedService } from "@destiny/core/service/defining/define-service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { withVersion } from "@destiny/core/service/interface/version-tag";
 import type { Client } from "../calls/client.ts";
 import type { SubmitOptions } from "../calls/connect-options.ts";
 import { resultOf } from "../calls/operation-result.ts";

@@ -1,5 +1,5 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { hasSession } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { type PlainReply, type ProvenReply, type RefusalCode, sameBytes } from "@destiny/core/wire/reply";

@@ -1,5 +1,5 @@
-import { CHOSEN_BASE } from "@destiny/core/service/key-value/lease-id";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { CHOSEN_BASE } from "@destiny/core/key-value/lease-id";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 
 // The keys of a lock, as in etcd. Each contender puts the key `NAME/LEASE` under its own lease, and the key
 // that was created first holds the lock. The store's own locks write the lease in decimal, and etcd's in hexadecimal.

@@ -12,8 +12,8 @@ import {
   type Step,
   TARGETS,
   type TransactionRequest,
-} from "@destiny/core/service/key-value/requests";
-import { MalformedOperation } from "@destiny/core/service/service";
+} from "@destiny/core/key-value/requests";
+import { MalformedOperation } from "@destiny/core/service/interface/service";
 import { fromHex } from "@destiny/core/wire/hex";
 import { encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 

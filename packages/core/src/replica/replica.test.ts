@@ -13,7 +13,7 @@ import type {
   Routing,
 } from "../ordering/orderer.ts";
 import { defaultParameters } from "../parameters.ts";
-import type { Service } from "../service/service.ts";
+import type { Service } from "../service/interface/service.ts";
 import type { Anchor } from "../wire/anchor.ts";
 import { ExecSig, MessageKind, Pull } from "../wire/messages.ts";
 import { CheckpointProof, Status } from "../wire/progress.ts";

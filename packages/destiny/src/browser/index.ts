@@ -1,32 +1,34 @@
 export type { Receipt, VerifiedReceipt } from "@destiny/client/proofs/receipt";
 export type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
-export type { Json } from "@destiny/core/service/canonical-json";
-export { command, internal, query } from "@destiny/core/service/checked-function";
-export {
-  type Collection,
-  type CollectionDeclaration,
-  type CollectionIndex,
-  type CollectionOf,
-  type CollectionPage,
-  collection,
-  type IndexedCollection,
-  type IndexedCollectionOf,
-  type IndexKey,
-  type IndexRange,
-  type Range,
-} from "@destiny/core/service/collection";
-export { indexBuilding } from "@destiny/core/service/collections/errors";
+export { command, internal, query } from "@destiny/core/service/calling/checked-function";
 export type {
   CommandContext,
   Context,
   NamedCaller,
   NamedCommandContext,
   QueryContext,
-} from "@destiny/core/service/context";
-export { type EventKind, event } from "@destiny/core/service/event-kinds";
-export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/refusal";
-export type { ServiceDescription } from "@destiny/core/service/service-description";
-export type { StandardSchema } from "@destiny/core/service/standard-schema";
+} from "@destiny/core/service/calling/context";
+export { type EventKind, event } from "@destiny/core/service/calling/event-kinds";
+export {
+  type CollectionDeclaration,
+  type CollectionOf,
+  collection,
+  type IndexedCollectionOf,
+} from "@destiny/core/service/collections/collection";
+export { indexBuilding } from "@destiny/core/service/collections/errors";
+export type {
+  Collection,
+  CollectionIndex,
+  CollectionPage,
+  IndexedCollection,
+  IndexKey,
+  IndexRange,
+  Range,
+} from "@destiny/core/service/interface/collection-types";
+export type { ServiceDescription } from "@destiny/core/service/interface/service-description";
+export type { Json } from "@destiny/core/service/values/canonical-json";
+export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/values/refusal";
+export type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 export type { Call, Proven } from "../call.ts";
 export type { Connection } from "../connection.ts";
 export { type Calls, defineService, revertTo, type Service } from "../define-service.ts";

@@ -1,4 +1,4 @@
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { DestinyError } from "../errors.ts";
 import { checked, type Operation, type Reading } from "../transport.ts";
 

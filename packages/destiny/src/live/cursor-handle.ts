@@ -1,5 +1,5 @@
 import { cursorOf } from "@destiny/client/events/cursor";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeCursorResult } from "@destiny/core/wire/cursor-result";
 import { DestinyError, hasCode } from "../errors.ts";
 import type { Operation, Reading, Transport } from "../transport.ts";

@@ -1,4 +1,4 @@
-import type { Answer, Arguments } from "@destiny/core/service/call-types";
+import type { Answer, Arguments } from "@destiny/core/service/calling/call-types";
 import type { DestinyError } from "../errors.ts";
 
 /** What a live query shows at one moment. If the service has refused the query, a result may follow. */

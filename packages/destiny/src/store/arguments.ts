@@ -1,5 +1,5 @@
 import { checkOptionNames } from "@destiny/core/kernel/options";
-import type { Step, TransactionRequest } from "@destiny/core/service/key-value/requests";
+import type { Step, TransactionRequest } from "@destiny/core/key-value/requests";
 import { DestinyError } from "../errors.ts";
 import type { CallOptions } from "../transport.ts";
 import type { ReadOptions } from "./types.ts";

@@ -9,7 +9,7 @@ import {
   lockKeyOf,
   lockRangeOf,
 } from "@destiny/client/store/lock-queue";
-import { quoted } from "@destiny/core/service/key-value/refusal";
+import { quoted } from "@destiny/core/service/storage/entries";
 import { DestinyError, type ErrorCode, hasCode } from "../errors.ts";
 import { badArgument, checkNames } from "./arguments.ts";
 import { KeptLease } from "./kept-lease.ts";

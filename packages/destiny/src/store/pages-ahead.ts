@@ -1,6 +1,6 @@
 import { rangeOf } from "@destiny/client/store/parse-transaction";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
-import { LISTED_BYTES } from "@destiny/core/service/key-value/results";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
+import { LISTED_BYTES } from "@destiny/core/key-value/results";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Page, RangeOptions } from "./types.ts";

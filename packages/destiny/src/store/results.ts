@@ -1,6 +1,6 @@
-import { quoted } from "@destiny/core/service/key-value/refusal";
-import type { Step, TransactionRequest } from "@destiny/core/service/key-value/requests";
-import type { Stored, StepResult as StoredStep, StoreResult } from "@destiny/core/service/key-value/results";
+import type { Step, TransactionRequest } from "@destiny/core/key-value/requests";
+import type { Stored, StepResult as StoredStep, StoreResult } from "@destiny/core/key-value/results";
+import { quoted } from "@destiny/core/service/storage/entries";
 import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { DestinyError } from "../errors.ts";

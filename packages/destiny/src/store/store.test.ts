@@ -1,5 +1,5 @@
-import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
-import { encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
+import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { StoreTransport } from "@destiny/testkit/state/store-transport";

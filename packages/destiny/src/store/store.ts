@@ -8,9 +8,9 @@ import {
   SHORT_RESULT_BYTES,
   type StoreRequest,
   type TransactionRequest,
-} from "@destiny/core/service/key-value/requests";
-import { decodeResult, type StoreResult } from "@destiny/core/service/key-value/results";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+} from "@destiny/core/key-value/requests";
+import { decodeResult, type StoreResult } from "@destiny/core/key-value/results";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "../call.ts";
 import { DestinyError } from "../errors.ts";

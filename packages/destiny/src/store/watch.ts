@@ -1,7 +1,7 @@
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import { encodeKey } from "@destiny/core/key-value/requests";
+import { decodeChange } from "@destiny/core/key-value/results";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import { encodeKey } from "@destiny/core/service/key-value/requests";
-import { decodeChange } from "@destiny/core/service/key-value/results";
 import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
 import { DestinyError, hasCode } from "../errors.ts";
 import { badArgument, callOptionsOf, checkNames } from "./arguments.ts";

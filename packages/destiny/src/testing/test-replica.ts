@@ -8,15 +8,19 @@ import type {
 } from "@destiny/core/replica/execution/invocation/schedule-changes";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";
-import type { CollectionProgress } from "@destiny/core/service/background-work";
-import type { Json } from "@destiny/core/service/canonical-json";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
-import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core/service/invocation";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { withOriginal } from "@destiny/core/service/original-error";
-import type { Service } from "@destiny/core/service/service";
-import { serviceRulesOf } from "@destiny/core/service/service-rules";
-import type { StateView } from "@destiny/core/service/state-view";
+import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
+import {
+  cancelThrough,
+  type Invocation,
+  type ServiceEvent,
+} from "@destiny/core/service/interface/invocation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
+import type { StateView } from "@destiny/core/service/interface/state-view";
+import type { Json } from "@destiny/core/service/values/canonical-json";
+import { withOriginal } from "@destiny/core/service/values/original-error";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Entries } from "@destiny/core/state-tree/state-tree";

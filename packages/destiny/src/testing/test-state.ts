@@ -1,7 +1,7 @@
-import { encodeJson } from "@destiny/core/service/canonical-json";
-import type { Collection, Range } from "@destiny/core/service/collection";
 import { freeze } from "@destiny/core/service/collections/entry-functions";
-import type { CollectionView, StateView } from "@destiny/core/service/state-view";
+import type { Collection, Range } from "@destiny/core/service/interface/collection-types";
+import type { CollectionView, StateView } from "@destiny/core/service/interface/state-view";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** A service's state without the means to change it. */

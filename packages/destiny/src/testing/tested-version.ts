@@ -1,5 +1,5 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import type { PagedState, Service } from "@destiny/core/service/service";
+import type { PagedState, Service } from "@destiny/core/service/interface/service";
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { type CheckedCall, DependenceCheck } from "@destiny/node/dependence/dependence-check";

@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { findProtocol } from "@destiny/core/catalogue";
 import { invariant, present } from "@destiny/core/kernel/invariant";
+import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
 import { defaultParameters } from "@destiny/core/parameters";
 import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { createExecutionState } from "@destiny/core/replica/execution/execution-state";
-import { encodePut, KeyValue } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { encodeBatch } from "@destiny/core/wire/batch";

@@ -1,5 +1,5 @@
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { MalformedOperation, type PagedState, type Service } from "@destiny/core/service/service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { MalformedOperation, type PagedState, type Service } from "@destiny/core/service/interface/service";
 import { Reader } from "@destiny/core/wire/reader";
 import { Request } from "@destiny/core/wire/request";
 import { Writer } from "@destiny/core/wire/writer";

@@ -1,4 +1,4 @@
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Outcome } from "@destiny/core/wire/reply";
 import { HttpError, httpErrorOfOutcome } from "../http/http-error.ts";
 import type { GatewayReply, RouteContext } from "./backend.ts";

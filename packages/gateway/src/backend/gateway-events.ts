@@ -7,7 +7,7 @@ import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { PageReader } from "@destiny/client/reads/page-reader";
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { ChangeRequest } from "@destiny/core/replica/state/events/change-questions";
-import type { ChangePage } from "@destiny/core/service/traits/service-traits";
+import type { ChangePage } from "@destiny/core/service/interface/service-traits";
 
 /**
  * The cluster's events, as the gateway's own key may read them. The gateway verifies them as any client does.

@@ -3,7 +3,7 @@ import { toReceipt } from "@destiny/client/proofs/receipt";
 import { present } from "@destiny/core/kernel/invariant";
 import { isKeyRefusal } from "@destiny/core/replica/execution/keyed-runner";
 import { decodeKeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { toHex } from "@destiny/core/wire/hex";
 import { HttpError } from "../http/http-error.ts";
 import type { GatewayBackend } from "./backend.ts";

@@ -1,4 +1,4 @@
-import type { ServiceDescription } from "@destiny/core/service/service-description";
+import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 
 /** What a gateway tells about the cluster's service: the body of `GET /call`. */
 export interface ServiceFacts extends ServiceDescription {

@@ -1,7 +1,7 @@
 import type { Client } from "@destiny/client/calls/client";
 import { SupersededError } from "@destiny/client/client-errors";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { Bundler } from "@destiny/testkit/client/bundler";

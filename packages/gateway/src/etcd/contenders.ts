@@ -1,9 +1,9 @@
 import { awaitTurn, type Listing, type LockEntry } from "@destiny/client/store/lock-queue";
 import { compareBytes } from "@destiny/core/kernel/bytes";
-import { type Interval, NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import { type EtcdRange, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
-import type { EtcdLeaseId } from "@destiny/core/service/key-value/lease-id";
-import type { Revisions } from "@destiny/core/service/key-value/results";
+import { type Interval, NO_BYTES } from "@destiny/core/key-value/bytes";
+import { type EtcdRange, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
+import type { EtcdLeaseId } from "@destiny/core/key-value/lease-id";
+import type { Revisions } from "@destiny/core/key-value/results";
 import { ofType } from "../store/ask-store.ts";
 import { nextChange } from "../store/lock-route.ts";
 import { type Call, closingOf } from "./call.ts";

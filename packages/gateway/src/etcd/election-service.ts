@@ -1,4 +1,4 @@
-import type { EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
+import type { EtcdStep } from "@destiny/core/key-value/etcd/requests";
 import type { Call } from "./call.ts";
 import { Contenders, intervalOfKey } from "./contenders.ts";
 import { GrpcError, Status } from "./errors.ts";

@@ -1,4 +1,4 @@
-import { KEY_BYTES_MAX } from "@destiny/core/service/key-value/limits";
+import { KEY_BYTES_MAX } from "@destiny/core/service/storage/entries";
 
 /** The digits of a key lie this far before and behind the first byte in which the keys of a page differ. */
 const DIGITS = { before: 4, behind: 8 };

@@ -4,15 +4,15 @@ import {
   type EtcdStep,
   encodeEtcdRequest,
   isEtcdQuery,
-} from "@destiny/core/service/key-value/etcd/requests";
+} from "@destiny/core/key-value/etcd/requests";
 import {
   decodeEtcdResult,
   type EtcdAnswer,
   type EtcdResult,
   type KeysResult,
-} from "@destiny/core/service/key-value/etcd/results";
-import { SHORT_RESULT_BYTES } from "@destiny/core/service/key-value/requests";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+} from "@destiny/core/key-value/etcd/results";
+import { SHORT_RESULT_BYTES } from "@destiny/core/key-value/requests";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { Timing } from "@destiny/system/time/running-time";

@@ -1,4 +1,4 @@
-import type { StateSize } from "@destiny/core/service/invocation";
+import type { StateSize } from "@destiny/core/service/interface/invocation";
 import { pauseInBackground } from "@destiny/system/time/waits";
 import type { Call } from "./call.ts";
 import { GrpcError, grpcErrorOf, Status } from "./errors.ts";

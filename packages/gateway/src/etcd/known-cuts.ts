@@ -1,7 +1,7 @@
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
-import { type EtcdRange, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
-import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
-import type { Listed } from "@destiny/core/service/key-value/results";
+import { type EtcdRange, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
+import { ETCD_LIMITS } from "@destiny/core/key-value/limits";
+import type { Listed } from "@destiny/core/key-value/results";
 import { toHex } from "@destiny/core/wire/hex";
 import { GRPC_LIMITS } from "./limits.ts";
 import { bytesOf, SECTION_BYTES } from "./range-sections.ts";

@@ -1,5 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
-import type { BranchResult, KeysResult } from "@destiny/core/service/key-value/etcd/results";
+import type { BranchResult, KeysResult } from "@destiny/core/key-value/etcd/results";
 import { AddressShares } from "../http/address-shares.ts";
 import type { Call } from "./call.ts";
 import type { EtcdStore } from "./etcd-store.ts";

@@ -1,9 +1,9 @@
-import { NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import { type EtcdRequest, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
-import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
-import type { LeaseKeys } from "@destiny/core/service/key-value/leases";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
-import type { LeaseResult } from "@destiny/core/service/key-value/results";
+import { NO_BYTES } from "@destiny/core/key-value/bytes";
+import { type EtcdRequest, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
+import { fromStoredKey } from "@destiny/core/key-value/etcd/stored-key";
+import type { LeaseKeys } from "@destiny/core/key-value/leases";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
+import type { LeaseResult } from "@destiny/core/key-value/results";
 import { pause } from "@destiny/system/time/waits";
 import { AddressShares } from "../http/address-shares.ts";
 import { ofType } from "../store/ask-store.ts";

@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
-import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
-import { ETCD_LIMITS, VALUE_BYTES_MAX } from "@destiny/core/service/key-value/limits";
+import type { EtcdRequest, EtcdStep } from "@destiny/core/key-value/etcd/requests";
+import { ETCD_LIMITS } from "@destiny/core/key-value/limits";
+import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 
 /**

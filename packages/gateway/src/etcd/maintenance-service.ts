@@ -1,4 +1,4 @@
-import type { StateSize } from "@destiny/core/service/invocation";
+import type { StateSize } from "@destiny/core/service/interface/invocation";
 import { ofType } from "../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";

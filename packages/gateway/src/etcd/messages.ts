@@ -1,8 +1,8 @@
 // The types of the messages in schema.ts. In a decoded request, a field that was not sent has its default.
-import { NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
-import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
-import { type EtcdLeaseId, etcdLeaseIdOf } from "@destiny/core/service/key-value/lease-id";
-import type { Listed, Revisions } from "@destiny/core/service/key-value/results";
+import { NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
+import { fromStoredKey } from "@destiny/core/key-value/etcd/stored-key";
+import { type EtcdLeaseId, etcdLeaseIdOf } from "@destiny/core/key-value/lease-id";
+import type { Listed, Revisions } from "@destiny/core/key-value/results";
 
 /** A decoded integer of 64 bits. A response may contain the object, which keeps all bits. */
 export interface Int64 {

@@ -1,6 +1,6 @@
 import { DeadlineError } from "@destiny/client/client-errors";
-import { encodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
-import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import { encodeEtcdResult } from "@destiny/core/key-value/etcd/results";
+import { ETCD_LIMITS } from "@destiny/core/key-value/limits";
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";

@@ -1,5 +1,5 @@
-import type { BlindPut } from "@destiny/core/service/key-value/etcd/requests";
-import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import type { BlindPut } from "@destiny/core/key-value/etcd/requests";
+import { ETCD_LIMITS } from "@destiny/core/key-value/limits";
 import { HttpError } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
 import { GrpcError, Status } from "./errors.ts";

@@ -1,17 +1,9 @@
 import { hash } from "node:crypto";
 import { setImmediate as turn } from "node:timers/promises";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import {
-  type EtcdRequest,
-  encodeEtcdRequest,
-  NUMBER_MAX,
-} from "@destiny/core/service/key-value/etcd/requests";
-import {
-  type BranchResult,
-  decodeEtcdResult,
-  type KeysResult,
-} from "@destiny/core/service/key-value/etcd/results";
+import { intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
+import { type EtcdRequest, encodeEtcdRequest, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
+import { type BranchResult, decodeEtcdResult, type KeysResult } from "@destiny/core/key-value/etcd/results";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { AddressShares } from "../http/address-shares.ts";

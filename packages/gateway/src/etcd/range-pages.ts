@@ -1,9 +1,9 @@
+import type { Interval } from "@destiny/core/key-value/bytes";
+import { type EtcdRange, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
+import type { KeysResult } from "@destiny/core/key-value/etcd/results";
+import { LARGE_VALUE_BYTES_MAX } from "@destiny/core/key-value/limits";
+import type { Listed } from "@destiny/core/key-value/results";
 import { VOUCH_LIMITS } from "@destiny/core/replica/reads/unanimous/limits";
-import type { Interval } from "@destiny/core/service/key-value/bytes";
-import { type EtcdRange, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
-import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
-import { LARGE_VALUE_BYTES_MAX } from "@destiny/core/service/key-value/limits";
-import type { Listed } from "@destiny/core/service/key-value/results";
 import { Reader } from "@destiny/core/wire/reader";
 import { pause } from "@destiny/system/time/waits";
 import { etcdError, GrpcError, Status } from "./errors.ts";

@@ -1,8 +1,8 @@
 import { compareBytes, joinBytes } from "@destiny/core/kernel/bytes";
-import { NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import type { EtcdRange } from "@destiny/core/service/key-value/etcd/requests";
-import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
-import type { Listed } from "@destiny/core/service/key-value/results";
+import { NO_BYTES } from "@destiny/core/key-value/bytes";
+import type { EtcdRange } from "@destiny/core/key-value/etcd/requests";
+import type { KeysResult } from "@destiny/core/key-value/etcd/results";
+import type { Listed } from "@destiny/core/key-value/results";
 import type { AddressShares } from "../http/address-shares.ts";
 import type { Call } from "./call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";

@@ -1,7 +1,7 @@
 import { compareBytes } from "@destiny/core/kernel/bytes";
-import type { EtcdRange } from "@destiny/core/service/key-value/etcd/requests";
-import { CHOSEN_ID_BYTES } from "@destiny/core/service/key-value/lease-id";
-import { LISTED_BYTES, type Listed } from "@destiny/core/service/key-value/results";
+import type { EtcdRange } from "@destiny/core/key-value/etcd/requests";
+import { CHOSEN_ID_BYTES } from "@destiny/core/key-value/lease-id";
+import { LISTED_BYTES, type Listed } from "@destiny/core/key-value/results";
 
 /** The keys and values of a section fit into one page: 1.5 MiB, or one larger entry. */
 export const SECTION_BYTES = 1_572_864;

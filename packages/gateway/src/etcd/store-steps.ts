@@ -1,7 +1,7 @@
 // Checks etcd's requests as etcd does, and translates them into steps of the store. Every function throws a `GrpcError`.
 
 import { joinBytes } from "@destiny/core/kernel/bytes";
-import { contains, type Interval, NO_BYTES, RESERVED } from "@destiny/core/service/key-value/bytes";
+import { contains, type Interval, NO_BYTES } from "@destiny/core/key-value/bytes";
 import {
   type EtcdComparison,
   type EtcdPut,
@@ -9,14 +9,10 @@ import {
   type EtcdStep,
   type EtcdTransaction,
   NUMBER_MAX,
-} from "@destiny/core/service/key-value/etcd/requests";
-import { toStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
-import {
-  ETCD_LIMITS,
-  KEY_BYTES_MAX,
-  LARGE_VALUE_BYTES_MAX,
-  STORE_LIMITS,
-} from "@destiny/core/service/key-value/limits";
+} from "@destiny/core/key-value/etcd/requests";
+import { toStoredKey } from "@destiny/core/key-value/etcd/stored-key";
+import { ETCD_LIMITS, LARGE_VALUE_BYTES_MAX, STORE_LIMITS } from "@destiny/core/key-value/limits";
+import { KEY_BYTES_MAX, RESERVED } from "@destiny/core/service/storage/entries";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import {
   type Compare,

@@ -9,10 +9,10 @@ import {
   SubscriptionLimitError,
   SupersededError,
 } from "@destiny/client/client-errors";
+import { IMPORT_REASON, readRefusal, type StoreRefusalCode } from "@destiny/core/key-value/refusal";
 import { RestrictedProofError } from "@destiny/core/replica/state/events/restricted-reads";
-import type { FailureDetails } from "@destiny/core/service/failure-details";
-import { IMPORT_REASON, readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
-import { MalformedOperation } from "@destiny/core/service/service";
+import { MalformedOperation } from "@destiny/core/service/interface/service";
+import type { FailureDetails } from "@destiny/core/service/values/failure-details";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { type Outcome, OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import type { GatewayErrorCode, PageErrorCode } from "./error-codes.ts";

@@ -1,4 +1,5 @@
-import type { FunctionDescription, JsonSchema } from "@destiny/core/service/service-description";
+import type { FunctionDescription } from "@destiny/core/service/interface/service-description";
+import type { JsonSchema } from "@destiny/core/service/values/standard-schema";
 import type { ServiceFacts } from "../backend/service-facts.ts";
 import { VERSION_HEADER } from "../http/version-header.ts";
 import {

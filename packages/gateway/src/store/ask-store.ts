@@ -7,14 +7,14 @@ import {
   type Step,
   type StoreRequest,
   type TransactionRequest,
-} from "@destiny/core/service/key-value/requests";
+} from "@destiny/core/key-value/requests";
 import {
   decodeResult,
   type StepResult,
   type StoreResult,
   type TransactionResult,
-} from "@destiny/core/service/key-value/results";
-import { OperationKind } from "@destiny/core/service/operation";
+} from "@destiny/core/key-value/results";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import type { RouteContext } from "../backend/backend.ts";
 import { execute, requireApplications, sharingDeadline } from "../backend/execute.ts";
 

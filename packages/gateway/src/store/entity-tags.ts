@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import type { Comparison } from "@destiny/core/service/key-value/requests";
+import type { Comparison } from "@destiny/core/key-value/requests";
 import { fromHex } from "@destiny/core/wire/hex";
 import { HttpError } from "../http/http-error.ts";
 

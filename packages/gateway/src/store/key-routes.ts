@@ -6,9 +6,9 @@ import {
   encodeGet,
   encodePut,
   VALUE_BYTES_MAX,
-} from "@destiny/core/service/key-value";
-import type { Step } from "@destiny/core/service/key-value/requests";
-import { OperationKind } from "@destiny/core/service/operation";
+} from "@destiny/core/key-value/key-value";
+import type { Step } from "@destiny/core/key-value/requests";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import type { RouteContext } from "../backend/backend.ts";
 import { READ_PARAMETERS, withConsistency } from "../backend/consistency.ts";
 import { execute, sharingDeadline } from "../backend/execute.ts";

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import type { LeaseResult } from "@destiny/core/service/key-value/results";
+import type { LeaseResult } from "@destiny/core/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";

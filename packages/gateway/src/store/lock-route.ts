@@ -9,8 +9,8 @@ import {
   lockRangeOf,
 } from "@destiny/client/store/lock-queue";
 import { rangeOf } from "@destiny/client/store/parse-transaction";
-import type { EventFilter } from "@destiny/core/service/invocation";
-import { encodeKey } from "@destiny/core/service/key-value/requests";
+import { encodeKey } from "@destiny/core/key-value/requests";
+import type { EventFilter } from "@destiny/core/service/interface/invocation";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
 import { sharingDeadline } from "../backend/execute.ts";

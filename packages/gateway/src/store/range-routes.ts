@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { deletionOf, rangeOf } from "@destiny/client/store/parse-transaction";
 import { present } from "@destiny/core/kernel/invariant";
-import { onlyReads } from "@destiny/core/service/key-value/requests";
+import { onlyReads } from "@destiny/core/key-value/requests";
 import type { RouteContext } from "../backend/backend.ts";
 import { READ_PARAMETERS, refuseConsistency, withConsistency } from "../backend/consistency.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
-import type { Step } from "@destiny/core/service/key-value/requests";
-import type { StepResult, Stored } from "@destiny/core/service/key-value/results";
+import type { Step } from "@destiny/core/key-value/requests";
+import type { StepResult, Stored } from "@destiny/core/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** A value in JSON: as text where it is UTF-8, else in Base64. */

@@ -1,7 +1,7 @@
 import { transactionOf } from "@destiny/client/store/parse-transaction";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
-import { OPERATORS, type TransactionRequest } from "@destiny/core/service/key-value/requests";
-import { MalformedOperation } from "@destiny/core/service/service";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
+import { OPERATORS, type TransactionRequest } from "@destiny/core/key-value/requests";
+import { MalformedOperation } from "@destiny/core/service/interface/service";
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { z } from "zod";
 import { HttpError } from "../http/http-error.ts";

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
+import { encodeKey } from "@destiny/core/key-value/requests";
+import { decodeChange, EventType } from "@destiny/core/key-value/results";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import { encodeKey } from "@destiny/core/service/key-value/requests";
-import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
 import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
 import type { StreamedEvent } from "../backend/event-streams.ts";

@@ -1,6 +1,6 @@
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { encodeJson } from "@destiny/core/service/canonical-json";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { fromHex } from "@destiny/core/wire/hex";
 import { PROTOCOL_VERSION, Purpose } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";

@@ -1,5 +1,5 @@
-import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
-import type { Service, ServiceId } from "@destiny/core/service/service";
+import { KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
+import type { Service, ServiceId } from "@destiny/core/service/interface/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 
 /**

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
 import { defineService } from "@destiny/core/service/define-service";
-import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { expect, test } from "vitest";
 import { clusterOf } from "../genesis/genesis.ts";

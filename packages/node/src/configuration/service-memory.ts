@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { parseJson } from "@destiny/system/files/read-json";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import { z } from "zod";

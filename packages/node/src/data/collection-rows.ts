@@ -1,7 +1,7 @@
-import type { Json } from "@destiny/core/service/canonical-json";
-import type { IndexRange } from "@destiny/core/service/collection";
-import { functionGuard } from "@destiny/core/service/function-guard";
-import type { CollectionView } from "@destiny/core/service/state-view";
+import type { IndexRange } from "@destiny/core/service/interface/collection-types";
+import type { CollectionView } from "@destiny/core/service/interface/state-view";
+import type { Json } from "@destiny/core/service/values/canonical-json";
+import { functionGuard } from "@destiny/core/service/values/function-guard";
 import { describeError } from "../service/output/error-description.ts";
 import type { EntryRow, Rows } from "./data-report.ts";
 import { type Asked, parsedIfJson, takeRows } from "./rows.ts";

@@ -1,5 +1,5 @@
 // What `destiny data` and the live page ask a replica, and its answers. The page imports this file.
-import type { Json } from "@destiny/core/service/canonical-json";
+import type { Json } from "@destiny/core/service/values/canonical-json";
 
 /** The lists that an operator can ask for. */
 export const DATA_VIEWS = ["state", "calls", "scheduled", "events"] as const;

@@ -1,8 +1,8 @@
 import { errorText } from "@destiny/core/kernel/thrown";
-import { isKeyValue } from "@destiny/core/service/key-value";
-import { PagedMap } from "@destiny/core/service/paged-map";
-import type { PagedState, Service } from "@destiny/core/service/service";
-import type { StateView } from "@destiny/core/service/state-view";
+import { isKeyValue } from "@destiny/core/key-value/key-value";
+import type { PagedState, Service } from "@destiny/core/service/interface/service";
+import type { StateView } from "@destiny/core/service/interface/state-view";
+import { PagedMap } from "@destiny/core/service/storage/paged-map";
 import { runGuarded } from "../service/guard/guarded-invocation.ts";
 import { observed } from "../service/output/function-observer.ts";
 import { type Activity, callRows, eventRows, scheduledRows } from "./call-rows.ts";

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import type { Json } from "@destiny/core/service/canonical-json";
+import type { Json } from "@destiny/core/service/values/canonical-json";
 import { DATA_LIMITS, type DataQuestion, type Rows } from "./data-report.ts";
 
 /** A question with its defaults, whose `after` is decoded. */

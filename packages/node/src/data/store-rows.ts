@@ -1,7 +1,8 @@
 // Keys are handled as hexadecimal texts here, which have the order and the prefixes of their bytes.
-import { intervalOfPrefix, RESERVED, remainderOf } from "@destiny/core/service/key-value/bytes";
-import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
-import { StoreDraft } from "@destiny/core/service/key-value/store-draft";
+import { intervalOfPrefix, remainderOf } from "@destiny/core/key-value/bytes";
+import { fromStoredKey } from "@destiny/core/key-value/etcd/stored-key";
+import { StoreDraft } from "@destiny/core/key-value/store-draft";
+import { RESERVED } from "@destiny/core/service/storage/entries";
 import type { Entries, TreeView } from "@destiny/core/state-tree/state-tree";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";

@@ -1,4 +1,4 @@
-import type { Json } from "@destiny/core/service/canonical-json";
+import type { Json } from "@destiny/core/service/values/canonical-json";
 import { DATA_LIMITS, type EntryRow, type Rows } from "./data-report.ts";
 import { type Asked, numbersIn, selectKeys, takeRows } from "./rows.ts";
 

@@ -1,10 +1,10 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { withDetails } from "@destiny/core/service/failure-details";
-import { failureText } from "@destiny/core/service/failure-text";
-import type { Invocation } from "@destiny/core/service/invocation";
-import type { Service } from "@destiny/core/service/service";
-import { tellLevels } from "@destiny/core/service/tell-levels";
-import { withoutVersion } from "@destiny/core/service/versions/version-tag";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { withoutVersion } from "@destiny/core/service/interface/version-tag";
+import { withDetails } from "@destiny/core/service/values/failure-details";
+import { failureText } from "@destiny/core/service/values/failure-text";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { runGuarded } from "../service/guard/guarded-invocation.ts";

@@ -1,4 +1,4 @@
-import type { KeyRange, StateObserver } from "@destiny/core/service/state-observer";
+import type { KeyRange, StateObserver } from "@destiny/core/service/interface/state-observer";
 
 /** The parts of a state that one run has read. */
 export class ReadParts implements StateObserver {

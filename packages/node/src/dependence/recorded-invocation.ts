@@ -1,4 +1,4 @@
-import type { Invocation } from "@destiny/core/service/invocation";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { toHex } from "@destiny/core/wire/hex";
 
 /** The id and the seed of a query outside the order, which has none. */

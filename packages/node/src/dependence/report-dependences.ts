@@ -1,6 +1,6 @@
-import type { Invocation } from "@destiny/core/service/invocation";
-import type { Service } from "@destiny/core/service/service";
-import { withState } from "@destiny/core/service/with-state";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { withState } from "@destiny/core/service/interface/with-state";
 import { functionNameOf } from "../service/output/function-name.ts";
 import { reportText, type ServiceReport } from "../service/output/service-report.ts";
 import type { RealmService } from "../service/realm/realm-service.ts";

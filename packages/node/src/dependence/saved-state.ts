@@ -1,5 +1,5 @@
-import type { EntryMap } from "@destiny/core/service/collection-changes";
-import type { PagedState } from "@destiny/core/service/service";
+import type { EntryMap } from "@destiny/core/service/collections/collection-changes";
+import type { PagedState } from "@destiny/core/service/interface/service";
 import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 

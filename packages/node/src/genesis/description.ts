@@ -1,6 +1,6 @@
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import type { Handover } from "@destiny/core/wire/handover";
 import { toHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";

@@ -1,7 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { type Json, PlainDataError } from "@destiny/core/service/canonical-json";
-import { encodeWrapped } from "@destiny/core/service/plain-data";
+import { type Json, PlainDataError } from "@destiny/core/service/values/canonical-json";
+import { encodeWrapped } from "@destiny/core/service/values/plain-data";
 import { readJson } from "@destiny/system/files/read-json";
 import { type Genesis, parametersOf } from "./genesis.ts";
 

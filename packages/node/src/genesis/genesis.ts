@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Composition } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
-import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
+import { encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";

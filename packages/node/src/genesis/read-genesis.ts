@@ -1,5 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { decodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { z } from "zod";
 import { checkShape, readJsonFile } from "../files/json-file.ts";

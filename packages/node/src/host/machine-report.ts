@@ -2,7 +2,7 @@ import { createRequire } from "node:module";
 import type { MachineReport, PendingReport, ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { Readiness } from "@destiny/core/replica/state/members/epoch-state";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { type ApprovedChange, encodeChange } from "@destiny/core/wire/change";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Admitted } from "@destiny/core/wire/roster";

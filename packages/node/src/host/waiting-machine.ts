@@ -1,7 +1,7 @@
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
 import { readEpochs } from "../configuration/chain-files.ts";
 import type { MachineKeys } from "../configuration/machine-keys.ts";

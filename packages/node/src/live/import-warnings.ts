@@ -1,4 +1,4 @@
-import { IMPORT_REASON } from "@destiny/core/service/key-value/refusal";
+import { IMPORT_REASON } from "@destiny/core/key-value/refusal";
 import type { StatusReport } from "../observability/status-report.ts";
 
 /** A sentence if an import has closed the store, according to the replica that has executed the most. */

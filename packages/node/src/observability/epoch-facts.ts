@@ -1,5 +1,5 @@
 import type { ReplicaStatus } from "@destiny/core/replica/replica";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { describeSurvival, intruderAdviceOf } from "../genesis/survival.ts";

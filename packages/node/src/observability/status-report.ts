@@ -4,7 +4,7 @@ import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/checkpoints/transfer/state-transfer";
 import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
 import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
-import type { CollectionProgress } from "@destiny/core/service/background-work";
+import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
 import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";

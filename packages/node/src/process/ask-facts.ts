@@ -1,8 +1,8 @@
 import type { Client } from "@destiny/client/calls/client";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";

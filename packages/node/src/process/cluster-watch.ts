@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
 import { RefusedError } from "@destiny/client/client-errors";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { HttpError } from "@destiny/gateway/http/http-error";
 import type { Logger } from "pino";

@@ -1,5 +1,5 @@
 import { defineService } from "@destiny/core/service/define-service";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { expect, test } from "vitest";
 import { declaredNameOf } from "./disagreement-record.ts";
 

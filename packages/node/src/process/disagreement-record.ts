@@ -1,9 +1,9 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Difference } from "@destiny/core/replica/base/disagreement";
 import { decodeKeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";
-import { OperationKind } from "@destiny/core/service/operation";
-import type { Service } from "@destiny/core/service/service";
-import { withoutVersion } from "@destiny/core/service/versions/version-tag";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { withoutVersion } from "@destiny/core/service/interface/version-tag";
 import { toHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { isThere, readText } from "@destiny/system/files/read-text";

@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import type { Service } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
 import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import type { Genesis } from "../genesis/genesis.ts";

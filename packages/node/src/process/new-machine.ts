@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { type MachineKeys, readMachineKeys } from "../configuration/machine-keys.ts";
 import { CARD_FILE, fingerprintOfCard } from "../configuration/member-card.ts";

@@ -1,5 +1,5 @@
 import type { LinkUser } from "@destiny/client/links/link-user";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { expect, test } from "vitest";
 import { LocalClients } from "../host/local-clients.ts";
 import { type GatewayParts, localLinksOf } from "./own-gateway.ts";

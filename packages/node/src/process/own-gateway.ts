@@ -10,7 +10,7 @@ import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { Subscriptions } from "@destiny/client/live/subscriptions";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { ReplicaBackend, ReplicaContext } from "@destiny/gateway/backend/backend";
 import { ClientRelays } from "@destiny/gateway/backend/client-relays";

@@ -1,4 +1,4 @@
-import { quoted } from "@destiny/core/service/key-value/refusal";
+import { quoted } from "@destiny/core/service/storage/entries";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { HttpError } from "@destiny/gateway/http/http-error";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";

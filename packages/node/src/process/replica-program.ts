@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import type { Json } from "@destiny/core/service/canonical-json";
+import type { Json } from "@destiny/core/service/values/canonical-json";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Countdown } from "@destiny/system/time/running-time";
 import { readEpochs } from "../configuration/chain-files.ts";

@@ -4,7 +4,7 @@ import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
 import { errorStack, errorText } from "@destiny/core/kernel/thrown";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { SignerUnavailable } from "@destiny/signer/connection/subsystem";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { promoteNextKeys } from "../configuration/machine-keys.ts";

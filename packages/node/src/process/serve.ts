@@ -1,7 +1,7 @@
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { present } from "@destiny/core/kernel/invariant";
+import { KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
 import type { BatchObserver } from "@destiny/core/ordering/orderer";
-import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import { type Program, STORE_PROGRAM } from "../configuration/program.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";

@@ -1,8 +1,8 @@
 import { Worker } from "node:worker_threads";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
-import type { Service } from "@destiny/core/service/service";
-import { withState } from "@destiny/core/service/with-state";
+import type { Service } from "@destiny/core/service/interface/service";
+import { withState } from "@destiny/core/service/interface/with-state";
 import { requestsOf } from "@destiny/core/wire/batch";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";

@@ -2,14 +2,14 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { KeyValue } from "@destiny/core/service/key-value";
-import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
-import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
-import { tellLevels } from "@destiny/core/service/tell-levels";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
+import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { withState } from "@destiny/core/service/interface/with-state";
 import { Convertible } from "@destiny/core/service/versions/convertible";
-import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
-import { withState } from "@destiny/core/service/with-state";
 import type { Change } from "@destiny/core/wire/change";
 import {
   describeService,

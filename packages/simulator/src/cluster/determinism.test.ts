@@ -1,7 +1,7 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { encodePut, KeyValue } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { Simulation } from "@destiny/testkit/simulation";
 import { expect, test } from "vitest";
 import { uniformLatency } from "../network/latency.ts";

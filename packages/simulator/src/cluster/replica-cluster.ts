@@ -5,7 +5,7 @@ import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import { STATUS_TIMER } from "@destiny/core/replica/base/root-timers";
 import { Replica, type ReplicaOptions } from "@destiny/core/replica/replica";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { valueHash } from "../trust/value-hash.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { WorldOptions } from "./world.ts";

@@ -6,7 +6,7 @@ import {
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { encodeJson } from "@destiny/core/service/canonical-json";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { digestOfChange } from "@destiny/core/wire/change";
 import { statementOf } from "@destiny/core/wire/claim";
 import { encodeHandover, handoverClaim } from "@destiny/core/wire/handover";

@@ -9,7 +9,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { EventLog } from "@destiny/core/replica/state/events/event-log";
 import { type EpochClients, EventSource } from "@destiny/core/replica/state/events/event-source";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { StateTree } from "@destiny/core/state-tree/state-tree";

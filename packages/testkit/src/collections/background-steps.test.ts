@@ -1,9 +1,9 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { collection } from "@destiny/core/service/collection";
+import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import type { Service } from "@destiny/core/service/service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { expect, test } from "vitest";
 import { Simulation, type SimulationOptions } from "../simulation.ts";

@@ -1,6 +1,7 @@
-import { type Collection, collection } from "@destiny/core/service/collection";
-import { defineService } from "@destiny/core/service/define-service";
-import type { Service } from "@destiny/core/service/service";
+import { collection } from "@destiny/core/service/collections/collection";
+import { defineService } from "@destiny/core/service/defining/define-service";
+import type { Collection } from "@destiny/core/service/interface/collection-types";
+import type { Service } from "@destiny/core/service/interface/service";
 
 export type Item = { owner: string; place: { shelf: string; count: number }; notes: string[] };
 

@@ -1,9 +1,9 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { KeyValue } from "@destiny/core/service/key-value";
-import { encodeRequest, type StoreRequest } from "@destiny/core/service/key-value/requests";
-import { decodeResult } from "@destiny/core/service/key-value/results";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import type { Service } from "@destiny/core/service/service";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { encodeRequest, type StoreRequest } from "@destiny/core/key-value/requests";
+import { decodeResult } from "@destiny/core/key-value/results";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
 import { changeOf, encodeChange } from "@destiny/core/wire/change";
 import { toHex } from "@destiny/core/wire/hex";
 import { readyFields } from "@destiny/core/wire/ready";

@@ -1,6 +1,6 @@
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
-import { encodePut, KeyValue } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { digestOfChange, encodeChange } from "@destiny/core/wire/change";
 import type { Handover } from "@destiny/core/wire/handover";
 import { endsEpoch, handoverChecks } from "@destiny/core/wire/handover";

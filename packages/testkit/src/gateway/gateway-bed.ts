@@ -10,9 +10,9 @@ import {
   encodeChangeRequest,
 } from "@destiny/core/replica/state/events/change-questions";
 import { ALL_EVENTS, passes } from "@destiny/core/replica/state/events/event-questions";
-import type { ServiceEvent } from "@destiny/core/service/invocation";
-import type { Service } from "@destiny/core/service/service";
-import type { ChangePage } from "@destiny/core/service/traits/service-traits";
+import type { ServiceEvent } from "@destiny/core/service/interface/invocation";
+import type { Service } from "@destiny/core/service/interface/service";
+import type { ChangePage } from "@destiny/core/service/interface/service-traits";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { ReplicaBackend, ReplicaContext } from "@destiny/gateway/backend/backend";

@@ -1,11 +1,11 @@
 import type { Random } from "@destiny/core/kernel/random";
-import { collection } from "@destiny/core/service/collection";
-import { defineService } from "@destiny/core/service/define-service";
-import { encodeDelete, encodePut, KeyValue } from "@destiny/core/service/key-value";
-import { intervalOfPrefix } from "@destiny/core/service/key-value/bytes";
-import { type EtcdStep, encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import { encodeRequest } from "@destiny/core/service/key-value/requests";
-import type { Service } from "@destiny/core/service/service";
+import { intervalOfPrefix } from "@destiny/core/key-value/bytes";
+import { type EtcdStep, encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { encodeDelete, encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { encodeRequest } from "@destiny/core/key-value/requests";
+import { collection } from "@destiny/core/service/collections/collection";
+import { defineService } from "@destiny/core/service/defining/define-service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 

@@ -1,4 +1,8 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { intervalOfPrefix } from "@destiny/core/key-value/bytes";
+import { decodeChanges } from "@destiny/core/key-value/etcd/past-changes";
+import { type EtcdRequest, type EtcdStep, encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { StoreDraft } from "@destiny/core/key-value/store-draft";
 import {
   type ChangeQuestion,
   decodeChangeQuestion,
@@ -6,14 +10,6 @@ import {
   encodeChangeRequest,
 } from "@destiny/core/replica/state/events/change-questions";
 import { ALL_EVENTS } from "@destiny/core/replica/state/events/event-questions";
-import { intervalOfPrefix } from "@destiny/core/service/key-value/bytes";
-import { decodeChanges } from "@destiny/core/service/key-value/etcd/past-changes";
-import {
-  type EtcdRequest,
-  type EtcdStep,
-  encodeEtcdRequest,
-} from "@destiny/core/service/key-value/etcd/requests";
-import { StoreDraft } from "@destiny/core/service/key-value/store-draft";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { StoreInMemory } from "./store-in-memory.ts";

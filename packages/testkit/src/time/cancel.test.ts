@@ -1,9 +1,9 @@
 import { INVOCATION_LIMITS } from "@destiny/core/replica/execution/invocation/limits";
 import { TIME_LIMITS } from "@destiny/core/replica/execution/time/limits";
-import { encodeJson } from "@destiny/core/service/canonical-json";
-import type { CommandContext } from "@destiny/core/service/context";
+import type { CommandContext } from "@destiny/core/service/calling/context";
 import { defineService } from "@destiny/core/service/define-service";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";
 import { request, Stage } from "./stage.ts";
 

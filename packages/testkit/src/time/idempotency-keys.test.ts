@@ -1,9 +1,9 @@
+import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
 import { FORMER_RECEIPT } from "@destiny/core/replica/execution/keyed-runner";
 import { encodeKeyedCommand, type KeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
-import { encodePut, KeyValue } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { isTemporaryRefusal } from "@destiny/core/service/traits/temporary-outcome";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { isTemporaryRefusal } from "@destiny/core/traits/temporary-outcome";
 import { DISK_ROUND } from "@destiny/core/wire/clock-reading";
 import { decodeOutcome, type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";

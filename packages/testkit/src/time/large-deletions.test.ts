@@ -1,23 +1,19 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
+import { type EtcdRequest, type EtcdStep, encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { decodeEtcdResult, encodeEtcdResult } from "@destiny/core/key-value/etcd/results";
+import { encodeGet, encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { DELETION_LIMITS } from "@destiny/core/key-value/limits";
+import { DELETION_STEP_TAG, DeletionPending } from "@destiny/core/key-value/pending-deletion";
+import { encodeRequest, type Step } from "@destiny/core/key-value/requests";
+import { decodeChange, decodeResult } from "@destiny/core/key-value/results";
 import { proveEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { AgreedTime } from "@destiny/core/replica/execution/time/agreed-time";
 import { WORK_LIMITS } from "@destiny/core/replica/execution/time/work-limits";
 import { encodeEventRequest } from "@destiny/core/replica/state/events/event-questions";
-import { encodeGet, encodePut, KeyValue } from "@destiny/core/service/key-value";
-import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import {
-  type EtcdRequest,
-  type EtcdStep,
-  encodeEtcdRequest,
-} from "@destiny/core/service/key-value/etcd/requests";
-import { decodeEtcdResult, encodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
-import { DELETION_LIMITS } from "@destiny/core/service/key-value/limits";
-import { DELETION_STEP_TAG, DeletionPending } from "@destiny/core/service/key-value/pending-deletion";
-import { encodeRequest, type Step } from "@destiny/core/service/key-value/requests";
-import { decodeChange, decodeResult } from "@destiny/core/service/key-value/results";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { MalformedOperation } from "@destiny/core/service/service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { MalformedOperation } from "@destiny/core/service/interface/service";
 import type { Anchor } from "@destiny/core/wire/anchor";
 import { decodeOutcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";

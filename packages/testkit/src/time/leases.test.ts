@@ -1,9 +1,9 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { KeyValue } from "@destiny/core/service/key-value";
-import { encodeRequest, type StoreRequest } from "@destiny/core/service/key-value/requests";
-import { decodeResult } from "@destiny/core/service/key-value/results";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { encodeRequest, type StoreRequest } from "@destiny/core/key-value/requests";
+import { decodeResult } from "@destiny/core/key-value/results";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeOutcome } from "@destiny/core/wire/reply";
 import { describe, expect, test } from "vitest";
 import { Simulation, type SimulationOptions } from "../simulation.ts";

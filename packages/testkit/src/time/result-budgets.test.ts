@@ -1,7 +1,7 @@
-import { ownRequestRefusal } from "@destiny/core/service/key-value/refusal";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { PagedMap } from "@destiny/core/service/paged-map";
-import type { Service } from "@destiny/core/service/service";
+import { ownRequestRefusal } from "@destiny/core/key-value/refusal";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { PagedMap } from "@destiny/core/service/storage/paged-map";
 import { SESSION_BYTES } from "@destiny/core/wire/client-id";
 import { Reader } from "@destiny/core/wire/reader";
 import { decodeOutcome, OutcomeCode } from "@destiny/core/wire/reply";

@@ -8,7 +8,7 @@ import {
   type ExecutionState,
   type ExecutionStateOptions,
 } from "@destiny/core/replica/execution/execution-state";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { encodeBatch } from "@destiny/core/wire/batch";

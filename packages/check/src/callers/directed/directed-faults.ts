@@ -1,8 +1,8 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { pause } from "@destiny/system/time/waits";
 import type { EpochHarness } from "../../epochs/epoch-harness.ts";
 import { demand } from "../../oracles/violation.ts";

@@ -1,8 +1,8 @@
 import type { Client } from "@destiny/client/calls/client";
 import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import type { Subscriptions } from "@destiny/client/live/subscriptions";
-import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Stage } from "../stage.ts";
 

@@ -1,7 +1,7 @@
 import { EventStream } from "@destiny/client/events/event-stream";
-import { decodeValue, encodeGet, encodePut } from "@destiny/core/service/key-value";
-import { decodeChange } from "@destiny/core/service/key-value/results";
-import { OperationKind } from "@destiny/core/service/operation";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { decodeChange } from "@destiny/core/key-value/results";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { oneOf } from "../../plan/plan.ts";
 import { Connection } from "../connection.ts";
 import { textOf } from "./store-history.ts";

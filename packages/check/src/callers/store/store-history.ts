@@ -1,9 +1,5 @@
-import {
-  decodeEtcdRequest,
-  type EtcdStep,
-  isEtcdRequest,
-} from "@destiny/core/service/key-value/etcd/requests";
-import { OperationKind } from "@destiny/core/service/operation";
+import { decodeEtcdRequest, type EtcdStep, isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { demand } from "../../oracles/violation.ts";
 import { readOperation, Tag } from "../../plan/operations.ts";
 

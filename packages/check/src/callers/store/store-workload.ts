@@ -1,4 +1,4 @@
-import { KeyValue } from "@destiny/core/service/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { Workload } from "../workload.ts";
 import { GatewayCaller } from "./gateway-caller.ts";
 import { LibraryCaller } from "./library-caller.ts";

@@ -1,6 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
+import { needsOwnRequest } from "@destiny/core/key-value/refusal";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
-import { needsOwnRequest } from "@destiny/core/service/key-value/refusal";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { Timing } from "@destiny/system/time/running-time";

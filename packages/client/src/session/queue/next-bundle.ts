@@ -1,4 +1,4 @@
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Submission } from "../submission.ts";
 import type { OperationCall } from "./call.ts";

@@ -1,6 +1,6 @@
+import { decodeRequest, onlyReads } from "@destiny/core/key-value/requests";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
-import { decodeRequest, onlyReads } from "@destiny/core/service/key-value/requests";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";

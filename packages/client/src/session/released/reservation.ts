@@ -1,5 +1,5 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import type { Timestamps } from "../timestamps.ts";
 
 /**

@@ -1,5 +1,5 @@
 import type { Digest } from "../../kernel/ids.ts";
-import type { ServiceTraits } from "../../service/traits/service-traits.ts";
+import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { findEntry } from "../../state-tree/page-bytes.ts";
 import { type EntryProof, verifyProof } from "../../state-tree/proof.ts";
 import { type Anchor, pageLeaf } from "../../wire/anchor.ts";

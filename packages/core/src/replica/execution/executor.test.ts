@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Delivery } from "../../ordering/orderer.ts";
-import { MalformedOperation, type Service } from "../../service/service.ts";
+import { MalformedOperation, type Service } from "../../service/interface/service.ts";
 import { encodeBatch, noop } from "../../wire/batch.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { AssignRequest } from "../../wire/messages.ts";

@@ -2,7 +2,7 @@ import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber }
 import { invariant } from "../../kernel/invariant.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { BatchObserver, Delivery } from "../../ordering/orderer.ts";
-import { OperationKind } from "../../service/operation.ts";
+import { OperationKind } from "../../service/interface/operation.ts";
 import { admissionOf } from "../../wire/admission.ts";
 import { requestsOf } from "../../wire/batch.ts";
 import { EVICTED_SESSIONS, hasSession, identityOf } from "../../wire/client-id.ts";

@@ -1,6 +1,6 @@
 import type { Rules } from "../../kernel/rules.ts";
-import { encodeOperation, OperationKind } from "../../service/operation.ts";
-import type { ServiceTraits } from "../../service/traits/service-traits.ts";
+import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
+import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { Reader, unlessMalformed } from "../../wire/reader.ts";
 import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Hash } from "../../wire/value.ts";

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
-import type { Invocation } from "../../service/invocation.ts";
-import { OperationKind } from "../../service/operation.ts";
+import type { Invocation } from "../../service/interface/invocation.ts";
+import { OperationKind } from "../../service/interface/operation.ts";
 import type { Outcome } from "../../wire/reply.ts";
 import { INVOCATION_LIMITS } from "./invocation/limits.ts";
 import type { Occasion } from "./invocation/running-invocation.ts";

@@ -1,6 +1,6 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
-import { OperationKind } from "../../service/operation.ts";
+import { OperationKind } from "../../service/interface/operation.ts";
 import { hasSession } from "../../wire/client-id.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, OutcomeCode } from "../../wire/reply.ts";

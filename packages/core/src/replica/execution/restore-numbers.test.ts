@@ -2,14 +2,10 @@ import { digest, hash } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { present } from "../../kernel/invariant.ts";
+import { encodePut, KeyValue } from "../../key-value/key-value.ts";
+import { encodeRequest, type StoreRequest, type TransactionRequest } from "../../key-value/requests.ts";
+import { decodeResult } from "../../key-value/results.ts";
 import { defaultParameters } from "../../parameters.ts";
-import {
-  encodeRequest,
-  type StoreRequest,
-  type TransactionRequest,
-} from "../../service/key-value/requests.ts";
-import { decodeResult } from "../../service/key-value/results.ts";
-import { encodePut, KeyValue } from "../../service/key-value.ts";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../state-tree/node-store.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";

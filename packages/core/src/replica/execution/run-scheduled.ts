@@ -1,5 +1,5 @@
 import type { Delivery } from "../../ordering/orderer.ts";
-import { encodeOperation, OperationKind } from "../../service/operation.ts";
+import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import { type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";

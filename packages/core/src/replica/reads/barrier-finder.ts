@@ -1,4 +1,4 @@
-import { OperationKind } from "../../service/operation.ts";
+import { OperationKind } from "../../service/interface/operation.ts";
 import type { OrderPosition } from "../base/order-position.ts";
 import type { PollSource } from "./polls.ts";
 

@@ -1,7 +1,7 @@
 import type { Configuration } from "../../kernel/configurations.ts";
 import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
 import type { InstanceStatus } from "../../ordering/orderer.ts";
-import type { CollectionProgress } from "../../service/background-work.ts";
+import type { CollectionProgress } from "../../service/interface/background-work.ts";
 import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
 import type { TimeStatus } from "../clock/clock-reader.ts";
 import type { EpochStatus } from "../epochs/epochs.ts";

@@ -2,7 +2,7 @@ import { present } from "../../kernel/invariant.ts";
 import { type Entry, hasBytesAt } from "../../state-tree/page-bytes.ts";
 import type { TreeView } from "../../state-tree/state-tree.ts";
 import { decodeUtf8, encodeUtf8, utf8Length } from "../../wire/utf8.ts";
-import { functionGuard } from "../function-guard.ts";
+import { functionGuard } from "../values/function-guard.ts";
 import { type Cursor, type Layout, rowsOf } from "./catalog.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { continueCheck } from "./stale-indexes.ts";

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { decodeUtf8 } from "../../wire/utf8.ts";
-import { decodeJson } from "../canonical-json.ts";
-import { type Collections, collection } from "../collection.ts";
-import { buildService, defineService } from "../define-service.ts";
-import type { Service } from "../service.ts";
+import { buildService, defineService } from "../defining/define-service.ts";
+import type { Service } from "../interface/service.ts";
+import { decodeJson } from "../values/canonical-json.ts";
 import { Convertible, pagesOf, type Supervisor } from "../versions/convertible.ts";
+import { type Collections, collection } from "./collection.ts";
 
 const plain = defineService({
   name: "numbers",

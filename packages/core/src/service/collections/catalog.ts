@@ -1,10 +1,10 @@
 import { rulesOf } from "../../kernel/rules.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
-import type { IndexChange } from "../background-work.ts";
-import { jsonText, parseStored } from "../canonical-json.ts";
-import type { CollectionChanges } from "../collection-changes.ts";
+import type { IndexChange } from "../interface/background-work.ts";
+import type { CollectionRules, LayoutRules } from "../storage/collection-rules.ts";
+import { jsonText, parseStored } from "../values/canonical-json.ts";
+import type { CollectionChanges } from "./collection-changes.ts";
 import { KeyIndex } from "./index/key-index.ts";
-import type { CollectionRules, LayoutRules } from "./layout-rules.ts";
 
 // The names of the entries that collections store. A collection's name has no colon and no number sign.
 //   NAME:KEY   an entry of a collection

@@ -1,17 +1,17 @@
 // Runs a user's conversions and key functions on one entry, and names the entry in their errors.
 import { exceedsBytes, utf8Length } from "../../wire/utf8.ts";
-import { type Json, parseStored } from "../canonical-json.ts";
-import { functionGuard } from "../function-guard.ts";
-import { quoted } from "../key-value/refusal.ts";
-import { VALUE_BYTES_MAX } from "../key-value.ts";
-import { withOriginal } from "../original-error.ts";
-import { dataText } from "../plain-data.ts";
-import type { StandardSchema } from "../standard-schema.ts";
+import type { CollectionRules, EntryFunction } from "../storage/collection-rules.ts";
+import { quoted, VALUE_BYTES_MAX } from "../storage/entries.ts";
+import { type Json, parseStored } from "../values/canonical-json.ts";
+import { functionGuard } from "../values/function-guard.ts";
+import { withOriginal } from "../values/original-error.ts";
+import { dataText } from "../values/plain-data.ts";
+import type { StandardSchema } from "../values/standard-schema.ts";
+import { synchronous } from "../values/synchronous.ts";
 import type { Layout } from "./catalog.ts";
 import { checkEntry } from "./entry-schema.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
 import { encodeIndexKey } from "./index-key.ts";
-import { type CollectionRules, type EntryFunction, synchronous } from "./layout-rules.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 
 /** The JSON of a value of a collection. Throws if the value is not plain data, or is too large. */

@@ -1,8 +1,8 @@
-import { parseStored } from "../canonical-json.ts";
-import { PlainDataError } from "../data-errors.ts";
-import { functionGuard } from "../function-guard.ts";
-import { withPath } from "../plain-data.ts";
-import { applySchema, type StandardSchema } from "../standard-schema.ts";
+import { parseStored } from "../values/canonical-json.ts";
+import { PlainDataError } from "../values/data-errors.ts";
+import { functionGuard } from "../values/function-guard.ts";
+import { withPath } from "../values/plain-data.ts";
+import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
 
 /**
  * Throws unless a schema accepts the JSON of a value and gives the same value. A read runs no schema, so the

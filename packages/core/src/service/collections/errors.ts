@@ -1,7 +1,7 @@
 import type { Outcome } from "../../wire/reply.ts";
-import { readFailure } from "../failure-details.ts";
-import { failureText } from "../failure-text.ts";
-import { type RefusalKind, refusal } from "../refusal.ts";
+import { readFailure } from "../values/failure-details.ts";
+import { failureText } from "../values/failure-text.ts";
+import { type RefusalKind, refusal } from "../values/refusal.ts";
 
 type OfIndex = { readonly collection: string; readonly index: string };
 

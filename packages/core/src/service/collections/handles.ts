@@ -2,13 +2,13 @@
 // spread, `Object.keys`, JSON, a clone or a comparison would take them for empty. Only a proxy can refuse
 // these. The texts of errors become part of replies, so changing one needs a new feature level.
 
-import type { Json } from "../canonical-json.ts";
-import type { CollectionIndex, IndexRange, Range } from "../collection.ts";
-import { PlainDataError, StateOutsideCommandError } from "../data-errors.ts";
-import { freezeClass } from "../freeze-class.ts";
-import { countAccess } from "../function-guard.ts";
-import { INSPECT, WHY_NOT_CLONED } from "../object-symbols.ts";
-import { ACCESS_STEPS } from "../work.ts";
+import type { CollectionIndex, IndexRange, Range } from "../interface/collection-types.ts";
+import type { Json } from "../values/canonical-json.ts";
+import { PlainDataError, StateOutsideCommandError } from "../values/data-errors.ts";
+import { freezeClass } from "../values/freeze-class.ts";
+import { countAccess } from "../values/function-guard.ts";
+import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
+import { ACCESS_STEPS } from "../values/work.ts";
 import type { StoredCollection } from "./stored-collection.ts";
 
 /** Tells the calls on one state apart. */

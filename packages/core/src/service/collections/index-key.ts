@@ -1,7 +1,7 @@
 // An index is a sorted set of rows. A row is a text: each part of the entry's key in the index, with a letter for its type before it and
 // a space after it; one more space; and the entry's own key. Rows are ordered by `<` as their keys are.
 import { encodeUtf8, exceedsBytes } from "../../wire/utf8.ts";
-import { checkScalar, jsonText } from "../canonical-json.ts";
+import { checkScalar, jsonText } from "../values/canonical-json.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 
 const END = " ";

@@ -1,41 +1,7 @@
 import { isWellFormed } from "../../wire/utf8.ts";
-import { type Json, PlainDataError } from "../canonical-json.ts";
-import { isSchema, type StandardSchema } from "../standard-schema.ts";
+import type { CollectionRules, EntryFunction, LayoutRules } from "../storage/collection-rules.ts";
+import { isSchema } from "../values/standard-schema.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-
-/** A function of a user that gets one entry. */
-export type EntryFunction = (value: Json, key: string) => unknown;
-
-/** What one version does to each entry of a collection. */
-export interface EntryConversion {
-  readonly convert: EntryFunction | undefined;
-  readonly repair: EntryFunction | undefined;
-  /** That version's schema, which checks the results. */
-  readonly schema?: StandardSchema | undefined;
-}
-
-/** How a version that `revertTo` has made takes back conversions of a collection. */
-export interface Reversion {
-  readonly version: string;
-  /**
-   * The version whose conversion gets the values as the earlier rules read them; null if that is not certain
-   * for any.
-   */
-  readonly undoes: string | null;
-}
-
-/** What a version declares about one collection. */
-export interface CollectionRules {
-  /** The key functions, sorted by the name of the index. */
-  readonly indexes: ReadonlyMap<string, EntryFunction>;
-  /** The conversions of this version and of the versions before it, by version. */
-  readonly conversions: ReadonlyMap<string, EntryConversion>;
-  readonly schema?: StandardSchema | undefined;
-  readonly reversion?: Reversion | undefined;
-}
-
-/** The rules of a version's collections, by the name of the collection. */
-export type LayoutRules = ReadonlyMap<string, CollectionRules>;
 
 /** The rules of a collection without indexes and conversions. */
 export const PLAIN_RULES: CollectionRules = { indexes: new Map(), conversions: new Map() };
@@ -74,14 +40,6 @@ export function layoutRulesOf(definition: Declarations, before: LayoutRules | un
 /** The rules of a collection that the next version leaves out. */
 export function withoutIndexes(rules: CollectionRules): CollectionRules {
   return { ...rules, indexes: PLAIN_RULES.indexes };
-}
-
-/** Returns the result of a user's function. Throws if the result is a promise. */
-export function synchronous(result: unknown, subject: string): unknown {
-  if (Object.prototype.toString.call(result) !== "[object Promise]") return result;
-  // The call fails in any case, so a rejection must not also end the process.
-  (result as PromiseLike<unknown>).then(undefined, () => undefined);
-  throw new PlainDataError(`${subject} must not be async or return a promise`);
 }
 
 function entryFunctionsOf(

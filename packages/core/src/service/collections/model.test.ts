@@ -8,19 +8,14 @@ import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../state-tree/node-store.ts";
 import { StateTree } from "../../state-tree/state-tree.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
-import { agreedRandom } from "../agreed-random.ts";
-import { decodeJson, encodeJson } from "../canonical-json.ts";
-import {
-  collection,
-  type IndexedCollection,
-  type IndexKey,
-  type IndexRange,
-  type Range,
-} from "../collection.ts";
-import { buildService } from "../define-service.ts";
-import type { Service } from "../service.ts";
+import { agreedRandom } from "../calling/agreed-random.ts";
+import { buildService } from "../defining/define-service.ts";
+import type { IndexedCollection, IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
+import type { Service } from "../interface/service.ts";
+import { decodeJson, encodeJson } from "../values/canonical-json.ts";
 import { Convertible } from "../versions/convertible.ts";
 import { lineOf, type ServiceVersion } from "../versions/versions.ts";
+import { collection } from "./collection.ts";
 import { indexBuilding } from "./errors.ts";
 
 type Item = { group: string; rank: number; log: string };

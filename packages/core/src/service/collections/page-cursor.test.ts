@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { decodeJson } from "../canonical-json.ts";
-import { collection } from "../collection.ts";
-import { defineService } from "../define-service.ts";
+import { defineService } from "../defining/define-service.ts";
+import { decodeJson } from "../values/canonical-json.ts";
+import { collection } from "./collection.ts";
 
 const definition = defineService({
   name: "numbers",

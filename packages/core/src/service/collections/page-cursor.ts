@@ -1,8 +1,8 @@
 // The `next` of a page under the rule `boundCursors` (docs/adr/exact-input.md). That of an index is "c", a checksum, a dot and the last
 // row. That of a collection is the last key. A row never begins with "c".
 
-import type { Range } from "../collection.ts";
-import type { ServiceRules } from "../service-rules.ts";
+import type { Range } from "../interface/collection-types.ts";
+import type { ServiceRules } from "../interface/service-rules.ts";
 import { isRow } from "./index-key.ts";
 
 const TAG = /^c[0-9a-f]{8}\./;

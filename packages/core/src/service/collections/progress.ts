@@ -1,7 +1,7 @@
 // What operators learn of the background work: its progress, and why it cannot begin or continue.
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
-import type { CollectionProgress } from "../background-work.ts";
-import { withOriginal } from "../original-error.ts";
+import type { CollectionProgress } from "../interface/background-work.ts";
+import { withOriginal } from "../values/original-error.ts";
 import type { Catalog, Layout } from "./catalog.ts";
 import { checkValue } from "./entry-functions.ts";
 import { conversionFailed } from "./errors.ts";

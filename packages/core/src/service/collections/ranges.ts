@@ -1,8 +1,8 @@
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import { utf8Length } from "../../wire/utf8.ts";
-import { type Json, jsonText } from "../canonical-json.ts";
-import type { CollectionPage, IndexRange, Range } from "../collection.ts";
-import type { ServiceRules } from "../service-rules.ts";
+import type { CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
+import type { ServiceRules } from "../interface/service-rules.ts";
+import { type Json, jsonText } from "../values/canonical-json.ts";
 import { causeOf } from "./errors.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";

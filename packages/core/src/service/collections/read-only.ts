@@ -1,4 +1,4 @@
-import { type Json, PlainDataError } from "../canonical-json.ts";
+import { type Json, PlainDataError } from "../values/canonical-json.ts";
 
 const REFUSING_CHANGES: ProxyHandler<object> = { set: refuse, deleteProperty: refuse };
 

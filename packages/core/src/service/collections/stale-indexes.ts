@@ -2,7 +2,7 @@
 // entry (docs/adr/edited-indexes.md).
 
 import { utf8Length } from "../../wire/utf8.ts";
-import { functionGuard } from "../function-guard.ts";
+import { functionGuard } from "../values/function-guard.ts";
 import type { Catalog, IndexRecord, Layout } from "./catalog.ts";
 import { indexKeysOf } from "./entry-functions.ts";
 import { indexKeyFailed } from "./errors.ts";

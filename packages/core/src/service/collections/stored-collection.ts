@@ -1,19 +1,24 @@
 import { present } from "../../kernel/invariant.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
-import { type Json, PlainDataError, parseStored } from "../canonical-json.ts";
-import type { CollectionIndex, CollectionPage, IndexedCollection, IndexKey, Range } from "../collection.ts";
-import type { CollectionChanges } from "../collection-changes.ts";
-import { freezeClass } from "../freeze-class.ts";
-import { countAccess } from "../function-guard.ts";
-import type { StateRules } from "../held-state.ts";
-import { quoted } from "../key-value/refusal.ts";
-import { KEY_BYTES_MAX } from "../key-value.ts";
-import type { OpenValues } from "../open-values.ts";
+import type {
+  CollectionIndex,
+  CollectionPage,
+  IndexedCollection,
+  IndexKey,
+  Range,
+} from "../interface/collection-types.ts";
+import type { ServiceRules } from "../interface/service-rules.ts";
 import { watchedValue } from "../released/watched-value.ts";
-import type { ServiceRules } from "../service-rules.ts";
-import { ACCESS_STEPS } from "../work.ts";
+import { KEY_BYTES_MAX, quoted } from "../storage/entries.ts";
+import type { StateRules } from "../storage/held-state.ts";
+import { type Json, PlainDataError, parseStored } from "../values/canonical-json.ts";
+import { freezeClass } from "../values/freeze-class.ts";
+import { countAccess } from "../values/function-guard.ts";
+import { ACCESS_STEPS } from "../values/work.ts";
+import type { CollectionChanges } from "./collection-changes.ts";
 import { freeze, valueText } from "./entry-functions.ts";
 import { KeyIndex } from "./index/key-index.ts";
+import type { OpenValues } from "./open-values.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";

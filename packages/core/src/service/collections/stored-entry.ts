@@ -1,5 +1,5 @@
 import { decodeUtf8 } from "../../wire/utf8.ts";
-import { jsonText, parseStored, quote } from "../canonical-json.ts";
+import { jsonText, parseStored, quote } from "../values/canonical-json.ts";
 
 /**
  * The bytes of `@` and of a line feed. Canonical JSON does not begin with the first, and does not contain the

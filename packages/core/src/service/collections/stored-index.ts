@@ -1,10 +1,10 @@
 import { present } from "../../kernel/invariant.ts";
-import type { Json } from "../canonical-json.ts";
-import type { CollectionIndex, CollectionPage, IndexRange, Range } from "../collection.ts";
-import type { CollectionChanges } from "../collection-changes.ts";
-import { freezeClass } from "../freeze-class.ts";
-import type { ServiceRules } from "../service-rules.ts";
+import type { CollectionIndex, CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
+import type { ServiceRules } from "../interface/service-rules.ts";
+import type { Json } from "../values/canonical-json.ts";
+import { freezeClass } from "../values/freeze-class.ts";
 import { CATALOG_NAME } from "./catalog.ts";
+import type { CollectionChanges } from "./collection-changes.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
 import { checkIndexCursor, checkWithin, cursorOf } from "./page-cursor.ts";

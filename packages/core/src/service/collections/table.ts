@@ -1,14 +1,14 @@
 import { present } from "../../kernel/invariant.ts";
 import { isWellFormed, pooledUtf8, utf8Length } from "../../wire/utf8.ts";
-import type { FailedEntry } from "../background-work.ts";
-import type { CollectionChanges } from "../collection-changes.ts";
-import type { Invocation } from "../invocation.ts";
+import type { FailedEntry } from "../interface/background-work.ts";
+import type { Invocation } from "../interface/invocation.ts";
+import type { CollectionRules } from "../storage/collection-rules.ts";
 import { type Catalog, complete, failedKeysOf, keysOf, type Layout, rowsOf } from "./catalog.ts";
+import type { CollectionChanges } from "./collection-changes.ts";
 import { checkValue, convertEntry, indexKeysOf } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { rowOf } from "./index-key.ts";
-import type { CollectionRules } from "./layout-rules.ts";
 import { firstOf } from "./ranges.ts";
 import { decodeEntry, encodeEntry, jsonOfGeneration, type StoredEntry } from "./stored-entry.ts";
 

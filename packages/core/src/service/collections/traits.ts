@@ -1,4 +1,4 @@
-import type { ServiceTraits } from "../traits/service-traits.ts";
+import type { ServiceTraits } from "../interface/service-traits.ts";
 
 const COLON = 0x3a;
 const NUMBER_SIGN = 0x23;

@@ -1,4 +1,4 @@
-import { checkScalar, type Json, PlainDataError } from "../canonical-json.ts";
+import { checkScalar, type Json, PlainDataError } from "../values/canonical-json.ts";
 
 /** The operations that a list's methods need from the tree that contains the list. */
 export interface Place {

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { encodeJson } from "../canonical-json.ts";
+import { encodeJson } from "../values/canonical-json.ts";
 import { CopyingTree } from "./copying-tree.ts";
 
 fc.configureGlobal({ seed: 1 });

@@ -1,4 +1,4 @@
-import { checkKey, type Json, ownedCopy, PlainDataError } from "../canonical-json.ts";
+import { checkKey, type Json, ownedCopy, PlainDataError } from "../values/canonical-json.ts";
 import { editOf, type Place } from "./copying-list.ts";
 
 type Container = Record<string, Json> | Json[];

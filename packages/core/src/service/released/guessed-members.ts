@@ -1,6 +1,6 @@
-import { decodeJson } from "../canonical-json.ts";
-import type { SourcePlace } from "../function-guard.ts";
-import { INHERITED_NAMES, type InheritedMembers } from "../inherited-members.ts";
+import { decodeJson } from "../values/canonical-json.ts";
+import type { SourcePlace } from "../values/function-guard.ts";
+import { INHERITED_NAMES, type InheritedMembers } from "../values/inherited-members.ts";
 
 const COMPARED_WITH_NOTHING = /^[?.]*constructor\s*(?:[!=]==?\s*(?:undefined|null|void 0)\b|\?(?!\.)|\|\|)/;
 const CONDITION = /(?:!|\bif\s*\()\s*[\w$.?[\]]+$/;

@@ -1,6 +1,6 @@
-import { type Callee, functionGuard, type SourcePlace } from "../function-guard.ts";
-import { INHERITED_NAMES, type InheritedMembers } from "../inherited-members.ts";
-import type { ServiceRules } from "../service-rules.ts";
+import type { ServiceRules } from "../interface/service-rules.ts";
+import { type Callee, functionGuard, type SourcePlace } from "../values/function-guard.ts";
+import { INHERITED_NAMES, type InheritedMembers } from "../values/inherited-members.ts";
 import { GuessedMembers, isTestForField } from "./guessed-members.ts";
 
 /** `object.name`, `object?.name`, `{ name } = object` and `object["name"]`. */

@@ -1,4 +1,4 @@
-import type { Json } from "../canonical-json.ts";
+import type { Json } from "../values/canonical-json.ts";
 
 type Members = Record<PropertyKey, unknown>;
 

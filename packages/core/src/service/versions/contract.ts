@@ -1,7 +1,7 @@
 import { checkOptionNames } from "../../kernel/options.ts";
-import type { Declarations } from "../call-context.ts";
-import type { ServiceId } from "../service.ts";
-import type { StandardSchema } from "../standard-schema.ts";
+import type { Declarations } from "../calling/call-context.ts";
+import type { ServiceId } from "../interface/service.ts";
+import type { StandardSchema } from "../values/standard-schema.ts";
 
 /** How a version takes one call or one type of event of the version before it. */
 export interface Step {

@@ -1,11 +1,13 @@
-import { decodeJson, PlainDataError } from "../canonical-json.ts";
-import type { Collection } from "../collection.ts";
-import type { EntryMap } from "../collection-changes.ts";
+import type { EntryMap } from "../collections/collection-changes.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
-import { type LayoutRules, PLAIN_RULES, synchronous, withoutIndexes } from "../collections/layout-rules.ts";
-import { type Snapshots, type StateRules, setupRulesAt } from "../held-state.ts";
-import { encodeData } from "../plain-data.ts";
-import type { RulesName } from "../service-rules.ts";
+import { PLAIN_RULES, withoutIndexes } from "../collections/layout-rules.ts";
+import type { Collection } from "../interface/collection-types.ts";
+import type { RulesName } from "../interface/service-rules.ts";
+import type { LayoutRules } from "../storage/collection-rules.ts";
+import { type Snapshots, type StateRules, setupRulesAt } from "../storage/held-state.ts";
+import { decodeJson, PlainDataError } from "../values/canonical-json.ts";
+import { encodeData } from "../values/plain-data.ts";
+import { synchronous } from "../values/synchronous.ts";
 
 /**
  * Limits on one conversion of a service's data. They are needed because clients wait while a conversion runs.

@@ -1,11 +1,11 @@
 import { invariant, present } from "../../kernel/invariant.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
-import type { EntryMap } from "../collection-changes.ts";
-import { type StateRules, setupRulesAt } from "../held-state.ts";
-import type { PagedMap } from "../paged-map.ts";
-import type { PagedState, Service } from "../service.ts";
-import { joinPages, SnapshotPages } from "../snapshot-pages.ts";
-import { withState } from "../with-state.ts";
+import type { EntryMap } from "../collections/collection-changes.ts";
+import type { PagedState, Service } from "../interface/service.ts";
+import { withState } from "../interface/with-state.ts";
+import { type StateRules, setupRulesAt } from "../storage/held-state.ts";
+import type { PagedMap } from "../storage/paged-map.ts";
+import { joinPages, SnapshotPages } from "../storage/snapshot-pages.ts";
 import { convertCollections, convertSnapshot, PendingEntries, rulesIn } from "./conversion.ts";
 import { entryInspector } from "./entry-inspector.ts";
 import { flawOfCommand } from "./scheduled-commands.ts";

@@ -1,9 +1,9 @@
-import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
 import { Catalog } from "../collections/catalog.ts";
+import { CollectionChanges, type EntryMap } from "../collections/collection-changes.ts";
 import { checkValue, convertEntry, indexKeysOf } from "../collections/entry-functions.ts";
 import { causeOf } from "../collections/errors.ts";
-import type { LayoutRules } from "../collections/layout-rules.ts";
 import { decodeEntry } from "../collections/stored-entry.ts";
+import type { LayoutRules } from "../storage/collection-rules.ts";
 
 /** What the next version would make of one entry. */
 export interface Inspection {

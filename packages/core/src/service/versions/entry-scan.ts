@@ -1,9 +1,9 @@
 import { decodeUtf8, isUtf8 } from "../../wire/utf8.ts";
-import { CollectionChanges } from "../collection-changes.ts";
 import { keysOf } from "../collections/catalog.ts";
+import { CollectionChanges } from "../collections/collection-changes.ts";
 import { COLLECTION_LIMITS } from "../collections/limits.ts";
 import { firstOf } from "../collections/ranges.ts";
-import type { PagedMap } from "../paged-map.ts";
+import type { PagedMap } from "../storage/paged-map.ts";
 import type { Inspection } from "./entry-inspector.ts";
 
 const BATCH_KEYS = 200;

@@ -1,4 +1,4 @@
-import type { Answer, Arguments } from "../call-types.ts";
+import type { Answer, Arguments } from "../calling/call-types.ts";
 
 /** The types of one version's functions and events. */
 export interface Signatures<Commands = unknown, Queries = unknown, Events = unknown> {

@@ -1,4 +1,4 @@
-import type { LayoutRules, Reversion } from "../collections/layout-rules.ts";
+import type { LayoutRules, Reversion } from "../storage/collection-rules.ts";
 import { rulesIn } from "./conversion.ts";
 import { lineOf, type ServiceVersion } from "./versions.ts";
 

@@ -1,8 +1,8 @@
-import { decodeJson } from "../canonical-json.ts";
-import { DetailedError } from "../failure-details.ts";
-import { encodeData } from "../plain-data.ts";
-import { InvalidArguments } from "../service.ts";
-import { applySchema } from "../standard-schema.ts";
+import { InvalidArguments } from "../interface/service.ts";
+import { decodeJson } from "../values/canonical-json.ts";
+import { DetailedError } from "../values/failure-details.ts";
+import { encodeData } from "../values/plain-data.ts";
+import { applySchema } from "../values/standard-schema.ts";
 import { type Contract, contractsUpTo, kindOf, mayEmit, type Step } from "./contract.ts";
 
 /**

@@ -1,20 +1,13 @@
 import { unlessMalformed } from "../../wire/reader.ts";
-import { decodeJson } from "../canonical-json.ts";
 import { causeOf } from "../collections/errors.ts";
-import { InvalidArguments } from "../service.ts";
-import { applySchema } from "../standard-schema.ts";
+import type { PendingCommands } from "../interface/pending-commands.ts";
+import { InvalidArguments } from "../interface/service.ts";
+import { versionOf, withVersion } from "../interface/version-tag.ts";
+import { decodeJson } from "../values/canonical-json.ts";
+import { applySchema } from "../values/standard-schema.ts";
 import type { Contract } from "./contract.ts";
 import { convertForward, routeOf } from "./routes.ts";
-import { versionOf, withVersion } from "./version-tag.ts";
 import type { ServiceVersion } from "./versions.ts";
-
-/** The scheduled commands that have not run, as an upgrade needs them. */
-export interface PendingCommands {
-  /** In any order. */
-  commands(): Iterable<Uint8Array>;
-  /** Replaces each command by the result of `change`, unless that is the same array. */
-  rewrite(change: (command: Uint8Array) => Uint8Array): void;
-}
 
 /** The most names of commands that a reason lists. */
 const NAMES_SHOWN_MAX = 5;

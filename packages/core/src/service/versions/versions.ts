@@ -1,5 +1,5 @@
-import type { CallLimits } from "../call-limits.ts";
-import type { Service, ServiceId } from "../service.ts";
+import type { CallLimits } from "../interface/call-limits.ts";
+import type { Service, ServiceId } from "../interface/service.ts";
 import type { Contract } from "./contract.ts";
 import type { Convert, StoredForm } from "./conversion.ts";
 

@@ -1,6 +1,6 @@
-import { encodeGet, encodePut } from "@destiny/core/service/key-value";
-import { encodeImportStep } from "@destiny/core/service/key-value/etcd/import-step";
-import { encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
+import { encodeImportStep } from "@destiny/core/key-value/etcd/import-step";
+import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import { encodeGet, encodePut } from "@destiny/core/key-value/key-value";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, onTestFinished, test, vi } from "vitest";

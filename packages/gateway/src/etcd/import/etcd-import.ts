@@ -1,5 +1,5 @@
 import { errorText } from "@destiny/core/kernel/thrown";
-import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
+import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 import { grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { KvService } from "../kv-service.ts";

@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
-import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import { encodeImportStep, type ImportPhase } from "@destiny/core/service/key-value/etcd/import-step";
-import { NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
+import { intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
+import { encodeImportStep, type ImportPhase } from "@destiny/core/key-value/etcd/import-step";
+import { NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import { HttpError } from "../../http/http-error.ts";
 import { grpcErrorOf, Status } from "../errors.ts";

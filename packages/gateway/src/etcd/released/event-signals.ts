@@ -1,6 +1,6 @@
 import { CursorTooOldError } from "@destiny/client/client-errors";
-import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
-import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
+import { contains, type Interval } from "@destiny/core/key-value/bytes";
+import type { EtcdRequest, EtcdStep } from "@destiny/core/key-value/etcd/requests";
 import { etcdError } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { Notifier } from "../notifier.ts";

@@ -1,8 +1,8 @@
 import { invariant } from "@destiny/core/kernel/invariant";
+import type { WholeChange } from "@destiny/core/key-value/etcd/results";
+import type { Replaced } from "@destiny/core/key-value/history-records";
+import { decodeChange } from "@destiny/core/key-value/results";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import type { WholeChange } from "@destiny/core/service/key-value/etcd/results";
-import type { Replaced } from "@destiny/core/service/key-value/history-records";
-import { decodeChange } from "@destiny/core/service/key-value/results";
 import { ofType } from "../../store/ask-store.ts";
 import type { ChangePages } from "../watch/change-pages.ts";
 import type { WatchedEvents } from "../watch/watched-events.ts";

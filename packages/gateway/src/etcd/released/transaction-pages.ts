@@ -1,5 +1,5 @@
-import type { EtcdRange } from "@destiny/core/service/key-value/etcd/requests";
-import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
+import type { EtcdRange } from "@destiny/core/key-value/etcd/requests";
+import type { KeysResult } from "@destiny/core/key-value/etcd/results";
 import type { EtcdStore } from "../etcd-store.ts";
 
 /** Feature level 4 reads each page of a range by a transaction, which fails once its revision is compacted. */

@@ -1,6 +1,6 @@
-import { type Interval, intervalOfFilter } from "@destiny/core/service/key-value/bytes";
-import { decodeChanges, FULL_PAGE } from "@destiny/core/service/key-value/etcd/past-changes";
-import type { ChangePage } from "@destiny/core/service/traits/service-traits";
+import { type Interval, intervalOfFilter } from "@destiny/core/key-value/bytes";
+import { decodeChanges, FULL_PAGE } from "@destiny/core/key-value/etcd/past-changes";
+import type { ChangePage } from "@destiny/core/service/interface/service-traits";
 import { pause } from "@destiny/system/time/waits";
 import type { GatewayEvents } from "../../backend/gateway-events.ts";
 import { etcdError } from "../errors.ts";

@@ -1,6 +1,6 @@
 import { joinBytes } from "@destiny/core/kernel/bytes";
-import type { EtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import type { EtcdAnswer, EtcdResult, WholeChange } from "@destiny/core/service/key-value/etcd/results";
+import type { EtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import type { EtcdAnswer, EtcdResult, WholeChange } from "@destiny/core/key-value/etcd/results";
 import { ofType } from "../../store/ask-store.ts";
 
 /** Takes the changes of a page in their order. */

@@ -1,8 +1,8 @@
 import { CursorTooOldError } from "@destiny/client/client-errors";
+import { contains, type Interval, intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
+import type { EtcdRequest } from "@destiny/core/key-value/etcd/requests";
+import type { EtcdResult, WholeChange } from "@destiny/core/key-value/etcd/results";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import { contains, type Interval, intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import type { EtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import type { EtcdResult, WholeChange } from "@destiny/core/service/key-value/etcd/results";
 import { ofType } from "../../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";

@@ -1,4 +1,4 @@
-import type { WholeChange } from "@destiny/core/service/key-value/etcd/results";
+import type { WholeChange } from "@destiny/core/key-value/etcd/results";
 
 /** The selected changes up to the event `last`, and so all of them up to the revision `through`. */
 export interface NewPage {

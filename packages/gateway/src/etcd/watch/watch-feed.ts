@@ -1,5 +1,5 @@
+import { type Interval, intervalOfFilter } from "@destiny/core/key-value/bytes";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import { type Interval, intervalOfFilter } from "@destiny/core/service/key-value/bytes";
 import { pause } from "@destiny/system/time/waits";
 import type { EtcdStore } from "../etcd-store.ts";
 import { Notifier } from "../notifier.ts";

@@ -1,4 +1,4 @@
-import { intervalOfFilter } from "@destiny/core/service/key-value/bytes";
+import { intervalOfFilter } from "@destiny/core/key-value/bytes";
 import type { EtcdStore } from "../etcd-store.ts";
 import { isTransient } from "../repeat.ts";
 import { isDenied } from "./change-reader.ts";

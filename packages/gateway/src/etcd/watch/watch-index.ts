@@ -1,4 +1,4 @@
-import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
+import { contains, type Interval } from "@destiny/core/key-value/bytes";
 import type { Scope } from "./watch-scope.ts";
 
 /** A set of watches that finds those of a key with one lookup for each length of their scopes' keys. */

@@ -1,6 +1,6 @@
+import type { Interval } from "@destiny/core/key-value/bytes";
 import { passes } from "@destiny/core/replica/state/events/event-questions";
-import type { EventFilter } from "@destiny/core/service/invocation";
-import type { Interval } from "@destiny/core/service/key-value/bytes";
+import type { EventFilter } from "@destiny/core/service/interface/invocation";
 
 /** What a feed reads: the changes of one key or one prefix, with or without previous values. */
 export interface Scope extends EventFilter {

@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import { ETCD_LIMITS } from "@destiny/core/key-value/limits";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

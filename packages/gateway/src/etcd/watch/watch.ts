@@ -1,5 +1,5 @@
+import { contains, type Interval } from "@destiny/core/key-value/bytes";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
 import type { EtcdStore } from "../etcd-store.ts";
 import type { WatchEvent } from "../messages.ts";
 import { Notifier } from "../notifier.ts";

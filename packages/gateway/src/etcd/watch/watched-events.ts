@@ -1,5 +1,5 @@
+import { contains, type Interval } from "@destiny/core/key-value/bytes";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
-import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
 import type { GatewayEvents } from "../../backend/gateway-events.ts";
 import { etcdError } from "../errors.ts";
 import { filterOf } from "./watch-scope.ts";

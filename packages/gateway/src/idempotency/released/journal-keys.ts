@@ -1,5 +1,5 @@
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { isTemporaryRefusal } from "@destiny/core/service/traits/temporary-outcome";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { isTemporaryRefusal } from "@destiny/core/traits/temporary-outcome";
 import { type Answer, errorAnswer } from "../../http/answer.ts";
 import { HttpError, httpErrorOf } from "../../http/http-error.ts";
 import { asRepeated, type KeyedCommands, type Run } from "../keyed-commands.ts";

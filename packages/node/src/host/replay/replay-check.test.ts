@@ -1,10 +1,10 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { collection } from "@destiny/core/service/collection";
+import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import type { Service } from "@destiny/core/service/service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { StateTree } from "@destiny/core/state-tree/state-tree";

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
-import type { PagedState, Service } from "@destiny/core/service/service";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import type { PagedState, Service } from "@destiny/core/service/interface/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 
 type MapMembers = Pick<PagedState, "copyInto" | "moveInto">;

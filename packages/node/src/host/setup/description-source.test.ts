@@ -1,5 +1,5 @@
-import { KeyValue } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import type { Service } from "@destiny/core/service/interface/service";
 import { expect, test } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { descriptionQuestion, withDescription } from "./description-source.ts";

@@ -1,8 +1,8 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
-import type { Service, ServiceId } from "@destiny/core/service/service";
-import type { ServiceDescription } from "@destiny/core/service/service-description";
+import type { Service, ServiceId } from "@destiny/core/service/interface/service";
+import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 import { ANSWER_BYTES_MAX } from "@destiny/core/wire/read-messages";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";

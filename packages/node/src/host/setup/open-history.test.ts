@@ -1,4 +1,4 @@
-import { KeyValue } from "@destiny/core/service/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { expect, test } from "vitest";
 import { loadReplicaConfiguration } from "../../configuration/replica-configuration.ts";

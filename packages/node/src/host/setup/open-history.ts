@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";

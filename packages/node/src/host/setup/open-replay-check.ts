@@ -1,7 +1,7 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { asError } from "@destiny/core/kernel/thrown";
 import type { ExecutedCalls } from "@destiny/core/replica/replies/result-comparison";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import type { Request } from "@destiny/core/wire/request";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";

@@ -1,7 +1,7 @@
 import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
 import { CLOCK_LIMITS } from "@destiny/core/replica/execution/time/local-clock";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
-import { withoutVersion } from "@destiny/core/service/versions/version-tag";
+import { withoutVersion } from "@destiny/core/service/interface/version-tag";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { HostLog } from "../../observability/host-log.ts";
 import { shortenForMessage } from "../replay/replay-check.ts";

@@ -2,8 +2,8 @@
 
 import { randomBytes } from "node:crypto";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import { createExecutionState } from "@destiny/core/replica/execution/execution-state";
-import { KeyValue } from "@destiny/core/service/key-value";
 import {
   Admission,
   type AdmissionApprovals,

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
-import { rulesInForce } from "@destiny/core/service/service-rules";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import { rulesInForce } from "@destiny/core/service/interface/service-rules";
 import { isSameService } from "../../configuration/program.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";

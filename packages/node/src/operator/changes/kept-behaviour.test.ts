@@ -1,5 +1,5 @@
 import type { Parameters } from "@destiny/core/parameters";
-import { rulesInForce } from "@destiny/core/service/service-rules";
+import { rulesInForce } from "@destiny/core/service/interface/service-rules";
 import { makeSurvey } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";

@@ -2,10 +2,10 @@
 
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { Parameters } from "@destiny/core/parameters";
 import { hasStorageAccount } from "@destiny/core/replica/state/retention/retention";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { withEarlierRetentions } from "../../genesis/quota.ts";

@@ -1,7 +1,7 @@
 import { dirname, join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
-import { KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
-import { withState } from "@destiny/core/service/with-state";
+import { KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
+import { withState } from "@destiny/core/service/interface/with-state";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";

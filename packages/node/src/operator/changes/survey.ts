@@ -4,7 +4,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { present } from "@destiny/core/kernel/invariant";
-import { decodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { readChange } from "@destiny/core/wire/change";
 import { toHex } from "@destiny/core/wire/hex";
 import { Reader } from "@destiny/core/wire/reader";

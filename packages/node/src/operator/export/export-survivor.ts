@@ -1,7 +1,7 @@
 import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
-import { encodeJson } from "@destiny/core/service/canonical-json";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";

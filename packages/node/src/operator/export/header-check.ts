@@ -3,7 +3,7 @@ import { hasSameProofKeys, lastSlotOf, mayVouch } from "@destiny/client/epochs/v
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
-import { decodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";
 import { fromHex, toHex } from "@destiny/core/wire/hex";

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
 import { inspectProgram, modulesOf } from "../../service/approval/program-files.ts";

@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
-import { OperationKind } from "@destiny/core/service/operation";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { Control } from "@destiny/core/wire/control-operations";
 
 const REQUEST = Uint8Array.of(Control.Checkpoint);

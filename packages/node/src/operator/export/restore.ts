@@ -1,9 +1,9 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { Parameters } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/execution/restore-numbers";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "../../configuration/program.ts";
 import { admissionTestOf } from "../../genesis/admission.ts";

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { Parameters } from "@destiny/core/parameters";
-import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { type OpenedExport, openExport, parametersFor, type RestoreOptions } from "../export/restore.ts";

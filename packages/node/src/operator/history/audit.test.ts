@@ -13,7 +13,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { createExecutionState } from "@destiny/core/replica/execution/execution-state";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { encodeBatch } from "@destiny/core/wire/batch";

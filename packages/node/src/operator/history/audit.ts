@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Genesis } from "../../genesis/genesis.ts";

@@ -1,5 +1,5 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
 import { isSameService } from "../../configuration/program.ts";
 import { administratorsOf, memberOf } from "../../genesis/epoch.ts";

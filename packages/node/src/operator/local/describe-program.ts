@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { Json } from "@destiny/core/service/canonical-json";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
+import type { Json } from "@destiny/core/service/values/canonical-json";
 import {
   CONTINUES_STATE,
   DESCRIBE_SERVICE,

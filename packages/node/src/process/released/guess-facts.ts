@@ -1,6 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
-import { encodeGet } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeGet } from "@destiny/core/key-value/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 
 /**

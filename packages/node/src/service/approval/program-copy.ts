@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import { isSameService, type Program, versionsOf } from "../../configuration/program.ts";

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { decodeJson } from "@destiny/core/service/canonical-json";
-import { collection } from "@destiny/core/service/collection";
+import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { BackgroundWork, IndexChange } from "@destiny/core/service/background-work";
-import type { Service } from "@destiny/core/service/service";
-import { withState } from "@destiny/core/service/with-state";
+import type { BackgroundWork, IndexChange } from "@destiny/core/service/interface/background-work";
+import type { Service } from "@destiny/core/service/interface/service";
+import { withState } from "@destiny/core/service/interface/with-state";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { HostLog } from "../../observability/host-log.ts";
 import type { ProgramCode } from "../approval/approved-code.ts";

@@ -1,7 +1,7 @@
-import { decodeJson } from "@destiny/core/service/canonical-json";
-import { collection } from "@destiny/core/service/collection";
+import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
-import { joinPages } from "@destiny/core/service/snapshot-pages";
+import { joinPages } from "@destiny/core/service/storage/snapshot-pages";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { beforeAll, expect, test } from "vitest";

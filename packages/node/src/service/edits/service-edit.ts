@@ -1,12 +1,12 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import type { Json } from "@destiny/core/service/canonical-json";
-import type { PagedState } from "@destiny/core/service/service";
-import { joinPages } from "@destiny/core/service/snapshot-pages";
-import { tellLevels } from "@destiny/core/service/tell-levels";
+import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
+import type { PagedState } from "@destiny/core/service/interface/service";
+import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { joinPages } from "@destiny/core/service/storage/snapshot-pages";
+import type { Json } from "@destiny/core/service/values/canonical-json";
 import { rulesIn, type StoredForm } from "@destiny/core/service/versions/conversion";
 import { type Converters, type Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
-import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";

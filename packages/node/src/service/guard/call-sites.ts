@@ -1,5 +1,5 @@
 // Finds out which code has called a guarded function.
-import type { Callee } from "@destiny/core/service/function-guard";
+import type { Callee } from "@destiny/core/service/values/function-guard";
 
 type Files = Pick<RegExp, "test">;
 

@@ -1,5 +1,5 @@
 import { AssertionError } from "node:assert";
-import { CALLER_TEXT, failureText } from "@destiny/core/service/failure-text";
+import { CALLER_TEXT, failureText } from "@destiny/core/service/values/failure-text";
 
 /**
  * For a service outside the realm, gives an error with a code like Node's the text that is equal on all versions of

@@ -1,5 +1,5 @@
-import { PlainDataError } from "@destiny/core/service/data-errors";
-import { WHY_NOT_CLONED } from "@destiny/core/service/object-symbols";
+import { PlainDataError } from "@destiny/core/service/values/data-errors";
+import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
 
 /**
  * Prepares a value for `structuredClone`, which refuses the proxies of a service's state. Copies all lists

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import promisedTimers from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { FUNCTION_GUARD } from "@destiny/core/service/function-guard";
+import { FUNCTION_GUARD } from "@destiny/core/service/values/function-guard";
 import { currentScope } from "../built-ins/command-scope.ts";
 import { withoutProxies } from "./clone-input.ts";
 import { type AgreedValues, agreedValues, isListableCall } from "./guarded-invocation.ts";

@@ -1,7 +1,7 @@
 import { runInThisContext } from "node:vm";
-import { decodeJson } from "@destiny/core/service/canonical-json";
 import { defineService } from "@destiny/core/service/define-service";
-import type { RulesName, ServiceLevels } from "@destiny/core/service/service-rules";
+import type { RulesName, ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { guardService } from "../running/guard-service.ts";
 import { removeDeterminismGuard } from "./determinism-guard.ts";

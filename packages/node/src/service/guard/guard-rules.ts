@@ -1,4 +1,4 @@
-import type { ServiceRules } from "@destiny/core/service/service-rules";
+import type { ServiceRules } from "@destiny/core/service/interface/service-rules";
 import { addCallerText } from "./caller-texts.ts";
 import { setListableValues } from "./guarded-invocation.ts";
 import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";

@@ -1,12 +1,12 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { agreedRandom } from "@destiny/core/service/agreed-random";
+import { agreedRandom } from "@destiny/core/service/calling/agreed-random";
 import {
   cancelThrough,
   type Invocation,
   type ServiceEvent,
   type StateSize,
-} from "@destiny/core/service/invocation";
+} from "@destiny/core/service/interface/invocation";
 import { inScope } from "../built-ins/command-scope.ts";
 
 /** What `Date.now()` and `Math.random()` give inside a command or query. */

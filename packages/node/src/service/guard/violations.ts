@@ -1,7 +1,7 @@
 // A violation is a service's use of a forbidden built-in. It fails the call even if a library catches
 // the guard's error (docs/adr/libraries.md).
 
-import type { FunctionGuard } from "@destiny/core/service/function-guard";
+import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { currentScope, inScope } from "../built-ins/command-scope.ts";
 import { isCalledFrom } from "./call-sites.ts";

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { inspect } from "node:util";
-import { originalOf } from "@destiny/core/service/original-error";
+import { originalOf } from "@destiny/core/service/values/original-error";
 import { withOriginalColumn } from "../instrumentation/insertions.ts";
 import { HIDDEN_CAUSES, wholeStackOf } from "./hidden-stacks.ts";
 

@@ -1,4 +1,4 @@
-import { decodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 
 const NAME_LENGTH_MAX = 200;

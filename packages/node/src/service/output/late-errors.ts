@@ -1,7 +1,7 @@
 import { writeSync } from "node:fs";
 import { inspect } from "node:util";
 import { promiseHooks } from "node:v8";
-import { StateOutsideCommandError } from "@destiny/core/service/data-errors";
+import { StateOutsideCommandError } from "@destiny/core/service/values/data-errors";
 import type { HostLog } from "../../observability/host-log.ts";
 import { currentScope } from "../built-ins/command-scope.ts";
 

@@ -1,9 +1,9 @@
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
-import { encodeJson } from "@destiny/core/service/canonical-json";
-import { KeyValue } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import { refusal } from "@destiny/core/service/refusal";
-import { InvalidArguments } from "@destiny/core/service/service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { InvalidArguments } from "@destiny/core/service/interface/service";
+import { encodeJson } from "@destiny/core/service/values/canonical-json";
+import { refusal } from "@destiny/core/service/values/refusal";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, onTestFinished, test, vi } from "vitest";

@@ -1,4 +1,4 @@
-import { freezeClass } from "@destiny/core/service/freeze-class";
+import { freezeClass } from "@destiny/core/service/values/freeze-class";
 import { isPortableScope } from "../built-ins/command-scope.ts";
 import { restoreFastAccess, shadowableAccessor } from "../built-ins/freeze-built-ins.ts";
 import { ITERATOR_PROTOTYPE } from "../built-ins/list-built-ins.ts";

@@ -1,7 +1,7 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
-import { StateOutsideCommandError } from "@destiny/core/service/data-errors";
-import type { Invocation } from "@destiny/core/service/invocation";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { StateOutsideCommandError } from "@destiny/core/service/values/data-errors";
 import { expect, test } from "vitest";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { RealmProgram } from "./realm-program.ts";

@@ -1,7 +1,7 @@
 // What a module finds outside a call. A program is evaluated at every checkpoint and by every replica, so each evaluation must
 // find the same.
-import { agreedRandom } from "@destiny/core/service/agreed-random";
-import type { ServiceId } from "@destiny/core/service/service";
+import { agreedRandom } from "@destiny/core/service/calling/agreed-random";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { isCalledFrom, OWN_FILE } from "../guard/call-sites.ts";
 
 /** How one evaluation of a program goes. */

@@ -1,8 +1,8 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
-import type { Invocation } from "@destiny/core/service/invocation";
-import { tagOfVersion } from "@destiny/core/service/versions/version-tag";
-import { WORK } from "@destiny/core/service/work";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { tagOfVersion } from "@destiny/core/service/interface/version-tag";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { WORK } from "@destiny/core/service/values/work";
 import { expect, test } from "vitest";
 import { queryRemarksOf } from "../../observability/query-report.ts";
 import { RealmProgram } from "./realm-program.ts";

@@ -1,4 +1,4 @@
-import type { Resource } from "@destiny/core/service/resources";
+import type { Resource } from "@destiny/core/service/interface/resources";
 import { checkUse, fixedNodeEnv, guardResources, OTHER_TRAPS } from "../guard/resource-guard.ts";
 import { currentLoading, readOnce, refuseAction, refuseInOwnFile } from "./loading.ts";
 

@@ -1,5 +1,5 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { instrument } from "../instrumentation/instrument.ts";
 import { placeTested } from "./placement.ts";

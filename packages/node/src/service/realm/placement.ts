@@ -1,7 +1,7 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins as in the released versions.
 
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
-import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, isSameService, type Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";

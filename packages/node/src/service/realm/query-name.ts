@@ -1,7 +1,7 @@
-import { DetailedError } from "@destiny/core/service/failure-details";
+import { versionOf } from "@destiny/core/service/interface/version-tag";
+import { DetailedError } from "@destiny/core/service/values/failure-details";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import { routeOfCall } from "@destiny/core/service/versions/routes";
-import { versionOf } from "@destiny/core/service/versions/version-tag";
 import { calledNameOf } from "../output/function-name.ts";
 
 /** The query that takes a question, which an earlier version may know by another name. Undefined if none does. */

@@ -1,5 +1,5 @@
 import { promiseHooks } from "node:v8";
-import type { ServiceId } from "@destiny/core/service/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isDefinition, isSameService } from "../../configuration/program.ts";
 import { inScope } from "../built-ins/command-scope.ts";

@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
-import type { Invocation } from "@destiny/core/service/invocation";
-import { serviceRulesOf } from "@destiny/core/service/service-rules";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, onTestFinished, test } from "vitest";
 import { guardBy } from "../guard/guard-rules.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";

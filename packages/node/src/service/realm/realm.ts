@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import vm from "node:vm";
 import { MessageChannel, moveMessagePortToContext, receiveMessageOnPort } from "node:worker_threads";
 import { present } from "@destiny/core/kernel/invariant";
-import { PLAIN_PROTOTYPES } from "@destiny/core/service/data-errors";
+import { PLAIN_PROTOTYPES } from "@destiny/core/service/values/data-errors";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { checkUse } from "../guard/resource-guard.ts";
 import { RUNTIME } from "../instrumentation/insertions.ts";

@@ -1,5 +1,5 @@
-import type { Resource } from "@destiny/core/service/resources";
-import type { ServiceRules } from "@destiny/core/service/service-rules";
+import type { Resource } from "@destiny/core/service/interface/resources";
+import type { ServiceRules } from "@destiny/core/service/interface/service-rules";
 import type { HostLog } from "../../observability/host-log.ts";
 import { inScope } from "../built-ins/command-scope.ts";
 import { describeError } from "../output/error-description.ts";

@@ -1,7 +1,7 @@
 // Foresees where versions would run, for foundings and upgrades. The answers may differ between machines, so execution does not use them.
 
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { rulesInForce } from "@destiny/core/service/service-rules";
+import { rulesInForce } from "@destiny/core/service/interface/service-rules";
 import { isInstance, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { keptServiceLevel } from "../../genesis/service-level.ts";

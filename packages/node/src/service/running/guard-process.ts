@@ -1,5 +1,9 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { type RulesName, rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
+import {
+  type RulesName,
+  rulesInForce,
+  type ServiceLevels,
+} from "@destiny/core/service/interface/service-rules";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { setPortable } from "../built-ins/command-scope.ts";
 import { freezeBuiltIns } from "../built-ins/freeze-built-ins.ts";

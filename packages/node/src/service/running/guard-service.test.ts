@@ -1,10 +1,10 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
-import { collection } from "@destiny/core/service/collection";
+import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
-import type { Invocation } from "@destiny/core/service/invocation";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { afterAll, expect, test } from "vitest";
 import { removeDeterminismGuard } from "../guard/determinism-guard.ts";
 import { guardService } from "./guard-service.ts";

@@ -1,8 +1,8 @@
-import { KeyValue } from "@destiny/core/service/key-value";
-import { originalOf } from "@destiny/core/service/original-error";
-import type { PagedState, Service } from "@destiny/core/service/service";
-import { rulesInForce, type ServiceLevels } from "@destiny/core/service/service-rules";
-import { type StateOrigin, tellLevels } from "@destiny/core/service/tell-levels";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import type { PagedState, Service } from "@destiny/core/service/interface/service";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import { type StateOrigin, tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { originalOf } from "@destiny/core/service/values/original-error";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";

@@ -1,5 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
-import type { PagedState } from "@destiny/core/service/service";
+import type { PagedState } from "@destiny/core/service/interface/service";
 import type { Entries, TreeView } from "@destiny/core/state-tree/state-tree";
 
 /**

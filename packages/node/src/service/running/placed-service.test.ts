@@ -1,5 +1,5 @@
 import { defineService } from "@destiny/core/service/define-service";
-import type { Service } from "@destiny/core/service/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { afterAll, expect, test, vi } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { removeDeterminismGuard } from "../guard/determinism-guard.ts";

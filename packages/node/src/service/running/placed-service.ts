@@ -1,8 +1,8 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { KeyValue } from "@destiny/core/service/key-value";
-import type { Service } from "@destiny/core/service/service";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import type { Service } from "@destiny/core/service/interface/service";
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../../configuration/program.ts";

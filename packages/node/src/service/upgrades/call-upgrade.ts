@@ -1,11 +1,8 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { Convertible } from "@destiny/core/service/versions/convertible";
-import {
-  flawOfScheduled,
-  type PendingCommands,
-  tagScheduled,
-} from "@destiny/core/service/versions/scheduled-commands";
+import { flawOfScheduled, tagScheduled } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { allowing } from "../guard/resource-guard.ts";
 import type { TriedChange } from "./data-check.ts";

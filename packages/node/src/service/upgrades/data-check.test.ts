@@ -1,6 +1,6 @@
-import { collection } from "@destiny/core/service/collection";
+import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
-import type { StandardSchema } from "@destiny/core/service/standard-schema";
+import type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { expect, test } from "vitest";
 import { DataCheck, SLICE_MILLIS } from "./data-check.ts";

@@ -1,11 +1,11 @@
-import { RELEASED_CALL_LIMITS } from "@destiny/core/service/call-limits";
-import type { EntryMap } from "@destiny/core/service/collection-changes";
-import { serviceRulesOf } from "@destiny/core/service/service-rules";
+import type { EntryMap } from "@destiny/core/service/collections/collection-changes";
+import { RELEASED_CALL_LIMITS } from "@destiny/core/service/interface/call-limits";
+import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
+import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import { rulesIn } from "@destiny/core/service/versions/conversion";
 import type { StoreRead, Trial } from "@destiny/core/service/versions/convertible";
 import type { EntryInspector } from "@destiny/core/service/versions/entry-inspector";
 import { collectionIn, EntryScan } from "@destiny/core/service/versions/entry-scan";
-import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { inScope } from "../built-ins/command-scope.ts";
 import { tryCheck } from "../guard/guarded-conversion.ts";

@@ -10,7 +10,7 @@ const READ_LOG = "packages/client/src/events/read-log.ts";
 const STATE_READS = "docs/adr/ordered-reads.md";
 const POLLS = "packages/core/src/replica/reads/polls.ts";
 const GATEWAY_TESTS = "packages/check/src/applications/simulated-gateway.test.ts";
-const RUN_REQUEST = "packages/core/src/service/key-value/run-request.ts";
+const RUN_REQUEST = "packages/core/src/key-value/run-request.ts";
 
 /** Bugs that simulations with applications must notice, each by the oracle that it names. */
 export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
@@ -118,7 +118,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "applications-one-comparison-suffices": {
     title: "lets a transaction succeed if only its first comparison holds",
     source: STORE,
-    file: "packages/core/src/service/key-value/evaluator.ts",
+    file: "packages/core/src/key-value/evaluator.ts",
     find: "compare.every((comparison) =>",
     replace: "compare.slice(0, 1).every((comparison) =>",
     oracle: "S18 transactions",
@@ -126,7 +126,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "applications-old-revision-shows-newest": {
     title: "answers a read at an old etcd revision with the newest keys",
     source: "docs/adr/etcd-api.md",
-    file: "packages/core/src/service/key-value/key-reader.ts",
+    file: "packages/core/src/key-value/key-reader.ts",
     find: "if (revision === history.revision) return",
     replace: "if (revision <= history.revision) return",
     oracle: "S11 reply",

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
 import { expect, test } from "vitest";
-import { encodePut, KeyValue } from "../../../service/key-value.ts";
-import type { PagedState } from "../../../service/service.ts";
+import { encodePut, KeyValue } from "../../../key-value/key-value.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { Anchor, openAnchor } from "../../../wire/anchor.ts";
 import { CheckpointProof } from "../../../wire/progress.ts";

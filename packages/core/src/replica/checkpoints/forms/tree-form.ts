@@ -1,5 +1,5 @@
 import { invariant } from "../../../kernel/invariant.ts";
-import type { PagedState } from "../../../service/service.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { Branch, childrenOf, type Node } from "../../../state-tree/node.ts";
 import type { SavedNodes } from "../../../state-tree/node-store.ts";

@@ -1,4 +1,4 @@
-import type { PagedState } from "../../../service/service.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 
 /**
  * Presents two paged states as one: the pages of `first`, whose count must be fixed, then the pages of

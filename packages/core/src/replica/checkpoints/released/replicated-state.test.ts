@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
-import type { PagedState } from "../../../service/service.ts";
-import { SnapshotPages } from "../../../service/snapshot-pages.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
+import { SnapshotPages } from "../../../service/storage/snapshot-pages.ts";
 import { DecodeError } from "../../../wire/reader.ts";
 import { ReplicatedState } from "./replicated-state.ts";
 import { decodeShape } from "./shape.ts";

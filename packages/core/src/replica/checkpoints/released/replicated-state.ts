@@ -1,6 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
-import type { PagedState } from "../../../service/service.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 import { pageLeaf } from "../../../wire/anchor.ts";
 import { MerkleTree } from "../../../wire/merkle.ts";
 import { DecodeError } from "../../../wire/reader.ts";

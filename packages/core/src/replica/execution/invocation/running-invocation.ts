@@ -1,15 +1,15 @@
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../../kernel/ids.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
 import type { Parameters } from "../../../parameters.ts";
-import { checkReaders, NO_READERS } from "../../../service/event-readers.ts";
-import { lastingDataOf } from "../../../service/final-event.ts";
+import { checkReaders, NO_READERS } from "../../../service/interface/event-readers.ts";
+import { lastingDataOf } from "../../../service/interface/final-event.ts";
 import {
   type Invocation,
   type ServiceEvent,
   type StateSize,
   TimeNeeded,
-} from "../../../service/invocation.ts";
-import { WORK, type WorkMeter } from "../../../service/work.ts";
+} from "../../../service/interface/invocation.ts";
+import { WORK, type WorkMeter } from "../../../service/values/work.ts";
 import type { Outcome } from "../../../wire/reply.ts";
 import { encodeUtf8 } from "../../../wire/utf8.ts";
 import type { Hash } from "../../../wire/value.ts";

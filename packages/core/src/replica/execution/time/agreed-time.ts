@@ -1,7 +1,7 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
 import { CLOCK_TOLERANCE } from "../../../parameters.ts";
-import type { PendingCommands } from "../../../service/versions/scheduled-commands.ts";
+import type { PendingCommands } from "../../../service/interface/pending-commands.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { type ClockReading, readingOf } from "../../../wire/clock-reading.ts";
 import type { Request } from "../../../wire/request.ts";

@@ -1,6 +1,6 @@
 import { DIGEST_BYTES, type Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import type { PendingCommands } from "../../../service/versions/scheduled-commands.ts";
+import type { PendingCommands } from "../../../service/interface/pending-commands.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";

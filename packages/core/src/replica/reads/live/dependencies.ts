@@ -1,5 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import type { KeyRange, StateObserver } from "../../../service/state-observer.ts";
+import type { KeyRange, StateObserver } from "../../../service/interface/state-observer.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import { LiveMemory } from "./live-memory.ts";
 import { type ReadRange, ReadRanges } from "./read-ranges.ts";

@@ -1,11 +1,11 @@
 import { hash as hashWith } from "node:crypto";
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
-import { encodeJson, type Json } from "../../../service/canonical-json.ts";
-import { collection } from "../../../service/collection.ts";
-import { defineService } from "../../../service/define-service.ts";
-import { encodeOperation, OperationKind } from "../../../service/operation.ts";
-import type { Service } from "../../../service/service.ts";
+import { collection } from "../../../service/collections/collection.ts";
+import { defineService } from "../../../service/defining/define-service.ts";
+import { encodeOperation, OperationKind } from "../../../service/interface/operation.ts";
+import type { Service } from "../../../service/interface/service.ts";
+import { encodeJson, type Json } from "../../../service/values/canonical-json.ts";
 import { ReadRefusal } from "../../../wire/client-reads.ts";
 import { decodeHints, encodeFeedRequest, type FeedChange } from "../../../wire/live-messages.ts";
 import { encodeOutcome } from "../../../wire/reply.ts";

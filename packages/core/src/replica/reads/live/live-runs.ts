@@ -1,8 +1,8 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
 import type { Parameters } from "../../../parameters.ts";
-import type { Service } from "../../../service/service.ts";
-import { WORK } from "../../../service/work.ts";
+import type { Service } from "../../../service/interface/service.ts";
+import { WORK } from "../../../service/values/work.ts";
 import { NEEDS_SLOT } from "../../../wire/live-messages.ts";
 import { encodeOutcome } from "../../../wire/reply.ts";
 import type { Hash } from "../../../wire/value.ts";

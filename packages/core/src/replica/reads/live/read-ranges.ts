@@ -1,4 +1,4 @@
-import type { KeyRange } from "../../../service/state-observer.ts";
+import type { KeyRange } from "../../../service/interface/state-observer.ts";
 import { SetMap } from "./set-map.ts";
 
 const PREFIX_LENGTH_MAX = 160;

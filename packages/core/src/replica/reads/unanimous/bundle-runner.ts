@@ -1,6 +1,6 @@
 import { BoundedMap } from "../../../kernel/bounded-map.ts";
 import type { Digest } from "../../../kernel/ids.ts";
-import { WORK } from "../../../service/work.ts";
+import { WORK } from "../../../service/values/work.ts";
 import { pooledBytes } from "../../../wire/pooled-bytes.ts";
 import { encodeOutcome } from "../../../wire/reply.ts";
 import { ResultForm, type StateName } from "../../../wire/unanimous-reads.ts";

@@ -1,4 +1,4 @@
-import { OperationKind } from "../../../service/operation.ts";
+import { OperationKind } from "../../../service/interface/operation.ts";
 import { encoded, numbers } from "../../../wire/fields.ts";
 import { Reader, unlessMalformed } from "../../../wire/reader.ts";
 import type { Request } from "../../../wire/request.ts";

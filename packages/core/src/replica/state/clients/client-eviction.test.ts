@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
 import { CLOCK_TIMESTAMP_MAX, COUNTER_MAX } from "../../../kernel/ids.ts";
-import { KeyValue } from "../../../service/key-value.ts";
+import { KeyValue } from "../../../key-value/key-value.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { encodeBatch } from "../../../wire/batch.ts";
 import { decodeReplicaMessage, encodeReplicaMessage } from "../../../wire/client-protocol.ts";

@@ -1,5 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import { OperationKind } from "../../../service/operation.ts";
+import { OperationKind } from "../../../service/interface/operation.ts";
 import { type ClientId, identityOf } from "../../../wire/client-id.ts";
 import { Control } from "../../../wire/control-operations.ts";
 import type { Request } from "../../../wire/request.ts";

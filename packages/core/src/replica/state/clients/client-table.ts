@@ -1,6 +1,6 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
-import type { PagedState } from "../../../service/service.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../../../wire/client-id.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";

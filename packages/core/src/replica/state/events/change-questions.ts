@@ -1,4 +1,4 @@
-import type { ChangeSpan } from "../../../service/traits/service-traits.ts";
+import type { ChangeSpan } from "../../../service/interface/service-traits.ts";
 import { DecodeError } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { decodeAll, readFilter, writeFilter } from "./event-questions.ts";

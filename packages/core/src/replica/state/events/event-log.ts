@@ -2,7 +2,7 @@ import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
 import { DEFAULT_RETENTION, type Parameters } from "../../../parameters.ts";
-import type { ServiceEvent } from "../../../service/invocation.ts";
+import type { ServiceEvent } from "../../../service/interface/invocation.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";

@@ -1,5 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import type { EventFilter, ServiceEvent } from "../../../service/invocation.ts";
+import type { EventFilter, ServiceEvent } from "../../../service/interface/invocation.ts";
 import { ANSWER_BYTES_MAX } from "../../../wire/read-messages.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { decodeUtf8, encodeUtf8 } from "../../../wire/utf8.ts";

@@ -1,6 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import type { EventFilter } from "../../../service/invocation.ts";
+import type { EventFilter } from "../../../service/interface/invocation.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";

@@ -1,7 +1,7 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import type { EventFilter } from "../../../service/invocation.ts";
-import type { Service } from "../../../service/service.ts";
-import type { ServiceTraits } from "../../../service/traits/service-traits.ts";
+import type { EventFilter } from "../../../service/interface/invocation.ts";
+import type { Service } from "../../../service/interface/service.ts";
+import type { ServiceTraits } from "../../../service/interface/service-traits.ts";
 import { DamagedStateError } from "../../../state-tree/hot-nodes.ts";
 import { toHex } from "../../../wire/hex.ts";
 import { NOTHING } from "../../../wire/messages.ts";

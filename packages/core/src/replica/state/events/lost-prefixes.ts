@@ -1,5 +1,5 @@
 import { compareBytes } from "../../../kernel/bytes.ts";
-import type { EventFilter } from "../../../service/invocation.ts";
+import type { EventFilter } from "../../../service/interface/invocation.ts";
 import type { Reader } from "../../../wire/reader.ts";
 import type { Writer } from "../../../wire/writer.ts";
 import { passes } from "./event-questions.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { withVersion } from "../../../service/versions/version-tag.ts";
+import { withVersion } from "../../../service/interface/version-tag.ts";
 import { encodeUtf8 } from "../../../wire/utf8.ts";
 import { CallMark } from "./call-mark.ts";
 

@@ -1,4 +1,4 @@
-import { versionOf, withoutVersion } from "../../../service/versions/version-tag.ts";
+import { versionOf, withoutVersion } from "../../../service/interface/version-tag.ts";
 import { type Outcome, sameBytes } from "../../../wire/reply.ts";
 import { encodeUtf8 } from "../../../wire/utf8.ts";
 import type { Hash } from "../../../wire/value.ts";

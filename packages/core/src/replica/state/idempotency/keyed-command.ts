@@ -1,5 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import { OperationKind } from "../../../service/operation.ts";
+import { OperationKind } from "../../../service/interface/operation.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { KEY_LIMITS } from "../retention/key-limits.ts";

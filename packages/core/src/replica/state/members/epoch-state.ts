@@ -1,6 +1,6 @@
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
-import type { PagedState } from "../../../service/service.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 import {
   APPROVED_CHANGE,
   type ApprovedChange,

@@ -3,7 +3,7 @@ import type { Effect } from "../../../effects/effects.ts";
 import { CONFIGURATION_MAX, type Configuration } from "../../../kernel/configurations.ts";
 import { type Digest, type ReplicaId, ROOT, type SequenceNumber } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
-import type { PagedState } from "../../../service/service.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 import {
   type Admission,
   type AdmissionApprovals,

@@ -1,5 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import type { ServiceTraits } from "../../../service/traits/service-traits.ts";
+import type { ServiceTraits } from "../../../service/interface/service-traits.ts";
 import { HEAD_BYTES } from "../../../state-tree/page-bytes.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import type { Hash } from "../../../wire/value.ts";

@@ -1,10 +1,10 @@
 import { keyOf, request, Stage } from "@destiny/testkit/time/stage";
 import { expect, test } from "vitest";
 import { present } from "../../../kernel/invariant.ts";
+import { encodeEtcdRequest } from "../../../key-value/etcd/requests.ts";
+import { encodePut, KeyValue } from "../../../key-value/key-value.ts";
 import type { Parameters } from "../../../parameters.ts";
-import { encodeEtcdRequest } from "../../../service/key-value/etcd/requests.ts";
-import { encodePut, KeyValue } from "../../../service/key-value.ts";
-import { encodeOperation, OperationKind } from "../../../service/operation.ts";
+import { encodeOperation, OperationKind } from "../../../service/interface/operation.ts";
 import { toHex } from "../../../wire/hex.ts";
 import { decodeOutcome } from "../../../wire/reply.ts";
 import { Writer } from "../../../wire/writer.ts";

@@ -1,9 +1,9 @@
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import type { StateSize } from "../../../service/invocation.ts";
-import type { Service } from "../../../service/service.ts";
-import type { KeptHistory, Retention, ServiceTraits } from "../../../service/traits/service-traits.ts";
+import type { StateSize } from "../../../service/interface/invocation.ts";
+import type { Service } from "../../../service/interface/service.ts";
+import type { KeptHistory, Retention, ServiceTraits } from "../../../service/interface/service-traits.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import { DISK_ROUND, readingOf } from "../../../wire/clock-reading.ts";
 import { Reader } from "../../../wire/reader.ts";

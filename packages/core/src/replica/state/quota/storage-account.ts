@@ -1,6 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Parameters } from "../../../parameters.ts";
-import type { KeptHistory, Retention } from "../../../service/traits/service-traits.ts";
+import type { KeptHistory, Retention } from "../../../service/interface/service-traits.ts";
 import type { ClientTable } from "../clients/client-table.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { KeyTable } from "../idempotency/key-table.ts";

@@ -1,4 +1,4 @@
-import type { PagedState } from "../../../service/service.ts";
+import type { PagedState } from "../../../service/interface/service.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { writeClient } from "../../../wire/client-id.ts";
 import { DecodeError } from "../../../wire/reader.ts";

@@ -1,5 +1,5 @@
 import { utf8Length } from "../../../wire/utf8.ts";
-import { parseStored, quote } from "../../canonical-json.ts";
+import { parseStored, quote } from "../../values/canonical-json.ts";
 
 /** An inner node of an index. Its JSON lists, for each child, the lower bound of its keys and its id. */
 export class Branch {

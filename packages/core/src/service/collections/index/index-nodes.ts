@@ -1,7 +1,7 @@
 import { present } from "../../../kernel/invariant.ts";
 import { decodeUtf8 } from "../../../wire/utf8.ts";
-import { parseStored } from "../../canonical-json.ts";
-import type { CollectionChanges, OpenRecords } from "../../collection-changes.ts";
+import { parseStored } from "../../values/canonical-json.ts";
+import type { CollectionChanges, OpenRecords } from "../collection-changes.ts";
 import { Branch } from "./branch.ts";
 import { Leaf } from "./leaf.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
-import { decodeJson, encodeJson } from "../../canonical-json.ts";
-import { CollectionChanges } from "../../collection-changes.ts";
-import { PagedMap } from "../../paged-map.ts";
+import { PagedMap } from "../../storage/paged-map.ts";
+import { decodeJson, encodeJson } from "../../values/canonical-json.ts";
+import { CollectionChanges } from "../collection-changes.ts";
 import { Branch } from "./branch.ts";
 import { KeyIndex } from "./key-index.ts";
 

@@ -1,5 +1,5 @@
-import type { CollectionChanges } from "../../collection-changes.ts";
-import type { KeyRange } from "../../state-observer.ts";
+import type { KeyRange } from "../../interface/state-observer.ts";
+import type { CollectionChanges } from "../collection-changes.ts";
 import { Branch } from "./branch.ts";
 import { HEAD, type Head, IndexNodes } from "./index-nodes.ts";
 import type { Leaf } from "./leaf.ts";

@@ -1,6 +1,6 @@
 import { Scratch } from "../../../wire/scratch.ts";
 import { decodeUtf8 } from "../../../wire/utf8.ts";
-import { parseStored, quote } from "../../canonical-json.ts";
+import { parseStored, quote } from "../../values/canonical-json.ts";
 
 const QUOTE = 0x22;
 const COMMA = 0x2c;

@@ -1,7 +1,7 @@
 // The default rules and "0.6" read the text around a lookup in a plain state.
 
 import type * as Inspector from "node:inspector";
-import type { Callee, SourcePlace } from "@destiny/core/service/function-guard";
+import type { Callee, SourcePlace } from "@destiny/core/service/values/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "../../built-ins/command-scope.ts";
 import { withoutInsertions } from "../../instrumentation/insertions.ts";

@@ -1,4 +1,4 @@
-import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/function-guard";
+import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/values/function-guard";
 import { freezeBuiltIns } from "../../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";

@@ -1,16 +1,16 @@
 // The code that runs inside a realm. tools/bundle-realm.mjs makes one script of it, with the modules that it imports.
 
-import { command, internal, query } from "@destiny/core/service/checked-function";
-import { collection } from "@destiny/core/service/collection";
+import { command, internal, query } from "@destiny/core/service/calling/checked-function";
+import { event } from "@destiny/core/service/calling/event-kinds";
+import { collection } from "@destiny/core/service/collections/collection";
 import { indexBuilding } from "@destiny/core/service/collections/errors";
-import { type AnyDefinition, buildService } from "@destiny/core/service/define-service";
-import { event } from "@destiny/core/service/event-kinds";
-import { freezeClass } from "@destiny/core/service/freeze-class";
-import { refusal } from "@destiny/core/service/refusal";
+import { type AnyDefinition, buildService } from "@destiny/core/service/defining/define-service";
+import { revertedDefinition } from "@destiny/core/service/defining/reverted-definition";
+import { freezeClass } from "@destiny/core/service/values/freeze-class";
+import { refusal } from "@destiny/core/service/values/refusal";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import { convertCollections, convertSnapshot } from "@destiny/core/service/versions/conversion";
 import { entryInspector } from "@destiny/core/service/versions/entry-inspector";
-import { revertedDefinition } from "@destiny/core/service/versions/reverted-definition";
 import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";

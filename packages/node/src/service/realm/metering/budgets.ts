@@ -1,7 +1,7 @@
 // Gives calls and background steps their limits, and adds their computing to the work by which clients take turns.
-import type { CallLimits } from "@destiny/core/service/call-limits";
-import type { FunctionGuard } from "@destiny/core/service/function-guard";
-import type { Invocation } from "@destiny/core/service/invocation";
+import type { CallLimits } from "@destiny/core/service/interface/call-limits";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { CountedCall, countSteps, meter, noteThrown, resetMeter, STEPS_PER_UNIT } from "./meter.ts";
 
 /** An ordered call that computes less is charged nothing for that. */

@@ -1,7 +1,7 @@
 // Counts the steps and the depth of the running call, and ends the call at a limit (docs/adr/metering.md).
-import { type CallLimits, RELEASED_CALL_LIMITS } from "@destiny/core/service/call-limits";
-import { withOriginal } from "@destiny/core/service/original-error";
-import type { WorkMeter } from "@destiny/core/service/work";
+import { type CallLimits, RELEASED_CALL_LIMITS } from "@destiny/core/service/interface/call-limits";
+import { withOriginal } from "@destiny/core/service/values/original-error";
+import type { WorkMeter } from "@destiny/core/service/values/work";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { restoreMessage } from "../../instrumentation/insertions.ts";
 

@@ -1,6 +1,6 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
-import type { Invocation } from "@destiny/core/service/invocation";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";
 import { framesOf } from "../../output/error-description.ts";
 import { LENIENT, RealmProgram } from "../realm-program.ts";

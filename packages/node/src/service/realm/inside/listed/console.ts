@@ -1,6 +1,6 @@
 // Node prints copies of a service's values. Otherwise it would run the service's code, differently in each version.
 import { types } from "node:util";
-import { WHY_NOT_CLONED } from "@destiny/core/service/object-symbols";
+import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
 import { wholeStackOf } from "../../../output/hidden-stacks.ts";
 import { countSteps } from "../../metering/meter.ts";
 import { callNode, forNode, sizeOf } from "./node-calls.ts";

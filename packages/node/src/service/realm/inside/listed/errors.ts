@@ -1,4 +1,4 @@
-import { CALLER_TEXT } from "@destiny/core/service/failure-text";
+import { CALLER_TEXT } from "@destiny/core/service/values/failure-text";
 import { hideFrames } from "../../../output/hidden-stacks.ts";
 
 /** Keeps stack frames from the service, and tells callers the texts of its errors. */

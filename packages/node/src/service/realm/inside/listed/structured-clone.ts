@@ -1,7 +1,7 @@
 // Node's own function throws errors of the process, and copies an error's stack.
 import { types } from "node:util";
-import { PlainDataError } from "@destiny/core/service/data-errors";
-import { WHY_NOT_CLONED } from "@destiny/core/service/object-symbols";
+import { PlainDataError } from "@destiny/core/service/values/data-errors";
+import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
 import { countSteps } from "../../metering/meter.ts";
 
 type CopyOf = (value: unknown) => unknown;

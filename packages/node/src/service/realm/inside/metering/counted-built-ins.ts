@@ -1,6 +1,6 @@
 // A built-in is counted where a service's code calls it. The built-ins themselves stay as they are, because Destiny
 // and Node call them too, as often as their caches and versions demand.
-import { freezeClass } from "@destiny/core/service/freeze-class";
+import { freezeClass } from "@destiny/core/service/values/freeze-class";
 import { COSTLY_FUNCTIONS, COSTLY_METHODS } from "../../../instrumentation/costly-names.ts";
 import { meter } from "../../metering/meter.ts";
 import { type BuiltIn, COST_RULES, type CostRule, type CostRuleName } from "./built-in-costs.ts";

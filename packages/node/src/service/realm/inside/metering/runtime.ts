@@ -1,6 +1,6 @@
 import { isProxy } from "node:util/types";
-import { freezeClass } from "@destiny/core/service/freeze-class";
-import { markObject } from "@destiny/core/service/inherited-members";
+import { freezeClass } from "@destiny/core/service/values/freeze-class";
+import { markObject } from "@destiny/core/service/values/inherited-members";
 import { RUNTIME } from "../../../instrumentation/insertions.ts";
 import { noteThrown } from "../../metering/meter.ts";
 import { bigIntSteps, ENTRY_STEPS } from "./built-in-costs.ts";

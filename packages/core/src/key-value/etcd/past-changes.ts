@@ -1,0 +1,77 @@
+import type { ChangePage, ChangeSpan, PastChanges } from "../../service/interface/service-traits.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import { contains, intervalOfFilter } from "../bytes.ts";
+import type { ChangeHistory } from "../change-history.ts";
+import type { PastChange } from "../history-records.ts";
+import type { StoreDraft } from "../store-draft.ts";
+import { newValuesOf, type Page } from "./history-requests.ts";
+import { readWhole, type WholeChange, writeWhole } from "./results.ts";
+
+/** A certified page ends when it covers so many changes, selected or not, or has reached this size. */
+export const FULL_PAGE = { changes: 1_024, bytes: 524_288 } as const;
+
+/** The history for certified reads. The draft must not be committed. */
+export function pastChangesOf(draft: StoreDraft): PastChanges | null {
+  const { history } = draft;
+  if (history === null) return null;
+  // As for the deletion's next step, its revision is unfinished and its remaining keys still have their values.
+  const remaining = draft.deletion === null ? 0 : draft.resumeDeletion().remaining;
+  return {
+    revision: history.revision,
+    read: (span, workMax) =>
+      history.hasDropped(span.after, draft.revision - remaining)
+        ? undefined
+        : readPage(draft, history, span, workMax),
+  };
+}
+
+/** Decodes `ChangePage.encoded`. Keys and values are views of `bytes`. */
+export function decodeChanges(bytes: Uint8Array): WholeChange[] {
+  const input = new Reader(bytes);
+  const changes: WholeChange[] = [];
+  while (input.remaining > 0) changes.push(readWhole(input));
+  return changes;
+}
+
+function readPage(
+  draft: StoreDraft,
+  history: ChangeHistory,
+  span: ChangeSpan,
+  workMax: number,
+): ChangePage | undefined {
+  const page = select(history, span, workMax);
+  // Changes of feature level 4 have no index, so the search for their new values has no small bound.
+  if (page.changes.some(({ revision }) => revision <= history.indexedAfter)) return undefined;
+  const valueAfter = newValuesOf(history, { keys: intervalOfFilter(span.filter) }, draft, page);
+  const [out, workEnd] = [new Writer(), history.work.units + workMax];
+  const endBefore = (next: PastChange | undefined): ChangePage => ({
+    last: next === undefined ? span.last : Math.min(span.last, next.number - 1),
+    through: next === undefined ? history.revision : next.revision - 1,
+    encoded: out.finish(),
+  });
+  for (const change of page.changes) {
+    if (out.length >= FULL_PAGE.bytes || history.work.units > workEnd) return endBefore(change);
+    const stored = valueAfter(change);
+    if (stored === undefined) return undefined;
+    writeWhole(out, { ...change, lacksValue: !span.withValues, stored });
+  }
+  return endBefore(page.next);
+}
+
+function select(
+  history: ChangeHistory,
+  { filter, after, last }: ChangeSpan,
+  workMax: number,
+): Page<PastChange> {
+  const [keys, workEnd] = [intervalOfFilter(filter), history.work.units + workMax];
+  const changes: PastChange[] = [];
+  let visited = 0;
+  for (const change of history.chunks.from(({ number }) => number > after)) {
+    const isFull = visited >= FULL_PAGE.changes || (visited > 0 && history.work.units > workEnd);
+    if (change.number > last || isFull) return { changes, next: change };
+    visited += 1;
+    if (contains(keys, change.key)) changes.push(change);
+  }
+  return { changes, next: undefined };
+}

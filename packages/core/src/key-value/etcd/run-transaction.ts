@@ -1,0 +1,161 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
+import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
+import { contains, type Interval, NO_BYTES } from "../bytes.ts";
+import type { ChangeHistory } from "../change-history.ts";
+import { type Branch, Evaluator, tooMuch } from "../evaluator.ts";
+import { ETCD_LIMITS } from "../limits.ts";
+import type { VisitedKey } from "../past-keys.ts";
+import { overlap, partsOutside } from "../pending-deletion.ts";
+import { StoreRefusal } from "../refusal.ts";
+import type { StoreDraft } from "../store-draft.ts";
+import {
+  type EtcdDelete,
+  type EtcdPut,
+  type EtcdRange,
+  type EtcdStep,
+  type EtcdTransaction,
+  isEtcdQuery,
+} from "./requests.ts";
+import type { BranchResult, EtcdFailure, EtcdStepResult, KeysResult } from "./results.ts";
+
+/** The head of a result has room for the key at which a range continues. */
+const BOUNDS = { headBytes: 16 + KEY_BYTES_MAX, stepBytes: 20, visitsMax: ETCD_LIMITS.visitedKeysMax };
+
+type KeyStep = Exclude<EtcdStep, EtcdTransaction>;
+
+/**
+ * Runs one transaction of etcd's API, which checks all chosen steps before the first one runs. Methods throw
+ * a {@link StoreRefusal}.
+ */
+export class EtcdTransactionRun {
+  readonly #draft: StoreDraft;
+  readonly #history: ChangeHistory;
+  readonly #evaluator: Evaluator<KeyStep>;
+  readonly #request: EtcdTransaction;
+  #keptBytes = 0;
+
+  constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction, isPage = false) {
+    this.#draft = draft;
+    this.#history = history;
+    this.#evaluator = new Evaluator(draft, BOUNDS, isEtcdQuery(request) && !isPage ? "one value" : "any");
+    this.#request = request;
+  }
+
+  run(caller: Digest): BranchResult | EtcdFailure {
+    const branch = this.#evaluator.choose(this.#request);
+    return this.#failureOfPuts(caller) ?? this.#failureOfRanges() ?? this.#runBranch(branch);
+  }
+
+  #failureOfPuts(caller: Digest): EtcdFailure | null {
+    for (const step of this.#evaluator.steps) {
+      if (step.type !== "put") continue;
+      this.#draft.checkWork();
+      if (keepsPart(step) && this.#draft.value(step.key) === undefined) return "key not found";
+      const lease = this.#leaseOf(step) ?? this.#draft.get(step.key)?.revisions.lease ?? 0;
+      if (lease !== 0) this.#draft.leases.get(lease, caller);
+    }
+    return null;
+  }
+
+  #failureOfRanges(): EtcdFailure | null {
+    for (const step of this.#evaluator.steps) {
+      if (step.type !== "range" || step.revision === 0) continue;
+      if (step.revision > this.#history.revision) return "future revision";
+      if (step.revision < this.#history.compacted) return "compacted";
+    }
+    return null;
+  }
+
+  #runBranch({ succeeded, steps }: Branch<KeyStep>): BranchResult {
+    const results = steps.map((step): EtcdStepResult => {
+      this.#draft.checkWork();
+      if (step.type === "branch") return this.#runBranch(step);
+      if (step.type === "range") return this.#range(step);
+      if (step.type === "put") return this.#put(step);
+      return this.#delete(step);
+    });
+    return { type: "transaction", succeeded, results };
+  }
+
+  #delete(step: EtcdDelete): KeysResult {
+    const { keys, withPrevious } = step;
+    const { count, entries } = this.#draft.mayPostpone
+      ? this.#evaluator.deleteAll(keys, withPrevious)
+      : this.#evaluator.delete(keys, 0, withPrevious);
+    const { revision } = this.#history;
+    if (entries !== null) return { type: "delete", revision, count, entries, next: null };
+    // The revision before has the previous values only if no earlier step has changed these keys.
+    const { steps } = this.#evaluator;
+    if (steps.slice(0, steps.indexOf(step)).some((each) => writesWithin(each, keys)))
+      throw tooMuch(this.#draft.rules);
+    return { type: "unlisted delete", revision, count, entries: [], next: null };
+  }
+
+  /** The newest keys of an interval, without the intervals that steps must still remove. */
+  *#undeletedKeys(keys: Interval): Generator<VisitedKey> {
+    for (const part of partsOutside(this.#draft.deletion, keys)) yield* this.#evaluator.reader.keysAt(part);
+  }
+
+  #put(step: EtcdPut): KeysResult {
+    const { key, value, withPrevious } = step;
+    const before = withPrevious || keepsPart(step) ? this.#draft.get(key) : null;
+    if (before === null && keepsPart(step)) {
+      throw new StoreRefusal(
+        "UNSUPPORTED",
+        "a transaction cannot keep the value or the lease of a key that it has deleted",
+      );
+    }
+    const entries =
+      withPrevious && before !== null ? [{ key, revisions: before.etcdRevisions, value: before.value }] : [];
+    if (!entries.every((entry) => this.#evaluator.takeRoomFor(entry))) throw tooMuch(this.#draft.rules);
+    this.#draft.put(
+      key,
+      value ?? this.#copyOfKept(present(before, "a kept value").value),
+      this.#leaseOf(step) ?? before?.revisions.lease ?? 0,
+    );
+    return { type: "put", revision: this.#history.revision, count: 0, entries, next: null };
+  }
+
+  /** The store's id of a put's lease: 0 for none, and null to keep the key's lease. */
+  #leaseOf({ lease }: EtcdPut): number | null {
+    return lease === null || lease === 0 ? lease : this.#draft.leases.resolve(lease);
+  }
+
+  /**
+   * The draft checks its limit on bytes only at the end, and the size of a request does not bound the values
+   * that its puts keep.
+   */
+  #copyOfKept(value: Uint8Array): Uint8Array {
+    this.#keptBytes += value.length;
+    if (this.#keptBytes <= this.#draft.changeBytesMax) return new Uint8Array(value);
+    const limit = `the puts of one transaction may keep ${this.#draft.changeBytesMax} bytes of values`;
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: divide the transaction`);
+  }
+
+  /**
+   * If a range ends early, the caller reads the rest at the same revision, which is not possible for a range
+   * between writes. A result has room for one key to continue at, so a range among other steps begins anew.
+   */
+  #range({ keys, revision: wanted, take, withValues }: EtcdRange): KeysResult {
+    const skipsDeleted = this.#draft.deletion !== null && (wanted === 0 || wanted === this.#history.revision);
+    const found = skipsDeleted ? this.#undeletedKeys(keys) : this.#evaluator.reader.keysAt(keys, wanted);
+    const { count, entries, next } = this.#evaluator.list(found, take, withValues);
+    const { revision } = this.#history;
+    if (next === null) return { type: "range", revision, count, entries, next };
+    const isAlone = this.#evaluator.steps.length === 1 && this.#request.compare.length === 0;
+    // From feature level 5 every value fits, and an empty page has passed keys that were absent at its revision.
+    const isStuck = isAlone && count === 0 && !this.#draft.rules.keptHistory;
+    if (!isEtcdQuery(this.#request) || isStuck) throw tooMuch(this.#draft.rules);
+    if (isAlone) return { type: "range", revision, count, entries, next };
+    return { type: "range", revision, count: 0, entries: [], next: NO_BYTES };
+  }
+}
+
+function keepsPart({ value, lease }: EtcdPut): boolean {
+  return value === null || lease === null;
+}
+
+function writesWithin(step: KeyStep, keys: Interval): boolean {
+  return step.type === "put" ? contains(keys, step.key) : step.type === "delete" && overlap(step.keys, keys);
+}

@@ -1,0 +1,96 @@
+import { present } from "../kernel/invariant.ts";
+import { Writer } from "../wire/writer.ts";
+import { contains, type Interval, NO_BYTES, remainderOf } from "./bytes.ts";
+import type { ChangeHistory } from "./change-history.ts";
+import type { WithValues } from "./etcd/requests.ts";
+import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
+import { endOfRevision, type PastKey, rewound, undone, type VisitedKey } from "./past-keys.ts";
+import { StoreRefusal } from "./refusal.ts";
+import type { StoreDraft } from "./store-draft.ts";
+
+/** The index is read in batches of this many keys, because a reader may stop at any key. */
+const BATCH_KEYS = 256;
+/** Reading this many bytes of a value counts as the visit of one more key. */
+const BYTES_PER_VISIT = 4096;
+const UNREAD = { revisions: { createRevision: 0, modRevision: 0, version: 0, lease: 0 }, copy: undefined };
+
+/** Reads keys at the newest or an older revision, and counts the work of one transaction. */
+export class KeyReader {
+  readonly #draft: StoreDraft;
+  #visitsLeft: number;
+  #changesLeft: number = ETCD_LIMITS.historyChangesMax + STORE_LIMITS.changesMax;
+  /** The work at which reads of old revisions stop. */
+  #workEnd: number | undefined;
+
+  constructor(draft: StoreDraft, visitsMax: number) {
+    this.#draft = draft;
+    this.#visitsLeft = visitsMax;
+  }
+
+  /** Counts the visit of one key. Returns false if the transaction may visit no more keys. */
+  mayVisit(): boolean {
+    this.#visitsLeft -= 1;
+    return this.#visitsLeft >= 0;
+  }
+
+  valueOf({ key, copy }: VisitedKey): Uint8Array {
+    const value = present(copy ?? this.#draft.value(key), "a value for each key of the index");
+    this.#visitsLeft -= Math.floor(value.length / BYTES_PER_VISIT);
+    return value;
+  }
+
+  /** The bytes that a range lists for a key's value. */
+  listedOf(visited: VisitedKey, withValues: WithValues): Uint8Array {
+    if (withValues !== "sizes") return withValues ? this.valueOf(visited) : NO_BYTES;
+    return new Writer(4).u32(visited.size ?? this.valueOf(visited).length).finish();
+  }
+
+  /**
+   * The keys of an interval in ascending order, as they were at an etcd revision that is not compacted. The
+   * revision 0 is the newest. Once `mayVisit` fails, a key only tells where to continue.
+   */
+  keysAt(interval: Interval, revision = 0): Generator<VisitedKey> {
+    if (revision === 0) return this.#currentKeys(interval);
+    const history = present(this.#draft.history, "a history for an old revision");
+    if (revision === history.revision) return this.#currentKeys(interval);
+    return this.#existing(this.#pastKeys(history, interval, revision), history);
+  }
+
+  *#currentKeys(interval: Interval): Generator<VisitedKey> {
+    for (let rest = interval; ; ) {
+      const batch = this.#draft.list(rest, BATCH_KEYS);
+      for (const { key, etcdRevisions, copy, size } of batch)
+        yield { key, revisions: etcdRevisions, copy, size };
+      const last = batch[BATCH_KEYS - 1];
+      if (last === undefined) return;
+      rest = remainderOf(rest, last.key, false);
+    }
+  }
+
+  /** Undoes the changes of the running operation, then those of feature level 5, then those of level 4. */
+  #pastKeys(history: ChangeHistory, interval: Interval, revision: number): Generator<PastKey> {
+    const { chunks, uncommitted, indexedAfter } = history;
+    const { changes, visited } = chunks.unindexedAfter(revision, interval);
+    history.work.units += uncommitted.length;
+    this.#changesLeft -= visited + uncommitted.length;
+    if (this.#changesLeft < 0) {
+      const limit = `one transaction may look back over ${ETCD_LIMITS.historyChangesMax} changes`;
+      throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: read old revisions in separate calls`);
+    }
+    const own = uncommitted.filter(({ key }) => contains(interval, key));
+    const committed = undone(this.#currentKeys(interval), own);
+    const position = endOfRevision(Math.max(revision, indexedAfter));
+    return undone(rewound(committed, chunks, interval, position), changes);
+  }
+
+  /** Leaves the absent keys out. From feature level 5 they count as visits, and the work is limited too. */
+  *#existing(keys: Iterable<PastKey>, { work }: ChangeHistory): Generator<VisitedKey> {
+    const isLimited = this.#draft.rules.keptHistory;
+    this.#workEnd ??= work.units + ETCD_LIMITS.pageWorkMax;
+    for (const past of keys) {
+      if (past.revisions !== null) yield past;
+      else if (isLimited && !this.mayVisit()) yield { key: past.key, ...UNREAD };
+      if (isLimited && work.units > this.#workEnd) this.#visitsLeft = 0;
+    }
+  }
+}

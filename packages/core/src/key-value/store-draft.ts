@@ -1,0 +1,387 @@
+import { present } from "../kernel/invariant.ts";
+import { type Rules, rulesOf } from "../kernel/rules.ts";
+import { FinalEvent } from "../service/interface/final-event.ts";
+import type { Invocation, ServiceEvent } from "../service/interface/invocation.ts";
+import type { Retention } from "../service/interface/service-traits.ts";
+import { VALUE_BYTES_MAX } from "../service/storage/entries.ts";
+import { WORK } from "../service/values/work.ts";
+import type { Entries, TreeView } from "../state-tree/state-tree.ts";
+import { type Interval, NO_BYTES } from "./bytes.ts";
+import { ChangeHistory } from "./change-history.ts";
+import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
+import { indexNextPages } from "./index-scan.ts";
+import {
+  type Found,
+  type Indexed,
+  NO_REVISIONS,
+  olderRevisions,
+  revisionsAfter,
+  saveFirstRevision,
+} from "./key-revisions.ts";
+import { CHOSEN_BASE } from "./lease-id.ts";
+import { Leases } from "./leases.ts";
+import { DELETION_LIMITS, STORE_LIMITS } from "./limits.ts";
+import { OrderedKeys } from "./ordered-keys.ts";
+import {
+  covers,
+  DELETION_KEY,
+  DeletionPending,
+  encodeDeletion,
+  type PendingDeletion,
+} from "./pending-deletion.ts";
+import { PendingWrites, RecordKind } from "./pending-writes.ts";
+import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
+import { EventType, encodeChange, type Stored } from "./results.ts";
+import { readHeader, writeHeader } from "./store-header.ts";
+
+type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel" | "isBundled" | "requestStep">;
+
+/**
+ * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
+ *
+ * Once the store keeps revisions, each change of a key is an event, and the store's revision is the number of
+ * its last event. A revision is therefore also a cursor of events. The ordered index has all keys that were
+ * written since revisions were turned on, and `extendIndex` adds the older keys.
+ */
+export class StoreDraft {
+  readonly leases: Leases;
+  readonly tree: TreeView;
+  /** The maximum size of the operation's events. */
+  changeBytesMax: number = STORE_LIMITS.changeBytesMax;
+  /** The size of the values that the operation has removed. */
+  #removedBytes = 0;
+  readonly #writes: PendingWrites;
+  readonly #index: OrderedKeys;
+  readonly #events: ServiceEvent[] = [];
+  readonly #expectedChanges: number;
+  readonly #restoreMark: number;
+  readonly #invocation: DraftContext;
+  /** The operation's work before this draft. An operation may run on two drafts. */
+  readonly #workBefore: number;
+  #changes = 0;
+  #largeDeletions = 0;
+  /**
+   * The deletion that an earlier operation has left to steps, and the one that this operation leaves. At most
+   * one exists.
+   */
+  #awaited: PendingDeletion | null = null;
+  #postponed: PendingDeletion | null = null;
+  /** The revision before this operation's changes; 0 while the store keeps none. */
+  #baseRevision = 0;
+  #scanPosition: Uint8Array | null = NO_BYTES;
+  #history: ChangeHistory | null = null;
+  /** Whether the header must be written even if the operation emits no event. */
+  #hasNewHeader = false;
+
+  /**
+   * The revision of all changes of an operation is the number of its last event, so the draft must know the
+   * number of changes in advance. After a restore, revisions and lease ids continue above `restoreMark`.
+   */
+  constructor(entries: Entries, expectedChanges: number, invocation: DraftContext) {
+    const { restoreMark = 0, work } = invocation;
+    this.tree = present(entries.tree, "entries in a state tree");
+    this.#writes = new PendingWrites(entries, work);
+    this.#invocation = invocation;
+    this.#workBefore = this.#writes.work.units;
+    this.#index = new OrderedKeys(this.#writes, RecordKind.IndexNode);
+    this.leases = new Leases(this.#writes, invocation);
+    this.#restoreMark = restoreMark;
+    this.#expectedChanges = expectedChanges;
+    const header = readHeader(this.#writes, invocation);
+    if (header === null) return;
+    this.#baseRevision = header.revision;
+    this.#awaited = header.deletion;
+    this.#expectedChanges += header.deletion?.remaining ?? 0;
+    this.#scanPosition = header.scanPosition;
+    this.#history = header.history;
+  }
+
+  /** The store's revision after the operation; 0 while the store keeps none. */
+  get revision(): number {
+    return this.#baseRevision === 0 ? 0 : this.#baseRevision + this.#expectedChanges;
+  }
+
+  /** The operation's changes, with those that it leaves to steps. */
+  get changes(): number {
+    return this.#changes + (this.#postponed?.remaining ?? 0);
+  }
+
+  /**
+   * The keys that are deleted and not yet removed. If an earlier operation has deleted them, reading one
+   * throws, as does any change.
+   */
+  get deletion(): PendingDeletion | null {
+    return this.#postponed ?? this.#awaited;
+  }
+
+  get mayPostpone(): boolean {
+    return this.#invocation.requestStep !== undefined && this.rules.largeDeletions;
+  }
+
+  /** Whether the operation has removed as many bytes as one step may. */
+  get isFull(): boolean {
+    return this.#removedBytes >= DELETION_LIMITS.stepBytes;
+  }
+
+  get isIndexed(): boolean {
+    return this.#scanPosition === null;
+  }
+
+  /** Null until the first request of etcd's API. */
+  get history(): ChangeHistory | null {
+    return this.#history;
+  }
+
+  get rules(): Rules {
+    return rulesOf(this.#invocation);
+  }
+
+  /** Called when the result exceeds the usual limit. Throws if the reply has other results too. */
+  checkIsAlone(): void {
+    if (this.#invocation.isBundled === true) throw ownRequestRefusal();
+  }
+
+  /** Counts bytes that the operation hashes or compares. */
+  countScanned(bytes: number): void {
+    this.#writes.work.units += bytes / WORK.scannedBytesPerUnit;
+  }
+
+  /**
+   * Called before each comparison and step of a transaction. Throws if the earlier ones have done too much
+   * work.
+   */
+  checkWork(advice = "divide the transaction"): void {
+    const { transactionWorkMax } = STORE_LIMITS;
+    if (this.#writes.work.units - this.#workBefore <= transactionWorkMax) return;
+    if (!this.rules.workLimits) return;
+    const limit = `one transaction may do ${transactionWorkMax} units of work`;
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: ${advice}`);
+  }
+
+  /** Turns on the history before the operation's first change. The index must be complete. */
+  keepHistory(): void {
+    this.#history ??= ChangeHistory.begin(this.#writes, this.#baseRevision, this.rules);
+    this.#hasNewHeader = true;
+  }
+
+  /**
+   * Gives the following changes a revision of their own. Every revision of an operation must have the
+   * expected number of changes.
+   */
+  beginRevision(): void {
+    present(this.#history, "a history for several revisions").endRevision();
+    this.#baseRevision += this.#changes;
+    this.#changes = 0;
+  }
+
+  /** Forbids reads of the history below an etcd revision. */
+  compact(revision: number): void {
+    present(this.#history, "a history to compact").compact(revision);
+    this.#hasNewHeader = true;
+  }
+
+  /** Trims the history and commits, on a draft without changes. Returns whether there was work. */
+  trimHistory(retention: Retention): boolean {
+    if (this.#history?.needsTrim(retention) !== true) return false;
+    this.#history.trim(retention);
+    this.#hasNewHeader = true;
+    this.commit({ emit: () => undefined });
+    return true;
+  }
+
+  /** Throws {@link DeletionPending} while steps remove the keys of an earlier operation. */
+  awaitDeletion(): void {
+    if (this.#awaited !== null) throw new DeletionPending(this.#awaited);
+  }
+
+  /** Sets which keys the operation leaves to steps. */
+  postpone(deletion: PendingDeletion): void {
+    this.#postponed = deletion;
+  }
+
+  /**
+   * Makes the operation a step of the pending deletion. It must remove or postpone all keys of that deletion.
+   */
+  resumeDeletion(): PendingDeletion {
+    const deletion = present(this.#awaited, "a deletion for each step");
+    this.#awaited = null;
+    this.#writes.set(DELETION_KEY, undefined);
+    this.#history?.continueRevision();
+    return deletion;
+  }
+
+  /** Turns on revisions and events, unless the store keeps them already. */
+  keepRevisions(): void {
+    if (this.#baseRevision > 0) return;
+    this.#baseRevision = this.#restoreMark + 1;
+    if (this.#restoreMark > 0) saveFirstRevision(this.#writes, this.#baseRevision);
+    this.#events.push({ type: EventType.Start, key: NO_BYTES, data: NO_BYTES });
+  }
+
+  extendIndex(): void {
+    if (this.#scanPosition === null) return;
+    this.#scanPosition = indexNextPages(this.tree, this.#index, this.#scanPosition, this.rules);
+    this.#hasNewHeader = true;
+  }
+
+  value(key: Uint8Array): Uint8Array | undefined {
+    return this.#writes.get(key);
+  }
+
+  get(key: Uint8Array): Found | null {
+    const value = this.value(key);
+    if (value === undefined) return null;
+    if (this.#baseRevision === 0) return { value, revisions: NO_REVISIONS, etcdRevisions: NO_REVISIONS };
+    const indexed = this.#index.get(key);
+    const entry = indexed && decodeIndexEntry(indexed);
+    const revisions = entry?.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
+    if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
+    return { value, revisions, etcdRevisions: entry?.etcdRevisions ?? revisions };
+  }
+
+  /**
+   * Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete.
+   */
+  list(interval: Interval, count: number, reverse = false): Indexed[] {
+    return this.#index.list(interval, count, reverse).map(({ key, value }) => {
+      const { revisions: own, etcdRevisions, copy, size } = decodeIndexEntry(value);
+      const revisions = own ?? olderRevisions(this.#writes, this.#restoreMark);
+      if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
+      return { key, revisions, etcdRevisions: etcdRevisions ?? revisions, copy, size };
+    });
+  }
+
+  /** Copies of the first `count` stored keys of an interval, also of those that await their removal. */
+  keysOf(interval: Interval, count: number): Uint8Array[] {
+    return this.#index.list(interval, count).map(({ key }) => key.slice());
+  }
+
+  /** The number of keys in an interval, or some number above `max`. */
+  count(interval: Interval, max: number): number {
+    let count = 0;
+    for (const keys of this.#index.countByLeaf(interval)) {
+      count += keys;
+      if (count > max) break;
+      this.checkWork("delete in parts");
+    }
+    return count;
+  }
+
+  /**
+   * Writes a key and attaches it to `lease` (0 for none) in place of its former lease. Returns whether the
+   * key existed.
+   */
+  put(key: Uint8Array, value: Uint8Array, lease: number): boolean {
+    if (this.#awaited !== null) this.awaitDeletion();
+    if (this.#postponed !== null && covers(this.#postponed, key, 0))
+      throw new StoreRefusal(
+        "UNSUPPORTED",
+        "a transaction cannot put a key into a large range that it has deleted",
+      );
+    const before = this.get(key);
+    this.#writes.set(key, value);
+    const former = before?.revisions.lease ?? 0;
+    if (former !== lease && former !== 0) this.leases.detach(former, [key]);
+    if (former !== lease && lease !== 0) this.leases.attach(lease, key);
+    this.#recordChange(key, before, {
+      value,
+      revisions: revisionsAfter(before?.revisions, this.revision, lease),
+    });
+    return before !== null;
+  }
+
+  /** Returns whether the key existed. */
+  delete(key: Uint8Array): boolean {
+    const before = this.get(key);
+    if (before === null) return false;
+    this.awaitDeletion();
+    if (before.value.length > VALUE_BYTES_MAX) this.#countLarge();
+    this.#removedBytes += before.value.length;
+    this.#writes.set(key, undefined);
+    if (before.revisions.lease !== 0) this.leases.detach(before.revisions.lease, [key]);
+    if (this.#baseRevision > 0) this.#index.delete(key);
+    this.#recordChange(key, before, null);
+    return true;
+  }
+
+  /**
+   * Deletes keys of the index until {@link isFull}, as the operation's only access to keys. For ascending
+   * keys this costs far less than `delete`.
+   */
+  deleteUntilFull(keys: readonly Uint8Array[]): void {
+    if (keys.length > 0) this.awaitDeletion();
+    const { bulkDeletions } = this.rules;
+    const leased = new Map<number, Uint8Array[]>();
+    this.#index.takeAll(keys, (key, bytes) => {
+      const entry = decodeIndexEntry(bytes);
+      const copy = bulkDeletions ? entry.copy : undefined;
+      const value = copy ?? present(this.#writes.get(key, true), "a value for each key of the index");
+      const revisions = entry.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
+      if (revisions.lease !== 0 && !leased.has(revisions.lease)) leased.set(revisions.lease, []);
+      leased.get(revisions.lease)?.push(key);
+      this.#removedBytes += value.length;
+      this.#writes.discard(key);
+      this.#recordChange(key, { value, revisions, etcdRevisions: entry.etcdRevisions ?? revisions }, null);
+      return !this.isFull;
+    });
+    for (const [lease, attached] of leased) this.leases.detach(lease, attached);
+  }
+
+  /** Emits the events and then applies the writes. The events come first, because `emit` may throw. */
+  commit(invocation: Pick<Invocation, "emit">): void {
+    const bytes = this.#events.reduce(
+      (sum, { type, key, data }) => sum + type.length + key.length + data.length,
+      0,
+    );
+    if (bytes > this.changeBytesMax) {
+      const limit = `the keys and values that one operation changes may have ${this.changeBytesMax} bytes`;
+      throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, not ${bytes}: divide the transaction`);
+    }
+    for (const event of this.#events) invocation.emit(event);
+    if (this.#postponed !== null) {
+      this.#writes.set(DELETION_KEY, encodeDeletion(this.#postponed));
+      this.#invocation.requestStep?.();
+    }
+    if (this.#events.length > 0 || this.#hasNewHeader) {
+      const deletion = this.#postponed ?? this.#awaited;
+      const revision = this.revision - (deletion?.remaining ?? 0);
+      const scanPosition = this.#scanPosition;
+      writeHeader(this.#writes, { revision, deletion, scanPosition, history: this.#history });
+    }
+    this.#writes.commit();
+  }
+
+  #countLarge(): void {
+    const { largeDeletionsMax } = STORE_LIMITS;
+    this.#largeDeletions += 1;
+    if (this.#largeDeletions <= largeDeletionsMax || !this.rules.largeValues) return;
+    const limit = `one operation may delete ${largeDeletionsMax} values above ${VALUE_BYTES_MAX} bytes`;
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete in parts`);
+  }
+
+  #recordChange(key: Uint8Array, before: Found | null, stored: Stored | null): void {
+    this.#changes += 1;
+    this.#writes.work.units += (stored?.value.length ?? 0) / WORK.storedBytesPerUnit;
+    if (this.#changes > STORE_LIMITS.changesMax) {
+      const limit = `one operation may change ${STORE_LIMITS.changesMax} keys`;
+      throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete a larger range in parts, with a limit`);
+    }
+    if (this.#baseRevision === 0) return;
+    const history = this.#history;
+    history?.record(
+      this.#baseRevision + this.#changes,
+      key,
+      before && { value: before.value, revisions: before.etcdRevisions },
+      stored === null,
+    );
+    if (stored !== null) {
+      const { lease } = stored.revisions;
+      let etcdRevisions = history && revisionsAfter(before?.etcdRevisions, history.revision, lease);
+      if (lease >= CHOSEN_BASE)
+        etcdRevisions &&= { ...etcdRevisions, chosenLease: this.leases.get(lease).chosen };
+      this.#index.set(key, encodeIndexEntry(this.rules, stored.value, stored.revisions, etcdRevisions));
+    }
+    const type = stored === null ? EventType.Delete : EventType.Put;
+    this.#events.push(new FinalEvent(type, key, encodeChange({ revision: this.revision, stored })));
+  }
+}

@@ -1,0 +1,242 @@
+import { toHex } from "../../wire/hex.ts";
+import { isWellFormed, pooledUtf8 } from "../../wire/utf8.ts";
+import { NO_READERS, readersOf } from "../interface/event-readers.ts";
+import { cancelThrough, type Invocation } from "../interface/invocation.ts";
+import { tagOfVersion, withVersion } from "../interface/version-tag.ts";
+import type { StateRules } from "../storage/held-state.ts";
+import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
+import { StateOutsideCommandError } from "../values/data-errors.ts";
+import { freezeClass } from "../values/freeze-class.ts";
+import { copyData, dataText, encodeWrapped } from "../values/plain-data.ts";
+import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
+import { agreedRandom } from "./agreed-random.ts";
+import type { FunctionParts } from "./checked-function.ts";
+import type { NamedCommandContext } from "./context.ts";
+
+/**
+ * The commands, queries and events that a service has declared. `emit` and `schedule` are checked against
+ * them.
+ */
+export interface Declarations {
+  readonly commands: ReadonlyMap<string, FunctionParts>;
+  readonly queries: ReadonlyMap<string, FunctionParts>;
+  /**
+   * The types of events with their schemas. Empty if the service declares none, and may therefore emit any.
+   */
+  readonly events: ReadonlyMap<string, StandardSchema | undefined>;
+  /** The version with which events and scheduled commands are tagged; absent below feature level 4. */
+  readonly taggedVersion?: string | undefined;
+}
+
+/** The latest time that a `Date` can hold. */
+const TIME_MAX = 8_640_000_000_000_000;
+/**
+ * The id of a scheduled command is this text and the command's number, so that no other text is taken for an
+ * id by mistake.
+ */
+export const ID_PREFIX = "scheduled-";
+const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
+const NO_KEY = new Uint8Array(0);
+
+/**
+ * Thrown when a context is used after its call has ended. It extends `StateOutsideCommandError`, because a
+ * replica survives errors of that class even if they are thrown in a callback.
+ */
+class ContextOutsideCommandError extends StateOutsideCommandError {
+  override readonly message =
+    "the context was used after its command or query had ended: do not keep it in outer variables, callbacks or promises";
+}
+
+/**
+ * The {@link NamedCommandContext} of one command or query. Every member is a getter, so that only the members that
+ * a function reads are computed, and so that the context can be destructured. The texts of errors become part
+ * of replies, so changing one needs a new feature level.
+ */
+export class CallContext implements NamedCommandContext {
+  readonly #invocation: Invocation | undefined;
+  /** The service's declarations; null in a query, which may neither emit nor schedule. */
+  readonly #declarations: Declarations | null;
+  readonly #rules: StateRules;
+  #hasEnded = false;
+  #caller: string | undefined;
+  #random: (() => number) | undefined;
+
+  constructor(invocation: Invocation | undefined, declarations: Declarations | null, rules: StateRules) {
+    this.#rules = rules;
+    this.#invocation = invocation;
+    this.#declarations = declarations;
+  }
+
+  /** Ends the context: every later use of a member throws. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  get caller(): string {
+    const invocation = this.#invocationFor("caller");
+    this.#caller ??= invocation.callerName ?? toHex(invocation.caller);
+    return this.#caller;
+  }
+
+  get callerName(): string {
+    if (!this.#rules.clientNames)
+      throw new Error("context.callerName needs a cluster of feature level 5: run destiny upgrade");
+    return this.#invocationFor("callerName").clientName ?? this.caller;
+  }
+
+  get now(): number {
+    return this.#invocationFor("now").now();
+  }
+
+  get id(): string {
+    return toHex(this.#invocationFor("id").id());
+  }
+
+  get scheduled(): boolean {
+    return this.#invocationFor("scheduled").isScheduled;
+  }
+
+  get random(): () => number {
+    return () => {
+      const invocation = this.#invocationFor("random");
+      this.#random ??= agreedRandom(invocation.seed(), 0);
+      return this.#random();
+    };
+  }
+
+  get emit(): (type: string, data: unknown, options?: unknown) => void {
+    return (type, data, options) => {
+      const invocation = this.#invocationFor("emit");
+      const readers = options === undefined ? undefined : this.#readersIn(options);
+      const { events, taggedVersion } = this.#declarationsFor("emit");
+      invocation.emit({
+        type,
+        key: NO_KEY,
+        data: pooledUtf8(eventText(events, type, data, this.#rules) + tagOfVersion(taggedVersion)),
+        ...(readers && { readers }),
+      });
+    };
+  }
+
+  get schedule(): (at: number, command: string, args?: unknown) => string {
+    return (at, command, args, options?: unknown) => {
+      const invocation = this.#invocationFor("schedule");
+      this.#refuseOptions("schedule", options);
+      const { commands, taggedVersion } = this.#declarationsFor("schedule");
+      const number = invocation.schedule(
+        checkTime(at),
+        withVersion(encodeScheduled(commands, command, args, this.#rules), taggedVersion),
+      );
+      // Before the rules of 0.4.0 there is no id, and a command that returns this value must still answer null.
+      const hasId = typeof number === "number" && this.#rules.cancellation !== false;
+      return (hasId ? `${ID_PREFIX}${number}` : undefined) as string;
+    };
+  }
+
+  get cancel(): (id: string) => boolean {
+    return (id) => {
+      const invocation = this.#invocationFor("cancel");
+      this.#declarationsFor("cancel");
+      return cancelThrough(invocation, numberOfId(id));
+    };
+  }
+
+  #readersIn(options: unknown): string[] | undefined {
+    if (this.#rules.eventReaders) return readersOf(options);
+    this.#refuseOptions("emit", options);
+    // Level 3 ignores a third argument, but must not publish an event that names readers.
+    if (typeof options === "object" && options !== null && "readers" in options) throw new Error(NO_READERS);
+    return undefined;
+  }
+
+  #refuseOptions(member: string, options: unknown): void {
+    if (options !== undefined && this.#rules.checkedOptions)
+      throw new Error(`context.${member} takes no options`);
+  }
+
+  #invocationFor(member: string): Invocation {
+    if (this.#hasEnded) throw new ContextOutsideCommandError();
+    if (this.#invocation !== undefined) return this.#invocation;
+    throw new Error(
+      `context.${member} needs a cluster of feature level 3: run destiny upgrade. ` +
+        "In a unit test, use testService of destiny/testing",
+    );
+  }
+
+  #declarationsFor(member: string): Declarations {
+    if (this.#declarations !== null) return this.#declarations;
+    throw new Error(`a query cannot call context.${member}: only a command can`);
+  }
+}
+
+freezeClass(CallContext);
+
+function eventText(
+  events: Declarations["events"],
+  type: string,
+  data: unknown,
+  { undefinedMembers }: StateRules,
+): string {
+  if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
+    throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
+  }
+  if (events.size > 0 && !events.has(type)) {
+    throw new Error(`emit: the service declares no event "${type}", only ${[...events.keys()].join(", ")}`);
+  }
+  const subject = `emit ${type}`;
+  const schema = events.get(type);
+  return withSubjectInError(subject, () => {
+    if (schema === undefined) return dataText(data ?? null, ["data"], undefinedMembers);
+    // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
+    // objects may lack the inherited members that a schema uses.
+    const copy = data === undefined ? data : copyData(data, ["data"], undefinedMembers);
+    return dataText(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
+  });
+}
+
+function checkTime(at: unknown): number {
+  if (typeof at === "number" && at >= 0 && at <= TIME_MAX) return Math.ceil(at);
+  const given = typeof at === "number" ? String(at) : `a value of the type ${typeof at}`;
+  throw new Error(
+    `schedule: the time must be milliseconds since 1970, such as context.now + 1000, not ${given}`,
+  );
+}
+
+function numberOfId(id: unknown): number {
+  if (typeof id === "string" && ID.test(id)) return Number(id.slice(ID_PREFIX.length));
+  const given = typeof id === "string" ? JSON.stringify(id.slice(0, 60)) : `a value of the type ${typeof id}`;
+  throw new Error(
+    `cancel: the argument must be an id that schedule has returned at feature level 4 or higher, not ${given}`,
+  );
+}
+
+/**
+ * Encodes a scheduled call. Its arguments are validated now, so that a mistake fails the scheduling command,
+ * whose client gets the error. Nobody would get the error when the scheduled command runs.
+ */
+function encodeScheduled(
+  commands: Declarations["commands"],
+  name: string,
+  args: unknown,
+  { undefinedMembers }: StateRules,
+): Uint8Array {
+  if (typeof name !== "string")
+    throw new Error("schedule: the second argument must be the name of a command");
+  const command = commands.get(name);
+  if (command === undefined) throw new Error(`schedule: the service has no command "${name}"`);
+  const subject = `schedule ${name}`;
+  const call = withSubjectInError(subject, () =>
+    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"], undefinedMembers),
+  );
+  if (command.schema !== undefined) applySchema(command.schema, (decodeJson(call) as Json[])[1], subject);
+  return call;
+}
+
+/** Runs `encode`. If it throws a `PlainDataError`, the error's message is prefixed with `subject`. */
+function withSubjectInError<Encoded>(subject: string, encode: () => Encoded): Encoded {
+  try {
+    return encode();
+  } catch (error) {
+    throw error instanceof PlainDataError ? new PlainDataError(`${subject}: ${error.message}`) : error;
+  }
+}

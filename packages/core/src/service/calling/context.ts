@@ -1,0 +1,85 @@
+import type { Json, JsonInput } from "../values/canonical-json.ts";
+import type { AnyEvents } from "./event-kinds.ts";
+
+/**
+ * The third parameter of a query. Its values are equal at all replicas, and can be read only until the query
+ * returns.
+ */
+export interface QueryContext {
+  /** The verified public key that signed the call, in hexadecimal: the client's `db.id`. */
+  readonly caller: string;
+  /**
+   * The agreed time in milliseconds since 1970, which never goes back. A call that reads the time waits until
+   * the replicas agree on one.
+   */
+  readonly now: number;
+}
+
+/**
+ * A part of the third parameter of every command and query. It is a type of its own, because tests build
+ * objects of the other types.
+ */
+export interface NamedCaller {
+  /**
+   * The name that the cluster's list of clients gives the caller's key. Several keys may have one name. For a
+   * key without a name it equals `caller`, which no name does.
+   */
+  readonly callerName: string;
+}
+
+/**
+ * A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build
+ * objects of this type, so it gains no members.
+ */
+export interface Context<Events = AnyEvents, Names = string> extends QueryContext {
+  /** 64 hexadecimal digits that no other call of this cluster has. */
+  readonly id: string;
+  /**
+   * Whether `schedule` has caused this call. `caller` is then the caller of the command that called
+   * `schedule`.
+   */
+  readonly scheduled: boolean;
+  /**
+   * A number from 0 up to, but not including, 1. Replicas can predict and influence the number, so it must
+   * not decide anything of value.
+   */
+  random(): number;
+  /**
+   * Adds an event with plain data to the service's events. With `readers`, only the clients with these keys
+   * or names get the event. Replicas and administrators see every event.
+   */
+  emit<K extends keyof Events>(
+    type: K,
+    data: Events[K],
+    options?: { readonly readers: readonly string[] },
+  ): void;
+  /**
+   * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
+   * 1970).
+   */
+  schedule(at: number, command: Names, args?: Json): void;
+}
+
+/**
+ * The third parameter of a command. Events, scheduled commands and cancellations take effect only if the
+ * command returns.
+ */
+export type NamedCommandContext<Events = AnyEvents, Names = string> = Cancellation<Names> &
+  NamedCaller &
+  Context<Events, Names>;
+
+/** A {@link NamedCommandContext} without `callerName`. */
+export type CommandContext<Events = AnyEvents> = Cancellation & Context<Events>;
+
+interface Cancellation<Names = string> {
+  /**
+   * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
+   * 1970). Returns an id for `cancel`, which the state can keep. Below feature level 4 it returns nothing.
+   */
+  schedule(at: number, command: Names, args?: JsonInput): string;
+  /**
+   * Cancels a scheduled command of any caller. Returns false if that command has run or was cancelled before.
+   * Needs feature level 4.
+   */
+  cancel(id: string): boolean;
+}

@@ -1,0 +1,92 @@
+import { freezeClass } from "../values/freeze-class.ts";
+import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
+import type { NamedCommandContext } from "./context.ts";
+
+type Member = keyof NamedCommandContext;
+
+const OF_QUERY: readonly Member[] = ["caller", "callerName", "now"];
+const OF_COMMAND: readonly Member[] = [
+  ...OF_QUERY,
+  "id",
+  "scheduled",
+  "random",
+  "emit",
+  "schedule",
+  "cancel",
+];
+const MEMBERS: ReadonlySet<PropertyKey> = new Set(OF_COMMAND);
+
+/** `console.log` looks at a proxy's target. A listed context shows its getters, and reads no time. */
+class Unlisted {
+  [INSPECT](): object {
+    return Object.defineProperties({}, Object.getOwnPropertyDescriptors(this));
+  }
+}
+freezeClass(Unlisted);
+
+/**
+ * A context as a plain object with a getter for each member, so that a spread copies the members. Defining
+ * getters is slow, and few calls list their context. So a proxy defines them only for those calls.
+ */
+export function plainContext(context: NamedCommandContext, isCommand: boolean): object {
+  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? OF_COMMAND : OF_QUERY));
+}
+
+class LazyMembers implements ProxyHandler<object> {
+  readonly #context: NamedCommandContext;
+  readonly #listed: readonly Member[];
+  #isDefined = false;
+
+  constructor(context: NamedCommandContext, listed: readonly Member[]) {
+    this.#context = context;
+    this.#listed = listed;
+  }
+
+  get(target: object, key: PropertyKey, receiver: object): unknown {
+    if (MEMBERS.has(key) && !(this.#isDefined && Object.hasOwn(target, key)))
+      return this.#context[key as Member];
+    if (key === WHY_NOT_CLONED && this.#listed === OF_COMMAND)
+      return "a command's context has functions, which cannot be cloned: copy it with { ...context }";
+    return Reflect.get(this.#define(target), key, receiver);
+  }
+
+  has(target: object, key: PropertyKey): boolean {
+    return MEMBERS.has(key) || key in this.#define(target);
+  }
+
+  ownKeys(target: object): (string | symbol)[] {
+    return Reflect.ownKeys(this.#define(target));
+  }
+
+  getOwnPropertyDescriptor(target: object, key: PropertyKey): PropertyDescriptor | undefined {
+    return Reflect.getOwnPropertyDescriptor(this.#define(target), key);
+  }
+
+  defineProperty(target: object, key: PropertyKey, described: PropertyDescriptor): boolean {
+    return Reflect.defineProperty(this.#define(target), key, described);
+  }
+
+  getPrototypeOf(target: object): object | null {
+    return Reflect.getPrototypeOf(this.#define(target));
+  }
+
+  preventExtensions(target: object): boolean {
+    return Reflect.preventExtensions(this.#define(target));
+  }
+
+  #define(target: object): object {
+    if (this.#isDefined) return target;
+    this.#isDefined = true;
+    for (const name of this.#listed) {
+      let first: unknown;
+      const get = (): unknown => {
+        // The read throws after the call. The first function is kept, so that two copies are equal.
+        const value = this.#context[name];
+        first ??= value;
+        return first;
+      };
+      Object.defineProperty(target, name, { get, enumerable: true, configurable: true });
+    }
+    return Object.setPrototypeOf(target, Object.prototype);
+  }
+}

@@ -1,0 +1,64 @@
+import { expect, test } from "vitest";
+import { defineService } from "../defining/define-service.ts";
+import type { Collection } from "../interface/collection-types.ts";
+import { decodeJson } from "../values/canonical-json.ts";
+import { Convertible } from "../versions/convertible.ts";
+import { collection } from "./collection.ts";
+
+const collections = { notes: collection<number>() };
+const initial = ({ notes }: { notes: Collection<number> }): void => {
+  for (const key of ["a", "b"]) notes.set(key, 1);
+};
+const notes = defineService({
+  name: "notes",
+  collections,
+  initial,
+  commands: {
+    list: ({ notes }, range: unknown) => [...notes.entries(range as never)].map(([key]) => key),
+    set: ({ notes }, options: unknown) => Reflect.apply(notes.set, notes, ["a", 2, options]),
+  },
+});
+
+test.each<["list" | "set", unknown, string]>([
+  [
+    "list",
+    { prefx: "a" },
+    'a range of notes: there is no option "prefx" (did you mean "prefix"?), only prefix, from, to, reverse, after, limit',
+  ],
+  ["list", { limit: 0 }, "a range of notes: limit must be a whole number from 1 on"],
+  [
+    "list",
+    "a",
+    "a range of notes: the options must be an object with any of prefix, from, to, reverse, after, limit",
+  ],
+  ["list", { from: 7 }, "a range of notes: from must be a string"],
+  ["list", { reverse: "no" }, "a range of notes: reverse must be a boolean"],
+  ["set", { ttl: 5 }, "notes.set takes no options"],
+])("%s with %j passes at level 3, and is refused once the level is 4", (name, options, message) => {
+  const service = notes.create();
+  service.state.setFeatureLevel?.(3);
+  service.apply(notes.command(name, options));
+  service.state.setFeatureLevel?.(4, undefined, true);
+  expect(() => service.apply(notes.command(name, options))).toThrow(new Error(message));
+  expect(decodeJson(service.apply(notes.command("list", { from: "a", reverse: true })))).toEqual(["b", "a"]);
+});
+
+test("the ranges of initial and of convert are checked from level 4 on", () => {
+  const list = ({ notes }: { notes: Collection<number> }): void => void notes.keys({ prefx: "a" } as never);
+  const next = defineService({
+    name: "notes",
+    version: 2,
+    previous: notes,
+    collections,
+    initial: list,
+    convert: list,
+    commands: {},
+  });
+  const convertAt = (level: number) => () =>
+    new Convertible(notes.create(), [notes, next], level).prepare("2");
+  const foundAt = (level: number) => () => next.create().state.setFeatureLevel?.(level);
+  for (const at of [convertAt, foundAt]) {
+    expect(at(3)).not.toThrow();
+    expect(at(4)).toThrow('no option "prefx"');
+  }
+});

@@ -1,0 +1,178 @@
+import { Scratch } from "../../wire/scratch.ts";
+import { pooledUtf8, utf8Length } from "../../wire/utf8.ts";
+import type { StateObserver } from "../interface/state-observer.ts";
+import { PlainDataError, StateOutsideCommandError } from "../values/data-errors.ts";
+import { WORK, type WorkMeter } from "../values/work.ts";
+import type { OpenValues } from "./open-values.ts";
+
+/** The map that stores the encoded entries of all collections, by entry name. */
+export interface EntryMap {
+  /** As `Entries.get`. */
+  get(name: string, isBrief?: boolean): Uint8Array | undefined;
+  /** A view of a larger buffer is valid only during the call. */
+  put(name: string, value: Uint8Array): void;
+  delete(name: string): void;
+  /** Changes with every change of the entries. Without it, nothing stays decoded between calls. */
+  readonly revision?: number;
+}
+
+/** Records of the engine, such as the nodes of an index, which a command changes in decoded form. */
+export interface OpenRecords {
+  /** Passes the changed records to `saveRecord`. */
+  save(): void;
+  /** Called when the command has ended. */
+  close?(isSaved: boolean): void;
+}
+
+/** About 50 MB of branches. */
+const HELD_NODES_MAX = 16_384;
+const VALUE = new Scratch(2_048);
+
+/**
+ * The entries of all collections of a service, by entry name. A command's writes are buffered until the
+ * command succeeds, so a command that throws changes nothing.
+ */
+export class CollectionChanges {
+  /** The decoded nodes of each index, by the prefix of their names. */
+  readonly indexes: Map<string, { evict(isAll: boolean): void }> = new Map();
+  /** The number of nodes in `indexes`. */
+  heldNodes = 0;
+  /**
+   * The values that the running command may change in place; null outside a command, or if values are frozen.
+   */
+  open: OpenValues | null = null;
+  /** The meter of the running command or query. */
+  work: WorkMeter = { units: 0 };
+  /** The rule `searchedNodes`. */
+  searchesNodes = false;
+  observer: StateObserver | undefined = undefined;
+  readonly #saved: EntryMap;
+  /** The buffered writes of the running command, null outside a command. Null marks a deletion. */
+  #changes: Map<string, string | null> | null = null;
+  #records: OpenRecords[] = [];
+  /** The revision of the saved entries to which the decoded nodes belong. */
+  #revision: number | undefined;
+
+  constructor(saved: EntryMap) {
+    this.#saved = saved;
+  }
+
+  /** Drops the decoded nodes that are outdated or too many. To be called before each command or query. */
+  refresh(): void {
+    if (this.#changes !== null) return;
+    const { revision } = this.#saved;
+    const isOutdated = revision === undefined || revision !== this.#revision;
+    this.#revision = revision;
+    if (!isOutdated && this.heldNodes <= HELD_NODES_MAX) return;
+    for (const index of this.indexes.values()) index.evict(isOutdated);
+  }
+
+  /**
+   * Runs a function that may write, and applies its writes. If the function throws, the writes are discarded.
+   */
+  change<Result>(run: () => Result, open: OpenValues | null): Result {
+    const changes = new Map<string, string | null>();
+    this.#changes = changes;
+    this.open = open;
+    let isSaved = false;
+    try {
+      const result = run();
+      open?.save();
+      if (open?.changedLate && [...open.changedLate].some((name) => !changes.has(name)))
+        throw new StateOutsideCommandError();
+      changes.forEach(this.#apply);
+      for (const records of this.#records) records.save();
+      this.#revision = this.#saved.revision;
+      isSaved = true;
+      return result;
+    } finally {
+      this.#changes = null;
+      this.open = null;
+      for (const records of this.#records) records.close?.(isSaved);
+      this.#records = [];
+      open?.end();
+    }
+  }
+
+  readonly #apply = (value: string | null, name: string): void => {
+    this.observer?.wrote(name);
+    if (value === null) this.#saved.delete(name);
+    else this.#saved.put(name, VALUE.encode(value));
+  };
+
+  has(name: string): boolean {
+    this.observer?.read(name);
+    this.work.units += WORK.read;
+    const changed = this.#changes?.get(name);
+    return changed === undefined ? this.#saved.get(name, true) !== undefined : changed !== null;
+  }
+
+  /** The encoded value, as a view that must not be changed, written or kept beyond the call. */
+  bytes(name: string): Uint8Array | undefined {
+    this.observer?.read(name);
+    const bytes = this.#find(name);
+    this.work.units += WORK.read + (bytes?.length ?? 0) / WORK.decodedBytesPerUnit;
+    return bytes;
+  }
+
+  /** Buffers a write. */
+  set(name: string, text: string): void {
+    this.checkWritable().set(name, text);
+    this.work.units += WORK.write + utf8Length(text) / WORK.decodedBytesPerUnit;
+  }
+
+  delete(name: string): void {
+    this.checkWritable().set(name, null);
+    this.work.units += WORK.write;
+  }
+
+  /** As {@link bytes}, for a record of the engine. */
+  record(name: string): Uint8Array | undefined {
+    const bytes = this.#find(name);
+    this.countRecord(bytes?.length ?? 0);
+    return bytes;
+  }
+
+  /** Counts the read of a record of this size. */
+  countRecord(bytes: number): void {
+    this.work.units += WORK.read + bytes / this.#recordBytesPerUnit;
+  }
+
+  /** Writes a record of a command that has succeeded, and returns the record's size. */
+  saveRecord(name: string, json: string | Uint8Array): number {
+    const bytes = typeof json === "string" ? VALUE.encode(json) : json;
+    this.#saved.put(name, bytes);
+    this.observer?.wrote(name);
+    this.work.units += WORK.write + bytes.length / this.#recordBytesPerUnit;
+    return bytes.length;
+  }
+
+  /** Has records saved when the running command succeeds. */
+  include(records: OpenRecords): void {
+    this.checkWritable();
+    if (!this.#records.includes(records)) this.#records.push(records);
+  }
+
+  /** Notes a change to a value of an earlier command. The running command fails unless it writes that entry. */
+  noteLateChange(name: string): void {
+    if (this.open === null) throw new StateOutsideCommandError();
+    this.open.changedLate ??= new Set();
+    this.open.changedLate.add(name);
+  }
+
+  /** Throws outside a command. Returns the command's writes. */
+  checkWritable(): Map<string, string | null> {
+    if (this.#changes === null) throw new PlainDataError("a query does not change the state");
+    return this.#changes;
+  }
+
+  get #recordBytesPerUnit(): number {
+    return this.searchesNodes ? WORK.readBytesPerUnit : WORK.decodedBytesPerUnit;
+  }
+
+  #find(name: string): Uint8Array | undefined {
+    const changed = this.#changes?.get(name);
+    if (changed === undefined) return this.#saved.get(name, true);
+    return changed === null ? undefined : pooledUtf8(changed);
+  }
+}

@@ -1,0 +1,76 @@
+import type { FunctionParts } from "../calling/checked-function.ts";
+import type { ServiceId } from "../interface/service.ts";
+import type { FunctionDescription, ServiceDescription } from "../interface/service-description.ts";
+import type { DeclaredRefusal } from "../values/refusal.ts";
+import type { JsonSchema } from "../values/standard-schema.ts";
+import { applySchema, jsonSchemaOf, type StandardSchema } from "../values/standard-schema.ts";
+import { type Contract, contractsUpTo, kindOf } from "../versions/contract.ts";
+
+/** Describes a service that `defineService` made. */
+export function describeService(
+  { name, version }: ServiceId,
+  { contract, refusals }: { readonly contract: Contract; readonly refusals: readonly DeclaredRefusal[] },
+): ServiceDescription {
+  const { commands, queries, events } = contract;
+  const formerFunctions = formerFunctionsOf(contract);
+  const internalCommands = [...commands].filter(([, { isInternal }]) => isInternal).map(([each]) => each);
+  return {
+    name,
+    version,
+    functions: [...describeAll("command", commands), ...describeAll("query", queries)],
+    events: Array.from(events, ([type, schema]) => ({ type, ...describeData(schema) })),
+    ...(refusals.length > 0 && {
+      refusals: refusals.map(({ code, schema }) => ({ code, ...describeData(schema) })),
+    }),
+    ...(internalCommands.length > 0 && { internalCommands }),
+    ...(formerFunctions.length > 0 && { formerFunctions }),
+  };
+}
+
+function describeData(schema: StandardSchema | undefined): { readonly data?: JsonSchema } {
+  const data = schema && jsonSchemaOf(schema, "output");
+  return data === undefined ? {} : { data };
+}
+
+function formerFunctionsOf(contract: Contract): Pick<FunctionDescription, "name" | "kind">[] {
+  return contractsUpTo(contract)
+    .reverse()
+    .flatMap(({ commands, queries }) => [
+      ...callable(commands).map(([name]) => ({ name, kind: "command" as const })),
+      ...Array.from(queries.keys(), (name) => ({ name, kind: "query" as const })),
+    ])
+    .filter(({ name }) => kindOf(contract, name) === undefined)
+    .filter(({ name }, index, all) => all.findIndex((each) => each.name === name) === index);
+}
+
+function describeAll(
+  kind: FunctionDescription["kind"],
+  functions: ReadonlyMap<string, FunctionParts>,
+): FunctionDescription[] {
+  return callable(functions).map(([name, { schema, resultSchema }]) => {
+    const input = schema && jsonSchemaOf(schema, "input");
+    const needsArgument = schema !== undefined && outputOfUndefined(schema) === "refused";
+    const result = resultSchema && jsonSchemaOf(resultSchema, "output");
+    const mayReturnNothing = resultSchema !== undefined && outputOfUndefined(resultSchema) === "nothing";
+    return {
+      name,
+      kind,
+      ...(input !== undefined && { arguments: input }),
+      ...(needsArgument && { needsArgument }),
+      ...(result !== undefined && { result }),
+      ...(mayReturnNothing && { mayReturnNothing }),
+    };
+  });
+}
+
+function callable(functions: ReadonlyMap<string, FunctionParts>): [string, FunctionParts][] {
+  return [...functions].filter(([, { isInternal }]) => isInternal !== true);
+}
+
+function outputOfUndefined(schema: StandardSchema): "refused" | "nothing" | "default" {
+  try {
+    return applySchema(schema, undefined, "no value") === undefined ? "nothing" : "default";
+  } catch {
+    return "refused";
+  }
+}

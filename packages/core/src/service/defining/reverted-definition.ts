@@ -1,0 +1,19 @@
+import type { AnyDefinition } from "./define-service.ts";
+
+/** The definition of the version that `revertTo` makes from an earlier one. Throws a TypeError. */
+export function revertedDefinition(
+  definition: AnyDefinition | undefined,
+  reversion: Partial<AnyDefinition> & { convertEach?: unknown; repairEach?: unknown },
+): AnyDefinition {
+  const { version, previous, convert, convertEach, repairEach, fromPrevious, unversioned } = reversion;
+  if (definition === undefined) throw new TypeError("revertTo takes what defineService returns");
+  if (version === undefined || previous === undefined)
+    throw new TypeError('revertTo needs version and previous, such as { version: "3", previous: v2 }');
+  const form = previous.succession?.form;
+  const kept = form?.kind === "collections" ? form.names.map((name) => [name, {}]) : [];
+  const collections = "collections" in definition && {
+    collections: { ...Object.fromEntries(kept), ...definition.collections },
+  };
+  const own = { version, previous, convert, convertEach, repairEach, fromPrevious, unversioned };
+  return { ...definition, ...collections, ...own } as never;
+}

@@ -1,0 +1,282 @@
+import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import { encodeUtf8, pooledUtf8 } from "../../wire/utf8.ts";
+import { CallContext, type Declarations } from "../calling/call-context.ts";
+import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
+import { plainContext } from "../calling/plain-context.ts";
+import type { Invocation } from "../interface/invocation.ts";
+import {
+  InvalidArguments,
+  MalformedOperation,
+  type PagedState,
+  type Service,
+  type ServiceId,
+} from "../interface/service.ts";
+import type { ServiceDescription } from "../interface/service-description.ts";
+import {
+  checkLevelFits,
+  type KeptLevels,
+  type RulesName,
+  rulesInForce,
+  type ServiceRules,
+  serviceRulesOf,
+} from "../interface/service-rules.ts";
+import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
+import { releasedMembers } from "../released/spelled-members.ts";
+import type { HeldState, StateRules } from "../storage/held-state.ts";
+import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
+import { functionGuard } from "../values/function-guard.ts";
+import { type InheritedMembers, MARKED_MEMBERS } from "../values/inherited-members.ts";
+import { dataText } from "../values/plain-data.ts";
+import { type DeclaredRefusal, Refusal } from "../values/refusal.ts";
+import { applySchema } from "../values/standard-schema.ts";
+import { WORK } from "../values/work.ts";
+import type { Contract } from "../versions/contract.ts";
+import type { StoredForm } from "../versions/conversion.ts";
+import { convertBack, convertForward, type Route, routeOfCall } from "../versions/routes.ts";
+import { describeService } from "./describe-service.ts";
+import { type Beginning, foundState } from "./founding.ts";
+
+/** The parts of a service's definition that `defineService` passes to the state machine. */
+export interface ServiceParts<State> extends Declarations {
+  /** How the service's first state is made, with or without founding data. */
+  readonly beginning: Beginning<State>;
+  /** The user's `initial` function. It is kept only to refuse an async one; `beginning` calls it. */
+  readonly initial: unknown;
+  readonly refusals: readonly DeclaredRefusal[];
+  readonly contract: Contract;
+  readonly rules?: RulesName | undefined;
+}
+
+/** A call as a client has sent it, with the function that it names. */
+interface ParsedCall {
+  readonly route: Route;
+  readonly args: unknown;
+  readonly target: FunctionParts;
+  /** Whether the result gets a version tag. A client that sends no tag gets none. */
+  readonly isTagged: boolean;
+}
+
+/** The state machine of a service that `defineService` made. */
+export class TypedService<State> implements Service {
+  readonly id: ServiceId;
+  readonly state: PagedState;
+  readonly #heldState: HeldState<State>;
+  #parts: ServiceParts<State>;
+  /** What commands may emit and schedule, at the cluster's feature level. */
+  #declarations: Declarations;
+  #rules: ServiceRules;
+  /** Whether the state is still the one that the constructor made. */
+  #isProvisional = true;
+  /** Whether the constructor could not make a state, because `initial` needs the founding data. */
+  #awaitsFounding = false;
+
+  constructor(id: ServiceId, parts: ServiceParts<State>) {
+    this.id = id;
+    this.#rules = serviceRulesOf(NEWEST_FEATURE_LEVEL, parts.rules);
+    this.#parts = parts;
+    this.#declarations = { ...parts, taggedVersion: id.version };
+    this.#heldState = this.#provisionalState();
+    this.#heldState.rules = this.#rules;
+    this.state = this.#heldState.pages;
+    this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
+  }
+
+  apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
+    const call = this.#parse(operation, this.#parts.commands, invocation);
+    if (this.#awaitsFounding) this.#makeFirstState(undefined);
+    this.#isProvisional = false;
+    // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
+    return this.#heldState.change(
+      (state) => functionGuard().call(() => this.#run(call, state, invocation, this.#declarations)),
+      invocation,
+      this.#inheritedIn(operation),
+    );
+  }
+
+  query(question: Uint8Array, invocation?: Invocation): Uint8Array {
+    const call = this.#parse(question, this.#parts.queries, invocation);
+    if (this.#awaitsFounding) this.#makeFirstState(undefined);
+    return this.#heldState.read(
+      (state) => functionGuard().call(() => this.#run(call, state, invocation, null)),
+      invocation,
+      this.#inheritedIn(question),
+    );
+  }
+
+  /** Continues on the same state with the functions of an equal definition. */
+  useFunctions(parts: ServiceParts<State>, form: StoredForm): void {
+    this.#parts = parts;
+    this.#declarations = { ...parts, taggedVersion: this.#declarations.taggedVersion };
+    this.#heldState.useFunctions?.(form);
+  }
+
+  #inheritedIn(call: Uint8Array): InheritedMembers | undefined {
+    return this.#rules.markedMembers ? MARKED_MEMBERS : releasedMembers(this.#rules, call);
+  }
+
+  describe(): ServiceDescription {
+    return describeService(this.id, this.#parts);
+  }
+
+  /**
+   * Parses a call, and looks up the function that takes it. Throws if this version does not take calls of the
+   * caller's version.
+   */
+  #parse(bytes: Uint8Array, functions: Declarations["commands"], invocation?: Invocation): ParsedCall {
+    const work = invocation?.work;
+    if (work !== undefined) work.units += WORK.typedCall + bytes.length / WORK.decodedBytesPerUnit;
+    const [name, args] = parseCall(bytes);
+    const { taggedVersion } = this.#declarations;
+    const tag = taggedVersion === undefined ? undefined : versionOf(bytes);
+    // An upgrade tags the scheduled commands, so one without a tag is of this version.
+    const isOwn = taggedVersion === undefined || (tag === undefined && invocation?.isScheduled === true);
+    const route = routeOfCall(this.#parts.contract, isOwn ? this.id.version : tag || undefined, name);
+    const target = functions.get(route.name);
+    if (target === undefined) throw new MalformedOperation("nothing of this name");
+    if (target.isInternal === true && invocation?.isScheduled !== true)
+      throw internalCommandError(`the command ${route.name}`);
+    return { route, args, target, isTagged: tag !== undefined };
+  }
+
+  #run(
+    { route, args, target: { run, schema, resultSchema }, isTagged }: ParsedCall,
+    state: State,
+    invocation: Invocation | undefined,
+    declarations: Declarations | null,
+  ): Uint8Array {
+    const context = new CallContext(invocation, declarations, this.#rules);
+    // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
+    // `InvalidArguments`.
+    const Failure = this.#rules.applications ? InvalidArguments : Error;
+    try {
+      const given = convertForward(route, args);
+      const checked = schema === undefined ? given : applySchema(schema, given, route.name, Failure);
+      // Below feature level 3, a function without a schema gets no context. It may have an optional third
+      // parameter of its own, and the cluster's log must replay with the same results as before.
+      const takesContext = this.#rules.applications || (schema ?? resultSchema) !== undefined;
+      const third = this.#rules.listableValues ? plainContext(context, declarations !== null) : context;
+      const returned = this.#checkResult(takesContext ? run(state, checked, third) : run(state, checked));
+      const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
+      // A replica copies the result at once. A caller without an invocation may keep it.
+      const encode = invocation === undefined ? encodeUtf8 : pooledUtf8;
+      return encodeResult(
+        convertBack(route, result),
+        this.#rules,
+        isTagged ? route.version : undefined,
+        encode,
+      );
+    } finally {
+      context.end();
+      // Throws `TimeNeeded` again, in case the function has caught it and then returned or thrown another
+      // error.
+      invocation?.check();
+    }
+  }
+
+  #checkResult(result: unknown): unknown {
+    if (result instanceof Refusal) throw result;
+    if (typeof result !== "object" || tagOf(result) !== "Promise") return result;
+    // The caller gets an error in any case, so a rejection must not also end the process.
+    (result as PromiseLike<unknown>).then(undefined, () => undefined);
+    if (!this.#rules.guardedCommands) return result;
+    throw new PlainDataError("a command or query must not be async or return a promise");
+  }
+
+  /**
+   * Makes the state that holds until the feature level is known. It is made by the rules of the older levels,
+   * because an older cluster must start from the same initial state as before. Undefined members are dropped,
+   * as the level may turn out to allow them.
+   */
+  #provisionalState(): HeldState<State> {
+    const { hold, empty, parameter, schema } = this.#parts.beginning;
+    try {
+      if (schema === undefined)
+        return hold({ plainReferences: false, checkedOptions: false, undefinedMembers: true }, undefined);
+    } catch (error) {
+      if (parameter === "none") throw error;
+    }
+    this.#awaitsFounding = true;
+    return empty();
+  }
+
+  #setFeatureLevel(featureLevel: number, founding?: Json, continues = false, ...kept: KeptLevels): void {
+    const [serviceLevel, realmLevel] = kept;
+    this.#rules = rulesInForce({ featureLevel, serviceLevel, realmLevel }, this.#parts.rules);
+    checkLevelFits(this.#rules);
+    this.#heldState.rules = this.#rules;
+    const taggedVersion = this.#rules.serviceVersions ? this.id.version : undefined;
+    this.#declarations = { ...this.#parts, taggedVersion };
+    this.#heldState.setFeatureLevel?.(featureLevel);
+    if (this.#rules.guardedCommands) this.#refuseAsyncFunctions();
+    if (continues) this.#awaitsFounding = false;
+    else if (this.#awaitsFounding || (this.#rules.plainReferences && this.#isProvisional))
+      this.#makeFirstState(founding);
+    this.#isProvisional = false;
+  }
+
+  #refuseAsyncFunctions(): void {
+    const { initial, commands, queries } = this.#parts;
+    const functions = [...commands, ...queries].map(([name, { run }]) => [name, run] as const);
+    const names = [["initial", initial] as const, ...functions]
+      .filter(([, each]) => tagOf(each) === "AsyncFunction" || tagOf(each) === "AsyncGeneratorFunction")
+      .map(([name]) => name);
+    if (names.length === 0) return;
+    throw new ConfigurationError(
+      `the service "${this.id.name}" has async functions (${names.join(", ")}): remove async and await, ` +
+        "and let the client wait for input and pass it as an argument",
+    );
+  }
+
+  /**
+   * Makes the first state from the founding data. `initial` runs with plain references, as a command does,
+   * and under any guard against clocks and randomness that the caller has set up.
+   */
+  #makeFirstState(founding: Json | undefined): void {
+    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, {
+      ...this.#rules,
+      plainReferences: true,
+    });
+    this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
+    this.#awaitsFounding = false;
+  }
+}
+
+function tagOf(value: unknown): unknown {
+  return (value as { readonly [Symbol.toStringTag]?: unknown } | null | undefined)?.[Symbol.toStringTag];
+}
+
+/** Parses a call, which is the JSON list `[name]` or `[name, args]`. */
+function parseCall(bytes: Uint8Array): readonly [name: string, args?: unknown] {
+  const call = parse(bytes);
+  if (!Array.isArray(call) || call.length > 2)
+    throw new MalformedOperation("not a list of a name and arguments");
+  if (typeof call[0] !== "string") throw new MalformedOperation("nothing of this name");
+  return [call[0], call[1]];
+}
+
+function parse(bytes: Uint8Array): unknown {
+  if (bytes.length > LIMITS.operationBytesMax) throw new MalformedOperation("an operation above its limit");
+  try {
+    return decodeJson(bytes);
+  } catch (error) {
+    if (error instanceof DecodeError) throw new MalformedOperation(error.message);
+    throw error;
+  }
+}
+
+function encodeResult(
+  value: unknown,
+  { undefinedMembers }: StateRules,
+  version: string | undefined,
+  encode: typeof encodeUtf8,
+): Uint8Array {
+  const result = encode(dataText(value ?? null, ["result"], undefinedMembers) + tagOfVersion(version));
+  // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
+  if (result.length >= LIMITS.resultBytesMax) {
+    throw new Error(`the result has ${result.length} bytes, and may have ${LIMITS.resultBytesMax - 1}`);
+  }
+  return result;
+}

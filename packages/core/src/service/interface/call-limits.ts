@@ -1,0 +1,62 @@
+import { checkOptionNames } from "../../kernel/options.ts";
+import type { Resource } from "./resources.ts";
+
+/** What a definition can give as `limits`. */
+export interface ServiceLimits {
+  /** The most work of one call, in units of about a microsecond: 200,000 if absent, and at most 60,000,000. */
+  readonly work?: number;
+}
+
+/** The limits of one call. They decide results, so a change needs new rules (docs/adr/metering.md). */
+export interface CallLimits {
+  readonly workMax: number;
+  /** The most nested calls of functions. */
+  readonly depthMax: number;
+  /** The most arguments that one spread or `apply` passes. */
+  readonly argumentsMax: number;
+  /** Whether a call can catch the error and go on, as it can after a stack overflow of V8. */
+  readonly isCatchable: boolean;
+  /** Whether computing adds to replicated debts. False if the program may take other steps on each machine. */
+  readonly isCharged: boolean;
+}
+
+/** The limits with the rule `limitedCalls`. Depth and arguments fit into V8's default stack. */
+const CALL_LIMITS: CallLimits = {
+  workMax: 200_000,
+  depthMax: 1_000,
+  argumentsMax: 50_000,
+  isCatchable: false,
+  isCharged: true,
+};
+
+/** The limits under earlier rules. They are above what V8's default stack has let a call do. */
+export const RELEASED_CALL_LIMITS: CallLimits = {
+  workMax: Number.POSITIVE_INFINITY,
+  depthMax: 20_000,
+  argumentsMax: 131_072,
+  isCatchable: true,
+  isCharged: false,
+};
+
+/** The highest `limits.work`: about a minute. */
+const RAISED_WORK_MAX = 60_000_000;
+
+/** The limits of a version's calls. Throws a TypeError if its `limits` are invalid. */
+export function callLimitsOf(
+  limits: ServiceLimits | undefined,
+  limitedCalls: boolean,
+  allow: readonly Resource[] = [],
+): CallLimits {
+  if (limits === undefined && !limitedCalls) return RELEASED_CALL_LIMITS;
+  const errorOf = (message: string): Error => new TypeError(`defineService: limits: ${message}`);
+  if (!limitedCalls) throw errorOf('the definition must name rules: "0.7"');
+  if (limits !== undefined && allow.some((resource) => resource !== "environment"))
+    throw errorOf(
+      "a service that allows files, processes or the network runs outside the realm, without limits",
+    );
+  checkOptionNames(limits, { work: true }, errorOf);
+  const { work = CALL_LIMITS.workMax } = limits ?? {};
+  if (!Number.isInteger(work) || work < 1 || work > RAISED_WORK_MAX)
+    throw errorOf(`work must be a whole number from 1 to ${RAISED_WORK_MAX}`);
+  return { ...CALL_LIMITS, workMax: work, isCharged: allow.length === 0 };
+}

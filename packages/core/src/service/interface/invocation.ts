@@ -1,0 +1,156 @@
+import type { Digest } from "../../kernel/ids.ts";
+import type { WorkMeter } from "../values/work.ts";
+
+/** An event that a command emits. */
+export interface ServiceEvent {
+  readonly type: string;
+  /**
+   * The key that the event is about, by which readers of the key-value store filter. Empty for other
+   * services.
+   */
+  readonly key: Uint8Array;
+  /**
+   * Canonical JSON for a service that `defineService` made, from feature level 4 with a version tag;
+   * otherwise any bytes.
+   */
+  readonly data: Uint8Array;
+  /** The only clients that get the event: keys in hexadecimal, or names from the client list. */
+  readonly readers?: readonly string[] | undefined;
+}
+
+/** Selects the events whose key equals `key`, or begins with `key`. The empty prefix selects all events. */
+export interface EventFilter {
+  readonly key: Uint8Array;
+  readonly isPrefix: boolean;
+}
+
+/** The size of the replicated state, and its limits. */
+export interface StateSize {
+  /** The size with the history and the events. */
+  readonly storedBytes: number;
+  /** The size that counts against the quota. */
+  readonly countedBytes: number;
+  readonly quotaBytes: number | null;
+  /**
+   * By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room.
+   */
+  readonly diskRoomBytes: number | null;
+}
+
+/**
+ * The context that a replica gives a service with one operation. Every method returns the same at all
+ * replicas. Events and scheduled commands take effect only if the operation returns. The object is valid only
+ * during the operation.
+ */
+export interface Invocation {
+  /**
+   * The public key that signed the request. For a scheduled command, the caller of the command that scheduled
+   * it.
+   */
+  readonly caller: Digest;
+  /**
+   * A text that a service from `defineService` sees as its caller, in place of the key. Only
+   * `destiny/testing` sets it.
+   */
+  readonly callerName?: string | undefined;
+  /** The name that the present epoch gives the caller's key, if any: `context.callerName`. */
+  readonly clientName?: string | undefined;
+  /** Whether the replica runs the operation because an earlier command scheduled it. */
+  readonly isScheduled: boolean;
+  /** Whether all replicas run the operation at the same position. False for a query outside the order. */
+  readonly isOrdered?: boolean | undefined;
+  /**
+   * In a cluster that was made from an export: the number of the newest event directly after the restore,
+   * which is above every number that the exported cluster gave out. Otherwise 0 or absent.
+   */
+  readonly restoreMark?: number | undefined;
+  /** The cluster's feature level. */
+  readonly featureLevel?: number | undefined;
+  /** Whether the operation shares its request, and so the room in the reply, with other operations. */
+  readonly isBundled?: boolean | undefined;
+  /** From feature level 5, whether a library before 0.5.0 will decode the result. */
+  readonly isForOldLibrary?: boolean | undefined;
+  /**
+   * Counts work, by which replicas serve identities in turn. The store and collections add to the count, and
+   * a service with a state of its own may do so.
+   */
+  readonly work?: WorkMeter | undefined;
+  /**
+   * Present while a quota limits a state that has no `moveInto`. A command calls it before it commits, with
+   * the bytes by which its pages grow or, if negative, shrink. It throws if there is no room, and the service
+   * must then leave its state unchanged.
+   */
+  readonly reserve?: ((bytes: number) => void) | undefined;
+  /**
+   * Present for the key-value store from feature level 5. Has the next round run a step of its pending
+   * deletion, if the command returns.
+   */
+  readonly requestStep?: (() => void) | undefined;
+  /** Measures the state. Returns undefined below feature level 5, and in a query outside the order. */
+  stateSize?(): StateSize | undefined;
+  /** An id of 32 bytes that is unique among all operations of this cluster. */
+  id(): Digest;
+  /**
+   * A seed of 32 bytes for pseudo-random numbers, derived from the id and the operation's position in the
+   * order.
+   */
+  seed(): Digest;
+  /**
+   * The agreed time, in milliseconds since 1970; for the key-value store the elapsed time
+   * (docs/adr/agreed-time.md). Throws {@link TimeNeeded} if the replicas must first agree on a time. The
+   * service must then leave its state unchanged and let the error pass, and the replica runs the operation
+   * again later.
+   */
+  now(): number;
+  /** Emits an event. Throws in a query, and if a limit on events is exceeded. */
+  emit(event: ServiceEvent): void;
+  /**
+   * Schedules `command`: it is passed to `Service.apply` once, when the agreed time has reached `at`. Throws
+   * in a query, and if a limit on scheduled commands is exceeded. From feature level 4, returns a number
+   * that no other scheduled command of this cluster has.
+   */
+  // biome-ignore lint/suspicious/noConfusingVoidType: invocations that were written for version 0.3.0 return nothing.
+  schedule(at: number, command: Uint8Array): number | void;
+  /**
+   * Cancels the scheduled command with this number, and returns whether that command was still waiting.
+   * Throws in a query, and below feature level 4.
+   */
+  cancel?(number: number): boolean;
+  /**
+   * Throws {@link TimeNeeded} again if `now` has thrown it. Call this before committing changes, as a user's
+   * code may have caught the error.
+   */
+  check(): void;
+  /**
+   * Asks that the operation run again at once if it throws. Returns false if this run is the repetition.
+   */
+  repeat?(): boolean;
+  /**
+   * The latest agreed time, or 0, if this is the first run of an ordered operation whose `now` would throw.
+   * A run that has used this time must be repeated.
+   */
+  provisionalTime?(): number | undefined;
+  /**
+   * Runs a function in which `Date.now()` and `Math.random()` throw. It is for code whose result must not
+   * depend on the operation that happens to run it, such as the conversion of an entry. Absent where these
+   * built-ins are not guarded.
+   */
+  withoutAgreedValues?<Result>(run: () => Result): Result;
+}
+
+/**
+ * Calls `cancel`. Throws if a service that wraps another has passed on an invocation of its own without that
+ * method.
+ */
+export function cancelThrough(invocation: Invocation, number: number): boolean {
+  if (invocation.cancel !== undefined) return invocation.cancel(number);
+  throw new Error("cancel: a service that wraps another must pass on the method cancel of its invocation");
+}
+
+/**
+ * Thrown by `Invocation.now` while there is no agreed time for the operation. The replica runs the operation
+ * again later.
+ */
+export class TimeNeeded extends Error {
+  override readonly name = "TimeNeeded";
+}

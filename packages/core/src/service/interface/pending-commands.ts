@@ -1,0 +1,7 @@
+/** The scheduled commands that have not run, as an upgrade needs them. */
+export interface PendingCommands {
+  /** In any order. */
+  commands(): Iterable<Uint8Array>;
+  /** Replaces each command by the result of `change`, unless that is the same array. */
+  rewrite(change: (command: Uint8Array) => Uint8Array): void;
+}

@@ -1,0 +1,145 @@
+// How a service's functions behave. These rules belong to a version of the service, so raising the cluster's
+// feature level changes none of its results.
+
+import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import { type Rules, rulesOf } from "../../kernel/rules.ts";
+
+/**
+ * All sets of rules, the oldest first. `"unnamed"` is for a version that names none and comes into force at
+ * feature level 6 or higher: such a version may have been written for any release up to 0.5.0.
+ */
+const RULE_SETS = ["0.1", "0.2", "0.3", "0.4", "0.5", "unnamed", "0.6", "0.7"] as const;
+const NAMES = ["0.4", "0.5", "0.6", "0.7"] as const;
+
+/** A set of rules under which a version can run. */
+export type RuleSet = (typeof RULE_SETS)[number];
+/** What a definition can give as `rules`: the release whose behaviour its functions get. */
+export type RulesName = (typeof NAMES)[number];
+
+/** For each rule, the first set that has the rule. */
+const FIRST_SET = {
+  /** A page takes a cursor that `from` or `to` has passed, as it does without `boundCursors`. */
+  movingBounds: "unnamed",
+  /** An object of a plain state inherits a member only for code that spells the member's name. */
+  spelledMembers: "unnamed",
+  /** The user is told if the program's own files find another `NODE_ENV` than the machine's. */
+  reportedNodeEnv: "unnamed",
+  /** `NODE_ENV` throws in the program's own files, like every other variable. */
+  guardedNodeEnv: "0.6",
+  /** Nothing is guessed about the service's code: a call has one run, and no test for a field hides a member. */
+  noGuesses: "0.6",
+  /** The service must run in the realm, and its modules may not use the machine while they load. */
+  strictLoading: "0.6",
+  /** The values that a command has read from collections or has stored are frozen when the command ends. */
+  frozenValues: "0.6",
+  /** An upgrade to the version waits until all entries, indexes and scheduled commands fit. */
+  fitData: "0.6",
+  /** The definition promises that its queries keep no data of the state, so their text costs none of them a slot. */
+  declaredQueries: "0.7",
+  /** An object of a plain state inherits a member only at the places that the realm's compiler has marked. */
+  markedMembers: "0.7",
+  /** A call has a limit of work and cannot catch a limit's error, and its computing adds to its caller's debt. */
+  limitedCalls: "0.7",
+  /** A schema's verdict with `issues: null`, or any other falsy value there, is a success. */
+  falsyIssues: "0.7",
+  /** The realm has only listed globals, modules and members, and none of them shows the process. */
+  listedGlobals: "0.7",
+  /** A caller gets a text for a failed assertion, and for an error whose code begins with `ERR_`. */
+  callerTexts: "0.7",
+  /** The program's own files must be UTF-8. */
+  checkedEncoding: "0.7",
+} as const;
+
+/** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */
+const KEPT_RULES = [
+  "portableBuiltIns",
+  "checkedOptions",
+  "undefinedMembers",
+  "cancellation",
+  "boundCursors",
+  "guardedResources",
+  "caughtViolations",
+  "ordinaryObjects",
+] as const;
+
+/** The rules that a version of an earlier set gets when it enters the realm. At level 6, every version has them. */
+const REALM_RULES = ["serviceRealm", "listableValues"] as const;
+
+type KeptRule = (typeof KEPT_RULES | typeof REALM_RULES)[number];
+
+/**
+ * The rules that a running version gets with a raise. Each must leave the results of its calls as they are, or belong
+ * to level 3, which every later epoch has. A rule that is neither kept nor listed here is no part of {@link ServiceRules}.
+ */
+type OfferedRule =
+  | "plainReferences"
+  | "guardedCommands"
+  | "applications"
+  | "serviceVersions"
+  | "largeCollections"
+  | "checkedIndexes"
+  | "clientNames"
+  | "eventReaders"
+  | "countedCalls"
+  | "searchedNodes";
+
+/** The parameters of an epoch on which the rules of its service depend. */
+export interface ServiceLevels {
+  readonly featureLevel?: number | undefined;
+  readonly serviceLevel?: number | undefined;
+  readonly realmLevel?: number | undefined;
+}
+
+/** The levels that belong to a version, as `setFeatureLevel` takes them. */
+export type KeptLevels = [serviceLevel?: number | undefined, realmLevel?: number | undefined];
+
+/** The rules of a version, with what the cluster's feature level offers. */
+export type ServiceRules = Pick<Rules, "level" | KeptRule | OfferedRule> & { readonly set: RuleSet } & {
+  readonly [Name in keyof typeof FIRST_SET]: boolean;
+};
+
+/** Returns a definition's `rules`. Throws a TypeError for an unknown name. */
+export function checkRulesName(name: RulesName | undefined): RulesName | undefined {
+  if (name === undefined || NAMES.includes(name)) return name;
+  throw new TypeError(
+    `defineService: rules must be one of "${NAMES.join('", "')}", not ${JSON.stringify(name)}; ` +
+      "later rules need a later version of Destiny",
+  );
+}
+
+/** The rules of a version that names none and comes into force at this feature level. */
+function ruleSetAt(featureLevel = 1): RuleSet {
+  return RULE_SETS[Math.min(Math.max(featureLevel, 1) - 1, RULE_SETS.indexOf("unnamed"))] as RuleSet;
+}
+
+/** The rules of a version in a cluster of this feature level. */
+export function serviceRulesOf(
+  featureLevel = 1,
+  set: RuleSet = ruleSetAt(featureLevel),
+  realmLevel?: number,
+): ServiceRules {
+  const place = RULE_SETS.indexOf(set);
+  const own = Object.entries(FIRST_SET).map(([name, first]) => [name, place >= RULE_SETS.indexOf(first)]);
+  const released = rulesOf({ featureLevel: place + 1 });
+  const keepsPlace = rulesOf({ featureLevel }).separateSteps && realmLevel === undefined;
+  const kept = [...KEPT_RULES, ...(keepsPlace ? REALM_RULES : [])].map((name) => [name, released[name]]);
+  return Object.freeze({ ...rulesOf({ featureLevel }), set, ...Object.fromEntries([...own, ...kept]) });
+}
+
+/** The rules of an epoch's version, which may name its own. */
+export function rulesInForce(
+  { featureLevel, serviceLevel, realmLevel }: ServiceLevels,
+  named?: RulesName,
+): ServiceRules {
+  return serviceRulesOf(featureLevel, named ?? ruleSetAt(serviceLevel ?? featureLevel), realmLevel);
+}
+
+/** Throws a `ConfigurationError` for rules that the replicas of a released level would not follow. */
+export function checkLevelFits({ set, level }: ServiceRules): void {
+  const needed = set === "0.7" ? 7 : 6;
+  if (level >= needed || set === ruleSetAt(level)) return;
+  throw new ConfigurationError(
+    `the service names the rules "${set}", for which the cluster needs feature level ${needed} and has ${level}: ` +
+      "first raise the level alone, with destiny upgrade",
+  );
+}

@@ -1,0 +1,16 @@
+import type { Json } from "../values/canonical-json.ts";
+import type { IndexedCollection, IndexKey } from "./collection-types.ts";
+
+/** A collection as a query gets it, with the key function of each index. */
+export interface CollectionView {
+  readonly collection: IndexedCollection<Json, Record<string, IndexKey>>;
+  readonly indexes: ReadonlyMap<string, (value: Json, key: string) => unknown>;
+}
+
+/**
+ * A service's state for operators and tests, valid until the next command. A `plain` value is the state
+ * itself and must not be changed. A `custom` value is a copy that the service's `restore` has made.
+ */
+export type StateView =
+  | { readonly form: "plain" | "custom"; readonly value: unknown }
+  | { readonly form: "collections"; readonly collections: ReadonlyMap<string, CollectionView> };

@@ -1,0 +1,141 @@
+import type { StateObserver } from "../interface/state-observer.ts";
+import { PlainDataError } from "../values/canonical-json.ts";
+import { type InheritedMembers, takeMark } from "../values/inherited-members.ts";
+import type { Path } from "../values/plain-data.ts";
+import type { Growth } from "./growth.ts";
+
+/** The name of the whole state for an observer. */
+export const ROOT_NAME = "";
+
+/** The methods that a draft needs from the transaction to which it belongs. */
+export interface DraftOwner {
+  /** Present while a quota limits the state. */
+  readonly growth: Growth | undefined;
+  /** Present with the rule `ordinaryObjects`. */
+  readonly inherited: InheritedMembers | undefined;
+  readonly observer: StateObserver | undefined;
+  /** Throws if the transaction has ended. */
+  checkReadable(): void;
+  /** Throws unless a command is running. */
+  checkWritable(): void;
+  /**
+   * Returns a value of `parent` at `key` as the service must see it: a proxy for a stored object, else the
+   * value itself.
+   */
+  expose(value: unknown, parent: Draft, key: string): unknown;
+  /** Returns the stored object behind a proxy. Any other value is returned unchanged. */
+  unwrap(value: unknown): unknown;
+  /** Notes a change of a draft, the unwrapped values that the change assigned, and how to undo the change. */
+  record(draft: Draft, values: readonly unknown[], undo: () => void): void;
+  /**
+   * The error to throw for a refused change of a draft. If the feature level allows, its message has the
+   * draft's path.
+   */
+  located(error: unknown, draft: Draft): unknown;
+}
+
+/** The parent and the key through which the transaction first reached a stored object. */
+export interface Location {
+  readonly parent: Draft;
+  readonly key: string;
+}
+
+/**
+ * One stored object or list during one transaction. A draft is the handler of the proxy that the service
+ * gets.
+ */
+export abstract class Draft<Target extends object = object> {
+  readonly target: Target;
+  readonly proxy: object;
+  /** The number of levels below the root. */
+  readonly depth: number;
+  protected readonly owner: DraftOwner;
+  /** The position at which the object was first reached; null for the root. */
+  readonly #location: Location | null;
+
+  constructor(owner: DraftOwner, target: Target, location: Location | null) {
+    this.owner = owner;
+    this.target = target;
+    this.#location = location;
+    this.depth = location === null ? 0 : location.parent.depth + 1;
+    this.proxy = new Proxy(target, this);
+  }
+
+  /** The draft of the object that contained this one before the command; undefined for the root. */
+  get parent(): Draft | undefined {
+    return this.#location?.parent;
+  }
+
+  /**
+   * Whether the object is still reached from the root through its original parents. Only for use after the
+   * command's last change.
+   */
+  isInPlace(): boolean {
+    if (this.#location === null) return true;
+    const { parent, key } = this.#location;
+    return parent.contains(this.target, key) && parent.isInPlace();
+  }
+
+  /**
+   * Where the object is, for errors. An object that has left its first parent is named by its place in that
+   * parent.
+   */
+  get path(): Path {
+    if (this.#location === null) return ["state"];
+    const { parent, key } = this.#location;
+    if (!Array.isArray(parent.target)) return [...parent.path, key];
+    const index = parent.target.indexOf(this.target);
+    return [...parent.path, index === -1 ? Number(key) : index];
+  }
+
+  /**
+   * The object's name for an observer, which is that of its parent's member. A reader has read all names on
+   * its way, so it also notices that an ancestor is replaced.
+   */
+  get name(): string {
+    return this.#location === null ? ROOT_NAME : this.#location.parent.nameOf(this.#location.key);
+  }
+
+  nameOf(key: string | symbol): string {
+    return `${this.name}.${String(key)}`;
+  }
+
+  /** The existing keys that may hold a value that the command assigned. */
+  abstract changedKeys(): Iterable<string | number>;
+
+  /** Whether a child that was found at `key` is still a child. */
+  protected abstract contains(child: object, key: string): boolean;
+
+  has(target: Target, key: string | symbol): boolean {
+    const isMarked = takeMark(this.proxy);
+    this.owner.checkReadable();
+    if (Array.isArray(target)) return key in target;
+    this.owner.observer?.read(this.nameOf(key));
+    return (
+      Object.hasOwn(target, key) ||
+      (typeof key === "string" && this.owner.inherited?.has(key, this.has, isMarked) === true)
+    );
+  }
+
+  defineProperty(): never {
+    this.refuse("the state does not support Object.defineProperty: assign the value");
+  }
+
+  preventExtensions(): never {
+    this.refuse("the state cannot be frozen or sealed");
+  }
+
+  setPrototypeOf(): never {
+    this.refuse("the state does not support Object.setPrototypeOf");
+  }
+
+  protected refuse(message: string): never {
+    throw this.owner.located(new PlainDataError(message), this);
+  }
+}
+
+/** Whether JavaScript treats the key as an array index. */
+export function isIndex(key: string): boolean {
+  const index = Number(key) >>> 0;
+  return String(index) === key && index !== 2 ** 32 - 1;
+}

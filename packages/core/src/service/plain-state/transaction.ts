@@ -1,0 +1,180 @@
+import type { StateObserver } from "../interface/state-observer.ts";
+import {
+  checkScalar,
+  counting,
+  type Json,
+  ownedCopy,
+  PlainDataError,
+  type Step,
+} from "../values/canonical-json.ts";
+import { StateOutsideCommandError } from "../values/data-errors.ts";
+import { freezeData } from "../values/freeze-data.ts";
+import { countAccess } from "../values/function-guard.ts";
+import type { InheritedMembers } from "../values/inherited-members.ts";
+import { withPath } from "../values/plain-data.ts";
+import { ACCESS_STEPS } from "../values/work.ts";
+import { type Draft, type DraftOwner, type Location, ROOT_NAME } from "./draft.ts";
+import { Growth } from "./growth.ts";
+import { ListDraft } from "./list-draft.ts";
+import { ObjectDraft } from "./object-draft.ts";
+
+/**
+ * One command or query on a tree of plain data. The function sees the stored objects through proxies that
+ * keep an undo log, and sees the objects that it creates as they are, so references behave as they do on
+ * plain objects. When a command returns, the values that it assigned are checked and copied. The stored state
+ * is therefore always a tree that shares nothing with the service's variables. A transaction is used once.
+ * The cost depends on what the function touches, not on the size of the state.
+ */
+export class Transaction implements DraftOwner {
+  readonly growth: Growth | undefined;
+  readonly inherited: InheritedMembers | undefined;
+  readonly observer: StateObserver | undefined;
+  readonly #reserve: ((bytes: number) => void) | undefined;
+  /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
+  readonly #drafts = new Map<object, Draft>();
+  readonly #changed = new Set<Draft>();
+  /**
+   * The objects that the command assigned: new objects, and stored objects that it moved or put in a second
+   * place.
+   */
+  readonly #assignedObjects = new Set<unknown>();
+  readonly #undoSteps: (() => void)[] = [];
+  readonly #dropsUndefined: boolean;
+  #mode: "write" | "read" | "ended" = "read";
+
+  /**
+   * `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. `reserve` is that of the
+   * invocation. Without `inherited`, objects inherit nothing.
+   */
+  constructor(
+    dropsUndefined = true,
+    reserve?: (bytes: number) => void,
+    inherited?: InheritedMembers,
+    observer?: StateObserver,
+  ) {
+    this.observer = observer;
+    this.inherited = inherited;
+    this.#reserve = reserve;
+    this.growth = reserve && new Growth((value) => this.unwrap(value));
+    this.#dropsUndefined = dropsUndefined;
+  }
+
+  /**
+   * Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes
+   * are undone. `freezes` freezes the objects that the command has made and stored.
+   */
+  change<Result>(root: object, run: (state: object) => Result, freezes = false): Result {
+    try {
+      this.#mode = "write";
+      const result = run(this.#createDraft(root, null));
+      this.#mode = "read";
+      this.#commit();
+      return result;
+    } catch (error) {
+      for (const undo of this.#undoSteps.reverse()) undo();
+      throw error;
+    } finally {
+      this.#mode = "ended";
+      if (freezes && this.#assignedObjects.size > 0) freezeData(this.#assignedObjects, this.#drafts);
+    }
+  }
+
+  /** Runs a query. A change throws a {@link PlainDataError}. */
+  read<Result>(root: object, run: (state: object) => Result): Result {
+    this.observer?.read(ROOT_NAME);
+    try {
+      return run(this.#createDraft(root, null));
+    } finally {
+      this.#mode = "ended";
+    }
+  }
+
+  checkReadable(): void {
+    if (this.#mode === "ended") throw new StateOutsideCommandError();
+    countAccess(ACCESS_STEPS.member);
+  }
+
+  checkWritable(): void {
+    this.checkReadable();
+    if (this.#mode === "read") throw new PlainDataError("a query does not change the state");
+    countAccess(ACCESS_STEPS.change);
+  }
+
+  expose(value: unknown, parent: Draft, key: string): unknown {
+    if (typeof value === "string") this.inherited?.noteText?.(value);
+    if (typeof value !== "object" || value === null) return value;
+    const draft = this.#drafts.get(value);
+    if (draft !== undefined) return draft.proxy;
+    return this.#assignedObjects.has(value) ? value : this.#createDraft(value, { parent, key });
+  }
+
+  unwrap(value: unknown): unknown {
+    return typeof value === "object" && value !== null ? (this.#drafts.get(value)?.target ?? value) : value;
+  }
+
+  record(draft: Draft, values: readonly unknown[], undo: () => void): void {
+    for (const value of values)
+      if (typeof value === "object" && value !== null) this.#assignedObjects.add(value);
+    this.#changed.add(draft);
+    this.#undoSteps.push(undo);
+    // Items move, so a change of a list concerns all its readers.
+    if (this.observer !== undefined && Array.isArray(draft.target)) this.observer.wrote(draft.name);
+    for (const value of values)
+      if (typeof value === "string") countAccess(value.length * ACCESS_STEPS.character);
+  }
+
+  located(error: unknown, draft: Draft): unknown {
+    return this.#dropsUndefined ? withPath(error, draft.path) : error;
+  }
+
+  #createDraft(target: object, location: Location | null): object {
+    countAccess(ACCESS_STEPS.object);
+    const draft = Array.isArray(target)
+      ? new ListDraft(this, target, location)
+      : new ObjectDraft(this, target as Record<string, unknown>, location);
+    this.#drafts.set(target, draft).set(draft.proxy, draft);
+    return draft.proxy;
+  }
+
+  /**
+   * Validates the values that the command assigned, replaces assigned objects by copies, and deletes members
+   * that are undefined. All values are checked before the first is stored, because the undo log does not
+   * cover these writes.
+   */
+  #commit(): void {
+    const replacements: Replacement[] = [];
+    for (const draft of this.#changed) {
+      // An object that was moved or removed is skipped. If it is still in the state, it is copied at its new
+      // position.
+      if (!draft.isInPlace()) continue;
+      counting(() => {
+        for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
+      });
+    }
+    if (this.growth !== undefined) this.#reserve?.(this.growth.total(this.#changed));
+    for (const [target, key, copy] of replacements) {
+      if (copy === undefined) delete target[key];
+      else target[key] = copy;
+    }
+  }
+
+  #check(draft: Draft, key: Step, replacements: Replacement[]): void {
+    const target = draft.target as Record<string, unknown>;
+    const value = target[key];
+    try {
+      if (value === undefined && this.#dropsUndefined && !Array.isArray(target)) {
+        replacements.push([target, key, undefined]);
+      } else if (typeof value !== "object") {
+        checkScalar(value);
+      } else if (this.#assignedObjects.has(value)) {
+        const unwrap = (each: object): object => this.unwrap(each) as object;
+        replacements.push([target, key, ownedCopy(value, draft.depth + 1, unwrap, this.#dropsUndefined)]);
+      }
+    } catch (error) {
+      throw this.located(PlainDataError.within(key, error), draft);
+    }
+  }
+}
+
+/** A value that a commit stores. Undefined deletes the member. */
+type Replacement = readonly [target: Record<string, unknown>, key: Step, copy: Json | undefined];

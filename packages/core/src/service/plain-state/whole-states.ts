@@ -1,0 +1,145 @@
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import type { Invocation } from "../interface/invocation.ts";
+import { serviceRulesOf } from "../interface/service-rules.ts";
+import type { StateObserver } from "../interface/state-observer.ts";
+import type { StateView } from "../interface/state-view.ts";
+import { CopyingTree } from "../released/copying-tree.ts";
+import type { HeldState, Snapshots, StateFunctions, StateRules } from "../storage/held-state.ts";
+import { SnapshotPages, type Snapshotted } from "../storage/snapshot-pages.ts";
+import { decodeJson, encodeJson } from "../values/canonical-json.ts";
+import type { InheritedMembers } from "../values/inherited-members.ts";
+import { copyData } from "../values/plain-data.ts";
+import { ROOT_NAME } from "./draft.ts";
+import { Transaction } from "./transaction.ts";
+
+/**
+ * A state of plain data, whose snapshot is canonical JSON. The cost of a command depends on the data that it
+ * touches. A query that tries to change the state throws.
+ */
+export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
+  readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
+    view: (): StateView => ({ form: "plain", value: this.#tree.root }),
+    observe: (observer: StateObserver | undefined): void => {
+      this.#observer = observer;
+    },
+  });
+  rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
+  #tree: CopyingTree;
+  #observer: StateObserver | undefined;
+
+  constructor(initial: State) {
+    this.#tree = new CopyingTree(copyData(initial, ["state"]));
+  }
+
+  change<Result>(
+    run: (state: State) => Result,
+    invocation?: Invocation,
+    inherited?: InheritedMembers,
+  ): Result {
+    const tree = this.#tree;
+    const result = this.rules.plainReferences
+      ? new Transaction(this.rules.undefinedMembers, invocation?.reserve, inherited, this.#observer).change(
+          tree.root,
+          (state) => run(state as State),
+          this.rules.frozenValues,
+        )
+      : tree.change(() => run(tree.draft as State));
+    if (!this.rules.plainReferences) this.#observer?.wrote(ROOT_NAME);
+    this.pages.invalidate();
+    return result;
+  }
+
+  read<Result>(run: (state: State) => Result, _?: Invocation, inherited?: InheritedMembers): Result {
+    const tree = this.#tree;
+    if (this.rules.plainReferences)
+      return new Transaction(this.rules.undefinedMembers, undefined, inherited, this.#observer).read(
+        tree.root,
+        (state) => run(state as State),
+      );
+    this.#observer?.read(ROOT_NAME);
+    return tree.read(() => run(tree.draft as State));
+  }
+
+  snapshot(): Uint8Array {
+    return encodeJson(this.#tree.root);
+  }
+
+  restore(bytes: Uint8Array): void {
+    const state = decodeJson(bytes);
+    if (typeof state !== "object" || state === null) throw new DecodeError("a state is an object or a list");
+    checkCanonical(bytes, encodeJson(state));
+    this.#tree = new CopyingTree(state);
+  }
+}
+
+/**
+ * A state of any type, with the service's own serialization. A snapshot of the whole state is taken after
+ * every command, so that a command that leaves an unserializable state fails, instead of a later checkpoint.
+ * With `plainReferences`, every command and query gets a newly restored state, so neither a query nor a
+ * retained reference can change the state. Without that feature, the state is restored only after a command
+ * throws.
+ */
+export class CustomState<State> implements HeldState<State>, Snapshotted {
+  readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
+    view: (): StateView => ({ form: "custom", value: this.#snapshots.restore(copyOf(this.#bytes)) }),
+  });
+  #snapshots: Snapshots<State>;
+  rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
+  #bytes: Uint8Array = new Uint8Array(0);
+  #state!: State;
+
+  /** Without `initial`, pages must be loaded before the first command or query. */
+  constructor(snapshots: Snapshots<State>, initial?: () => State) {
+    this.#snapshots = snapshots;
+    if (initial === undefined) return;
+    this.#bytes = snapshots.snapshot(initial());
+    this.#state = snapshots.restore(copyOf(this.#bytes));
+  }
+
+  useFunctions({ snapshots }: StateFunctions): void {
+    this.#snapshots = snapshots as unknown as Snapshots<State>;
+  }
+
+  change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {
+    try {
+      const result = this.read(run);
+      const bytes = this.#snapshots.snapshot(this.#state);
+      invocation?.reserve?.(bytes.length - this.#bytes.length);
+      this.#bytes = bytes;
+      this.pages.invalidate();
+      return result;
+    } catch (error) {
+      this.#state = this.#snapshots.restore(copyOf(this.#bytes));
+      throw error;
+    }
+  }
+
+  read<Result>(run: (state: State) => Result): Result {
+    if (this.rules.plainReferences) this.#state = this.#snapshots.restore(copyOf(this.#bytes));
+    return run(this.#state);
+  }
+
+  snapshot(): Uint8Array {
+    return this.#bytes;
+  }
+
+  restore(bytes: Uint8Array): void {
+    const state = this.#snapshots.restore(copyOf(bytes));
+    checkCanonical(bytes, this.#snapshots.snapshot(state));
+    this.#state = state;
+    this.#bytes = copyOf(bytes);
+  }
+}
+
+/** Copies bytes. `slice` would not do, because on a Buffer it returns a view. */
+function copyOf(bytes: Uint8Array): Uint8Array {
+  // biome-ignore lint/style/noRestrictedGlobals: in a realm, the bare name is the process's unfrozen class.
+  return new globalThis.Uint8Array(bytes);
+}
+
+function checkCanonical(bytes: Uint8Array, again: Uint8Array): void {
+  if (bytes.length !== again.length || bytes.some((byte, index) => byte !== again[index])) {
+    throw new DecodeError("a snapshot in a second spelling");
+  }
+}

@@ -1,0 +1,36 @@
+import type { Json } from "../values/canonical-json.ts";
+import type { StandardSchema } from "../values/standard-schema.ts";
+
+/** A function of a user that gets one entry. */
+export type EntryFunction = (value: Json, key: string) => unknown;
+
+/** What one version does to each entry of a collection. */
+export interface EntryConversion {
+  readonly convert: EntryFunction | undefined;
+  readonly repair: EntryFunction | undefined;
+  /** That version's schema, which checks the results. */
+  readonly schema?: StandardSchema | undefined;
+}
+
+/** How a version that `revertTo` has made takes back conversions of a collection. */
+export interface Reversion {
+  readonly version: string;
+  /**
+   * The version whose conversion gets the values as the earlier rules read them; null if that is not certain
+   * for any.
+   */
+  readonly undoes: string | null;
+}
+
+/** What a version declares about one collection. */
+export interface CollectionRules {
+  /** The key functions, sorted by the name of the index. */
+  readonly indexes: ReadonlyMap<string, EntryFunction>;
+  /** The conversions of this version and of the versions before it, by version. */
+  readonly conversions: ReadonlyMap<string, EntryConversion>;
+  readonly schema?: StandardSchema | undefined;
+  readonly reversion?: Reversion | undefined;
+}
+
+/** The rules of a version's collections, by the name of the collection. */
+export type LayoutRules = ReadonlyMap<string, CollectionRules>;
