@@ -1,7 +1,12 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
-import { InvalidArguments, MalformedOperation, type Service } from "../../service/interface/service.ts";
+import {
+  InvalidArguments,
+  MalformedOperation,
+  readsWithSlotOf,
+  type Service,
+} from "../../service/interface/service.ts";
 import { type ServiceTraits, StepsPending } from "../../service/interface/service-traits.ts";
 import { withDetails } from "../../service/values/failure-details.ts";
 import { failureText } from "../../service/values/failure-text.ts";
@@ -177,7 +182,7 @@ export class OperationRunner {
   runBorrowed(operation: Uint8Array, caller: Digest, isLocal = false): Outcome | null {
     this.work.units = 0;
     if (operation[0] !== OperationKind.Query) return MALFORMED;
-    if (!isLocal && this.#options.service.readsWithSlot?.includes?.(operation.subarray(1))) return null;
+    if (!isLocal && readsWithSlotOf(this.#options.service)?.includes?.(operation.subarray(1))) return null;
     const occasion = { caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
     this.#invocation?.begin(occasion, 0);
     const outcome = this.#call(operation, occasion);

@@ -96,6 +96,33 @@ test.each(["now", "id", "random"])("a query that reads context.%s is left to the
   expect(deliver().map((answer) => answer?.outcome.ok)).toEqual([undefined, true]);
 });
 
+test.each([
+  [undefined, { verified: true, current: true, local: true }],
+  ["verified", { verified: false, current: true, local: true }],
+  ["current", { verified: false, current: false, local: true }],
+] as const)(
+  "a service with orderedReads %s answers these reads without a slot: %j",
+  (orderedReads, reads) => {
+    const query = (): Uint8Array => Uint8Array.of(1);
+    const { queries, answers, deliver } = stageOf(
+      { state: new KeyValue().state, apply: query, query, orderedReads },
+      6,
+    );
+    const operation = encodeOperation(OperationKind.Query, query());
+    const [current, local] = [false, true].map((isLocal) => {
+      queries.open({
+        caller: CALLER,
+        operation,
+        after: START,
+        isLocal,
+        reply: (answer) => void answers.push(answer),
+      });
+      return deliver()[0]?.outcome.ok === true;
+    });
+    expect({ verified: queries.unanimous !== undefined, current, local }).toEqual(reads);
+  },
+);
+
 test("a result above the limit is refused", () => {
   const query = (): Uint8Array => new Uint8Array(LIMITS.resultBytesMax + 1);
   const { ask, deliver } = stageOf({ state: new KeyValue().state, apply: query, query });

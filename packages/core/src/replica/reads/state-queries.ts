@@ -4,6 +4,7 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
+import { readsWithSlotOf } from "../../service/interface/service.ts";
 import type { Outcome } from "../../wire/reply.ts";
 import { VOUCHING_MEMBERS_MAX } from "../../wire/unanimous-reads.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "../base/order-position.ts";
@@ -103,7 +104,7 @@ export class StateQueries {
   #createUnanimous(): UnanimousReads | undefined {
     const { parameters = {}, state, self, jobs, faults, hash, outbox, port, runId } = this.#options;
     if (runId === undefined || !rulesOf(parameters).unanimousReads) return undefined;
-    if (this.#options.service.readsWithSlot?.verified === true) return undefined;
+    if (readsWithSlotOf(this.#options.service)?.verified === true) return undefined;
     // Outside the realm, a query shares the variables of its modules with the commands.
     if (parameters.uncountedCollections === true || faults.n > VOUCHING_MEMBERS_MAX) return undefined;
     return new UnanimousReads({

@@ -29,7 +29,10 @@ export interface Service {
   readonly rules?: RulesName | undefined;
   /** Set by the replica's host if queries may rely on running among the commands. */
   readonly readsWithSlot?: OrderedReads | undefined;
-  /** @deprecated The host of version 0.6.0 set this member. Nothing reads it. */
+  /**
+   * Whether verified reads take a slot, or all linearizable reads.
+   * @deprecated `readsWithSlot` replaces this member, and takes precedence.
+   */
   readonly orderedReads?: "verified" | "current" | undefined;
   /**
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
@@ -60,6 +63,16 @@ export interface OrderedReads {
   readonly verified: boolean;
   /** Whether every linearizable read of this query does. */
   includes?(question: Uint8Array): boolean;
+}
+
+const ORDERED_READS = {
+  verified: { verified: true },
+  current: { verified: true, includes: () => true },
+} as const;
+
+/** The reads of a service that take a slot, whichever of its two members names them. */
+export function readsWithSlotOf(service: Service): OrderedReads | undefined {
+  return service.readsWithSlot ?? (service.orderedReads && ORDERED_READS[service.orderedReads]);
 }
 
 /** State cut into numbered pages, so that a checkpoint hashes and saves only what changed. */

@@ -53,6 +53,7 @@ export class StateChecksums {
       query: (question, invocation) => service.query(question, invocation),
       ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
       readsWithSlot: service.readsWithSlot,
+      orderedReads: service.orderedReads,
       state: this.#observeState(service.state),
     };
   }
