@@ -1,183 +1,22 @@
 // Which way imports may point (ARCHITECTURE.md, "Layers"). Every rule says why, because a violation prints it.
 
+import {
+  corePartMayImport,
+  gatewayFolders,
+  nodeFolderMayImport,
+  nodeSubfolders,
+  packageMayImport,
+  replicaPartMayImport,
+  replicaSubfolders,
+  servicePartMayImport,
+} from "./tools/layers.mjs";
+
 const TESTS = "\\.test\\.ts$|^(tests|examples|benchmarks)/";
 const CORE = "^packages/core/src/";
 const REPLICA = `${CORE}replica/`;
 const SERVICE = `${CORE}service/`;
 const GATEWAY = "^packages/gateway/src/";
 const NODE = "^packages/node/src/";
-
-/** A package's sources may import these workspaces and no other. */
-const packageMayImport = {
-  system: ["core"],
-  signer: ["core", "system"],
-  crypto: ["core", "system", "signer"],
-  client: ["core", "system", "signer", "crypto"],
-  gateway: ["core", "system", "signer", "crypto", "client"],
-  simulator: ["core", "system", "signer", "crypto"],
-  check: ["core", "system", "signer", "crypto", "client", "gateway", "simulator"],
-  node: ["core", "system", "signer", "crypto", "client", "gateway"],
-  page: ["core", "gateway", "node"],
-  viewer: ["simulator"],
-  experiments: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node"],
-  cli: [
-    "core",
-    "system",
-    "signer",
-    "crypto",
-    "client",
-    "gateway",
-    "simulator",
-    "check",
-    "node",
-    "experiments",
-    "destiny",
-  ],
-  destiny: ["core", "system", "signer", "crypto", "client", "node", "check", "experiments"],
-  testkit: [
-    "core",
-    "system",
-    "signer",
-    "crypto",
-    "client",
-    "gateway",
-    "simulator",
-    "check",
-    "node",
-    "experiments",
-  ],
-};
-
-/** A part of the core, a folder or a file, may import these parts of the core and no other. */
-const corePartMayImport = {
-  kernel: [],
-  parameters: ["kernel"],
-  wire: ["kernel"],
-  "state-tree": ["kernel", "wire"],
-  effects: ["kernel", "wire", "state-tree"],
-  log: ["kernel", "wire", "effects"],
-  link: ["kernel", "wire", "frames"],
-  service: ["kernel", "wire", "state-tree"],
-  "key-value": ["kernel", "wire", "state-tree", "service"],
-  traits: ["kernel", "wire", "service", "key-value"],
-  agreement: ["kernel", "wire", "effects"],
-  ordering: ["kernel", "parameters", "wire", "effects", "agreement"],
-  replica: [
-    "kernel",
-    "parameters",
-    "wire",
-    "effects",
-    "state-tree",
-    "service",
-    "traits",
-    "agreement",
-    "ordering",
-  ],
-};
-
-/** A part of the replica may import these parts and no other. Each names only parts above it, so there is no circle. */
-const replicaPartMayImport = {
-  base: [],
-  state: ["base"],
-  execution: ["base", "state"],
-  replies: ["base", "state", "execution"],
-  checkpoints: ["base", "state", "execution"],
-  reads: ["base", "state", "execution", "checkpoints"],
-  intake: ["base", "state", "execution", "replies", "checkpoints"],
-  clock: ["base", "state", "execution", "intake"],
-  peers: ["checkpoints", "intake"],
-  epochs: ["base", "state", "checkpoints", "intake"],
-};
-replicaPartMayImport.wiring = Object.keys(replicaPartMayImport);
-replicaPartMayImport.replica = Object.keys(replicaPartMayImport);
-replicaPartMayImport.machine = ["base", "checkpoints", "reads", "replica"];
-
-/** The subfolders of the replica's folders, lowest first, as in `nodeSubfolders`. */
-const replicaSubfolders = {
-  state: ["retention", "clients", "members", "tree", "idempotency", "events", "quota"],
-  execution: ["invocation", "time"],
-  checkpoints: ["transfer", "forms", "released"],
-  reads: ["unanimous", "live"],
-};
-
-/** A part of core/service may import these parts and no other. Each names only parts above it. */
-const servicePartMayImport = {
-  values: [],
-  interface: ["values"],
-  storage: ["values", "interface"],
-  released: ["values", "interface"],
-  "plain-state": ["values", "interface", "storage", "released"],
-  collections: ["values", "interface", "storage", "released"],
-  calling: ["values", "interface", "storage"],
-  versions: ["values", "interface", "storage", "plain-state", "collections", "calling"],
-};
-servicePartMayImport.defining = Object.keys(servicePartMayImport);
-servicePartMayImport["define-service"] = ["defining"];
-
-/** The subfolders of these parts, lowest first, as in `nodeSubfolders`. */
-const serviceSubfolders = { collections: ["index"] };
-
-/** A folder of the node may import these folders of the node and no other. No folder imports `operator`, so a replica never loads it. */
-const nodeFolderMayImport = {
-  files: [],
-  identity: [],
-  store: [],
-  genesis: ["files", "identity"],
-  network: ["genesis"],
-  transport: ["identity", "network"],
-  configuration: ["files", "identity", "store", "genesis", "network"],
-  observability: ["store", "genesis", "transport", "configuration"],
-  service: ["files", "genesis", "configuration", "observability"],
-  dependence: ["service"],
-  data: ["configuration", "observability", "service"],
-  protocols: ["genesis", "configuration", "service"],
-  host: ["files", "store", "genesis", "transport", "configuration", "observability", "service"],
-  live: ["transport", "observability"],
-  process: [
-    "files",
-    "genesis",
-    "network",
-    "transport",
-    "configuration",
-    "observability",
-    "service",
-    "protocols",
-    "dependence",
-    "data",
-    "host",
-    "live",
-  ],
-  operator: [
-    "files",
-    "identity",
-    "store",
-    "genesis",
-    "network",
-    "transport",
-    "configuration",
-    "observability",
-    "service",
-    "protocols",
-    "host",
-    "process",
-  ],
-};
-
-/** The subfolders of the node's folders, lowest first. A subfolder imports only those before it, and none of the files beside it. */
-const nodeSubfolders = {
-  store: ["checks", "file", "log", "state", "audit", "released"],
-  transport: ["mesh", "clients"],
-  process: ["released"],
-  service: [
-    ...["loading", "instrumentation", "built-ins", "portable", "output", "guard", "released"],
-    ...["realm", "approval", "upgrades", "running", "edits"],
-  ],
-  host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
-  operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local", "editing"],
-};
-
-/** The gateway's folders, lowest first, under the same rule. */
-const gatewayFolders = ["metrics", "http", "idempotency", "backend", "store", "openapi", "etcd"];
 
 const betweenPackages = Object.entries(packageMayImport).map(([name, allowed]) => ({
   name: `package-${name}`,
@@ -203,7 +42,10 @@ const insideGateway = gatewayFolders.map((name, index) => ({
   to: { path: GATEWAY, pathNot: `${GATEWAY}(${gatewayFolders.slice(0, index + 1).join("|")})/` },
 }));
 
-/** The rules for a tree of folders: between its parts, between the subfolders of each, and that no folder is left out. */
+/**
+ * The rules for a tree of folders: between its parts, between the subfolders of each, and that no folder is left out.
+ * Without `subfoldersOf`, only the parts have an order.
+ */
 function layersOf(tree, root, mayImport, subfoldersOf) {
   const rule = (name, comment, from, to) => ({
     name: `${tree}-${name}`,
@@ -221,7 +63,7 @@ function layersOf(tree, root, mayImport, subfoldersOf) {
       { path: root, pathNot: root + anyOf([name, ...allowed]) },
     ),
   );
-  const inside = Object.entries(subfoldersOf).flatMap(([folder, subfolders]) =>
+  const inside = Object.entries(subfoldersOf ?? {}).flatMap(([folder, subfolders]) =>
     subfolders.map((name, index) =>
       rule(
         `${folder}-${name}`,
@@ -236,9 +78,11 @@ function layersOf(tree, root, mayImport, subfoldersOf) {
   );
   const known = Object.keys(mayImport).flatMap((part) => [
     `${root}${part}(/[^/]+|\\.ts)$`,
-    ...(subfoldersOf[part] ?? []).map((name) => `${root}${part}/${name}/`),
+    ...(subfoldersOf === undefined ? ["[^/]+"] : (subfoldersOf[part] ?? [])).map(
+      (name) => `${root}${part}/${name}/`,
+    ),
   ]);
-  const advice = `A new folder of the ${tree} needs its place in the tables of .dependency-cruiser.mjs.`;
+  const advice = `A new folder of the ${tree} needs its place in the tables of tools/layers.mjs.`;
   return [...between, ...inside, rule("folder-has-a-layer", advice, {}, { path: root, pathNot: known })];
 }
 
@@ -262,7 +106,7 @@ export default {
       to: { path: GATEWAY, pathNot: `${GATEWAY}metrics/` },
     },
     ...layersOf("replica", REPLICA, replicaPartMayImport, replicaSubfolders),
-    ...layersOf("service", SERVICE, servicePartMayImport, serviceSubfolders),
+    ...layersOf("service", SERVICE, servicePartMayImport),
     ...layersOf("node", NODE, nodeFolderMayImport, nodeSubfolders),
     {
       name: "core-agreements-are-strangers",

@@ -27,7 +27,10 @@ const PARTS_BY_SOURCE: readonly (readonly [string, RegExp])[] = [
     /store\/state\/|replica\/(checkpoints\/(?!forms)|state\/tree)|state-tree\/(sealing|page-difference|garbage)/,
   ],
   ["log", /^node\/src\/store\/|^core\/src\/log\/|host\/.*(message-log|replay-check)/],
-  ["service and state tree", /^core\/src\/(state-tree|service)\/|replica\/checkpoints\/forms/],
+  [
+    "service and state tree",
+    /^core\/src\/(state-tree|service|key-value|traits)\/|replica\/checkpoints\/forms/,
+  ],
   ["execution, client table and replies", /^core\/src\/replica\/(?!replica\.ts)/],
   ["agreement instances", /^core\/src\/agreement\//],
   ["composition", /^core\/src\/ordering\//],

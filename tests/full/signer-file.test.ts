@@ -58,7 +58,11 @@ test.each([
     'import "@destiny/core/service/interface/service";',
     "@destiny/core/service/interface/service",
   ],
-  ["core/src/wire/reader.ts", 'import "../service/service.ts";', "@destiny/core/service/interface/service"],
+  [
+    "core/src/wire/reader.ts",
+    'import "../service/interface/service.ts";',
+    "@destiny/core/service/interface/service",
+  ],
   ["signer/src/service.ts", 'import "@destiny/system/files/read-json";', "@destiny/system/files/read-json"],
   ["system/src/files/writing.ts", 'import "jsonc-parser";', "jsonc-parser"],
   ["signer/src/main.ts", 'import "../../../node_modules/zod/index.js";', "node_modules/zod/index.js"],

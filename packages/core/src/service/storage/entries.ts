@@ -4,8 +4,8 @@ import { LIMITS } from "../../wire/limits.ts";
 /** Longest key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 1024;
 /**
- * Longest value that the store's own API writes, in bytes. The margin leaves room for a reply's overhead
- * within the limit of a result.
+ * Longest value of a collection or of the store's own API, in bytes. The margin leaves room for a reply's
+ * overhead within the limit of a result.
  */
 export const VALUE_BYTES_MAX: number = LIMITS.resultBytesMax - 64;
 

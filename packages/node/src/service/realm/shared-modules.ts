@@ -3,7 +3,6 @@
 // with the state of the guard, or without anything that a service can reach. tools/bundle-realm.mjs reads this list.
 export * from "@destiny/core/kernel/configuration-error";
 export * from "@destiny/core/kernel/invariant";
-export * from "@destiny/core/key-value/key-value";
 export * from "@destiny/core/service/interface/invocation";
 export * from "@destiny/core/service/interface/service";
 export * from "@destiny/core/service/values/data-errors";

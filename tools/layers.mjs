@@ -1,0 +1,170 @@
+// Which package or folder may import which. .dependency-cruiser.mjs makes its rules from these tables.
+
+/** A package's sources may import these workspaces and no other. */
+export const packageMayImport = {
+  system: ["core"],
+  signer: ["core", "system"],
+  crypto: ["core", "system", "signer"],
+  client: ["core", "system", "signer", "crypto"],
+  gateway: ["core", "system", "signer", "crypto", "client"],
+  simulator: ["core", "system", "signer", "crypto"],
+  check: ["core", "system", "signer", "crypto", "client", "gateway", "simulator"],
+  node: ["core", "system", "signer", "crypto", "client", "gateway"],
+  page: ["core", "gateway", "node"],
+  viewer: ["simulator"],
+  experiments: ["core", "system", "signer", "crypto", "client", "simulator", "check", "node"],
+  cli: [
+    "core",
+    "system",
+    "signer",
+    "crypto",
+    "client",
+    "gateway",
+    "simulator",
+    "check",
+    "node",
+    "experiments",
+    "destiny",
+  ],
+  destiny: ["core", "system", "signer", "crypto", "client", "node", "check", "experiments"],
+  testkit: [
+    "core",
+    "system",
+    "signer",
+    "crypto",
+    "client",
+    "gateway",
+    "simulator",
+    "check",
+    "node",
+    "experiments",
+  ],
+};
+
+/** A part of the core, a folder or a file, may import these parts of the core and no other. */
+export const corePartMayImport = {
+  kernel: [],
+  parameters: ["kernel"],
+  wire: ["kernel"],
+  "state-tree": ["kernel", "wire"],
+  effects: ["kernel", "wire", "state-tree"],
+  log: ["kernel", "wire", "effects"],
+  link: ["kernel", "wire", "frames"],
+  service: ["kernel", "wire", "state-tree"],
+  "key-value": ["kernel", "wire", "state-tree", "service"],
+  traits: ["kernel", "wire", "service", "key-value"],
+  agreement: ["kernel", "wire", "effects"],
+  ordering: ["kernel", "parameters", "wire", "effects", "agreement"],
+  replica: [
+    "kernel",
+    "parameters",
+    "wire",
+    "effects",
+    "state-tree",
+    "service",
+    "traits",
+    "agreement",
+    "ordering",
+  ],
+};
+
+/** A part of the replica may import these parts and no other. Each names only parts above it, so there is no circle. */
+export const replicaPartMayImport = {
+  base: [],
+  state: ["base"],
+  execution: ["base", "state"],
+  replies: ["base", "state", "execution"],
+  checkpoints: ["base", "state", "execution"],
+  reads: ["base", "state", "execution", "checkpoints"],
+  intake: ["base", "state", "execution", "replies", "checkpoints"],
+  clock: ["base", "state", "execution", "intake"],
+  peers: ["checkpoints", "intake"],
+  epochs: ["base", "state", "checkpoints", "intake"],
+};
+replicaPartMayImport.wiring = Object.keys(replicaPartMayImport);
+replicaPartMayImport.replica = Object.keys(replicaPartMayImport);
+replicaPartMayImport.machine = ["base", "checkpoints", "reads", "replica"];
+
+/** The subfolders of the replica's folders, lowest first, as in `nodeSubfolders`. */
+export const replicaSubfolders = {
+  state: ["retention", "clients", "members", "tree", "idempotency", "events", "quota"],
+  execution: ["invocation", "time"],
+  checkpoints: ["transfer", "forms", "released"],
+  reads: ["unanimous", "live"],
+};
+
+/** A part of core/service may import these parts and no other. Each names only parts above it. */
+export const servicePartMayImport = {
+  values: [],
+  interface: ["values"],
+  storage: ["values", "interface"],
+  released: ["values", "interface"],
+  "plain-state": ["values", "interface", "storage", "released"],
+  collections: ["values", "interface", "storage", "released"],
+  calling: ["values", "interface", "storage"],
+  versions: ["values", "interface", "storage", "plain-state", "collections", "calling"],
+};
+servicePartMayImport.defining = Object.keys(servicePartMayImport);
+servicePartMayImport["define-service"] = ["defining"];
+
+/** A folder of the node may import these folders of the node and no other. No folder imports `operator`, so a replica never loads it. */
+export const nodeFolderMayImport = {
+  files: [],
+  identity: [],
+  store: [],
+  genesis: ["files", "identity"],
+  network: ["genesis"],
+  transport: ["identity", "network"],
+  configuration: ["files", "identity", "store", "genesis", "network"],
+  observability: ["store", "genesis", "transport", "configuration"],
+  service: ["files", "genesis", "configuration", "observability"],
+  dependence: ["service"],
+  data: ["configuration", "observability", "service"],
+  protocols: ["genesis", "configuration", "service"],
+  host: ["files", "store", "genesis", "transport", "configuration", "observability", "service"],
+  live: ["transport", "observability"],
+  process: [
+    "files",
+    "genesis",
+    "network",
+    "transport",
+    "configuration",
+    "observability",
+    "service",
+    "protocols",
+    "dependence",
+    "data",
+    "host",
+    "live",
+  ],
+  operator: [
+    "files",
+    "identity",
+    "store",
+    "genesis",
+    "network",
+    "transport",
+    "configuration",
+    "observability",
+    "service",
+    "protocols",
+    "host",
+    "process",
+  ],
+};
+
+/** The subfolders of the node's folders, lowest first. A subfolder imports only those before it, and none of the files beside it. */
+export const nodeSubfolders = {
+  store: ["checks", "file", "log", "state", "audit", "released"],
+  transport: ["mesh", "clients"],
+  process: ["released"],
+  service: [
+    ...["loading", "instrumentation", "built-ins", "portable", "output", "guard", "released"],
+    ...["realm", "approval", "upgrades", "running", "edits"],
+  ],
+  host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
+  operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local", "editing"],
+};
+
+/** The gateway's folders, lowest first, under the same rule. */
+export const gatewayFolders = ["metrics", "http", "idempotency", "backend", "store", "openapi", "etcd"];
