@@ -14,7 +14,7 @@ export function setup() {
   // With this variable every Node process parses all root certificates at its start, for a tenth of a second. Only the tests
   // that download packages need it.
   process.env["DESTINY_DOWNLOAD_CA_CERTS"] ??= process.env["NODE_EXTRA_CA_CERTS"] ?? "";
-  if (process.env["DESTINY_FULL_TESTS"] === undefined) delete process.env["NODE_EXTRA_CA_CERTS"];
+  delete process.env["NODE_EXTRA_CA_CERTS"];
 }
 
 /** which goes when they have ended. */

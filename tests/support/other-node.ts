@@ -3,6 +3,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { downloadEnvironment } from "./download-environment.ts";
 
 /** The program of a major version of Node. It is installed once into ~/.cache/destiny, by micromamba or else by npm. */
 export async function installedNode(major: number): Promise<string> {
@@ -16,6 +17,6 @@ export async function installedNode(major: number): Promise<string> {
   const run = promisify(execFile);
   if (hasMicromamba)
     await run("micromamba", ["create", "-y", "-p", prefix, "-c", "conda-forge", `nodejs=${major}`]);
-  else await run("npm", ["install", "--prefix", folder, `${name}@${major}`]);
+  else await run("npm", ["install", "--prefix", folder, `${name}@${major}`], { env: downloadEnvironment() });
   return node;
 }

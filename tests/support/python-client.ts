@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { downloadEnvironment } from "./download-environment.ts";
 
 const EXAMPLE = fileURLToPath(new URL("../../examples/python", import.meta.url));
 
@@ -51,7 +52,7 @@ export class PythonClient {
   async #run(program: string, ...args: readonly string[]): Promise<string> {
     const cwd = this.#folder;
     const PATH = [join(cwd, "venv/bin"), process.env["PATH"]].join(delimiter);
-    const env = { ...process.env, PATH, PYTHONPATH: cwd, no_proxy: "127.0.0.1" };
+    const env = { ...downloadEnvironment(), PATH, PYTHONPATH: cwd, no_proxy: "127.0.0.1" };
     return (await promisify(execFile)(program, args, { cwd, env })).stdout;
   }
 }
