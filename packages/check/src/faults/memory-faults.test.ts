@@ -1,10 +1,12 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { GENESIS_ROSTER } from "@destiny/core/wire/roster";
 import { sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test, vi } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
+import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
-import type { RunResult } from "../run/run.ts";
+import { type RunResult, run } from "../run/run.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -72,3 +74,33 @@ test.each([
     expect(rotten).toBeGreaterThan(4);
   },
 );
+
+test("only a replica whose log has rotted may have other key tables", () => {
+  const protocol = present(findProtocol("single-linear-hybster"), "a protocol");
+  const rot: Decision = {
+    kind: "rot",
+    replica: 0,
+    at: AT,
+    downMicros: 1_000,
+    rate: 0,
+    pages: false,
+    seed: 3,
+  };
+  const harnesses: Harness[] = [];
+  run({
+    plan: { ...planOf({ protocol, n: 3 }, 0), decisions: [rot] },
+    protocol,
+    watchers(harness) {
+      harnesses.push(harness);
+      return [];
+    },
+  });
+  const { world } = present(harnesses[0], "a harness");
+  const admitItself = (replica: number): void => {
+    const { own } = present(world.trust.identities?.(replica, world.host(replica).subsystem), "identities");
+    world.trust.configure?.(GENESIS_ROSTER.admit(replica, own, 1), replica);
+  };
+  admitItself(1);
+  expect(() => admitItself(0)).not.toThrow();
+  expect(() => admitItself(2)).toThrow("the same key tables");
+});

@@ -87,6 +87,20 @@ test("a replica enters a view from a checkpoint that it did not have, and leaves
   }
 });
 
+test("a primary that was cut off proposes above a checkpoint that it learns of", () => {
+  const cluster = hybster();
+  cluster.drop(({ from, to }) => from === 0 || to === 0);
+  suspect(cluster, 1, 1, 2);
+  cluster.run(SECOND);
+  for (let slot = 1; slot <= 10; slot += 1) propose(cluster, 1, `value ${slot}`);
+  cluster.run(SECOND);
+  // Replica 0 lacks the checkpoint's state, so its watermark stays at 0.
+  cluster.act(0, (agreement) => agreement.advance(0, cluster.anchor(8)));
+  cluster.act(0, (agreement) =>
+    assert.equal(agreement.propose(Value.of(encodeUtf8("late"), digestOf), []), 9),
+  );
+});
+
 /**
  * A slot that only the old primary has signed; view 1 re-proposes it, unless its primary has chosen without
  * it.

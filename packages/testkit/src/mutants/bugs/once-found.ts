@@ -4,7 +4,7 @@ const STORED_PLANS = "packages/check/src/campaign/once-found.test.ts";
 const SOURCE = "a real bug that a campaign found";
 const ORDERING = "packages/core/src/agreement/shared/trusted/ordering.ts";
 
-/** Bugs that a campaign once found, planted again to show that their stored plans still find them. */
+/** Bugs that a campaign once found, planted again to show that a stored plan or a test still finds them. */
 export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "once-found-own-reinstatement-vote": {
     title: "a coordinator does not vote for its own reinstatement",
@@ -21,7 +21,7 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "Math.max(this.#lastProposedSlot, this.position.stable) + 1",
     replace: "this.#lastProposedSlot + 1",
     more: [{ file: ORDERING, find: "&& this.voting.next === seq" }],
-    test: [STORED_PLANS, "proposal-below-checkpoint"],
+    test: ["packages/testkit/src/agreement/view-change-moments.test.ts", "a primary that was cut off"],
   },
   "once-found-damaged-key-tables": {
     title: "the checker compares correct replicas with the key tables of a damaged log",
@@ -30,7 +30,7 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replicas: 7,
     file: "packages/check/src/faults/memory-faults.ts",
     find: "harness.world.trust.estrange?.(replica);",
-    test: [STORED_PLANS, "damaged-key-tables"],
+    test: ["packages/check/src/faults/memory-faults.test.ts", "may have other key tables"],
   },
   "once-found-hidden-commit": {
     title: "does not show a peer a commit that later blocks do not show",
