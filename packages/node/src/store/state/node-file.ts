@@ -40,6 +40,8 @@ const SINGLE_BLOCKS_MAX = 140;
 const GROUP_BLOCKS = 4;
 /** Reference count of a block at which it is no longer used as the base of further differences. */
 const REFERENCES_MAX = 128;
+/** Copying a shorter run of blocks into the system's cache costs less than handing it to another thread. */
+const THREAD_BLOCKS_MIN = 32;
 
 const writeTo = promisify(write);
 const syncData = promisify(fdatasync);
@@ -156,9 +158,13 @@ export class NodeFile {
   /** Writes nodes and syncs the file. Returns their places in the same order. Calls must not overlap. */
   async write(nodes: readonly NewNode[], health: DiskWatch = UNWATCHED): Promise<readonly number[]> {
     const places = this.#arrange(nodes, this.#draft);
-    for (const { block, at, blocks } of this.#draft.runs.splice(0))
-      await health.timed(this.#write(at, blocks * BLOCK_BYTES, block * BLOCK_BYTES));
+    const runs = this.#draft.runs.splice(0);
     this.#draft.end = 0;
+    for (const run of runs) if (run.blocks < THREAD_BLOCKS_MIN) this.#writeRunNow(run, this.#draft);
+    // One write after the other would wait for a turn of the event loop each.
+    const writes = runs.filter(({ blocks }) => blocks >= THREAD_BLOCKS_MIN).map((run) => this.#writeRun(run));
+    for (const outcome of await health.timed(Promise.allSettled(writes)))
+      if (outcome.status === "rejected") throw outcome.reason;
     await health.timed(syncData(this.#fd as number));
     return places;
   }
@@ -170,8 +176,7 @@ export class NodeFile {
   writeNow(nodes: readonly NewNode[]): readonly number[] {
     const draft = newDraft();
     const places = this.#arrange(nodes, draft);
-    for (const { block, at, blocks } of draft.runs)
-      writeAll(this.#fd as number, draft.buffer.subarray(at, at + blocks * BLOCK_BYTES), block * BLOCK_BYTES);
+    for (const run of draft.runs) this.#writeRunNow(run, draft);
     return places;
   }
 
@@ -217,7 +222,12 @@ export class NodeFile {
     return this.#fd === null ? 0 : readSync(this.#fd, into, 0, length, position);
   }
 
-  async #write(at: number, length: number, position: number): Promise<void> {
+  #writeRunNow({ block, at, blocks }: Run, { buffer }: Draft): void {
+    writeAll(this.#fd as number, buffer.subarray(at, at + blocks * BLOCK_BYTES), block * BLOCK_BYTES);
+  }
+
+  async #writeRun({ block, at, blocks }: Run): Promise<void> {
+    const [length, position] = [blocks * BLOCK_BYTES, block * BLOCK_BYTES];
     for (let done = 0; done < length; ) {
       const from = at + done;
       const { bytesWritten } = await writeTo(

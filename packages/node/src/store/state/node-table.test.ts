@@ -225,3 +225,22 @@ test("pages are stored as differences to former ones, and come back whatever was
   expect(fileBytes()).toBeLessThan(5 * bytesWhole);
   await store.close();
 });
+
+test("a busy replica writes a checkpoint into scattered free blocks within few turns of its event loop", async () => {
+  const store = await open(newFolder());
+  for (let id = 1; id <= 4_000; id += 1) store.nodes.write(id, node(id));
+  await save(store, 1, { end: 4_001, dropped: Array.from({ length: 2_000 }, (_, index) => 2 * index + 1) });
+  await expect.poll(() => store.statistics().reusableBytes).toBeGreaterThan(5_000_000);
+
+  for (let id = 4_001; id <= 8_000; id += 1) store.nodes.write(id, node(id));
+  const nodes = { end: 8_001, dropped: [] };
+  store.saveCheckpoint({ seq: 2, cut: [], meta: new Uint8Array(0), pages, pageCount: 1, nodes });
+  for (let turn = 0; turn < 60 && store.loadCheckpoint()?.seq !== 2; turn += 1) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 80); // A turn that executes costly commands.
+    await new Promise(setImmediate);
+  }
+
+  expect(store.statistics().pendingBytes).toBeLessThan(100_000);
+  expect(thereOf(store, [4_000, 4_001, 5_000, 8_000])).toHaveLength(4);
+  await store.close();
+}, 20_000);

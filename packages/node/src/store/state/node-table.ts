@@ -1,4 +1,3 @@
-import { setImmediate } from "node:timers/promises";
 import { present } from "@destiny/core/kernel/invariant";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import type { DiskWatch } from "../file/disk-health.ts";
@@ -7,28 +6,11 @@ import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import type { NewNode, NodeFile } from "./node-file.ts";
 import { NodePlaces } from "./node-places.ts";
 import { readNode, type StoredNode, shorten } from "./stored-nodes.ts";
+import { nextSlice, PIECE_BYTES, SLICE_MILLIS_MIN, WritePace } from "./write-pace.ts";
 
-/** Bytes of nodes written and synced as one piece. A group of log records waits for at most one piece. */
-const PIECE_BYTES = 524_288;
-/** Piece size during a state transfer or a large backlog. Each piece costs two syncs, whatever its size. */
-const LARGE_PIECE_BYTES = 4_194_304;
 /** Large pieces are used above this part of `waitingBytesMax`. */
 const LARGE_BACKLOG_SHARE = 0.75;
 const PAUSE_MILLIS_MAX = 100;
-/**
- * Nodes deleted per transaction (a few milliseconds of work). A checkpoint can drop hundreds of thousands.
- */
-const DELETIONS_PER_COMMIT_MAX = 2_048;
-/**
- * Bounds on the time spent computing differences before yielding to the event loop. Slices are short because
- * a command needs about twenty turns of the loop.
- */
-const SLICE_MILLIS_MIN = 0.3;
-const SLICE_MILLIS_MAX = 4;
-/**
- * Within those bounds, a slice is this share of the time that other work took, so nodes keep up under load.
- */
-const SLICE_SHARE = 0.25;
 /** Backlog above which `isBehind` tells callers to defer work that is not urgent: 64 MiB. */
 export const WAITING_BYTES_MAX = 67_108_864;
 /** Maximum backlog held in memory: 128 MiB. Beyond it, `write` blocks while it writes a piece to the file. */
@@ -58,6 +40,7 @@ export class NodeTable implements NodeStore {
   waitingBytesMax: number = WAITING_BYTES_MAX;
   readonly #options: NodeTableOptions;
   readonly #places: NodePlaces;
+  readonly #pace = new WritePace();
   /** Nodes stored in the database itself, by an urgent checkpoint that could not wait for the file. */
   readonly #inDatabase = new Set<number>();
   /** Nodes buffered in memory and not yet durable, in ascending order. */
@@ -288,7 +271,7 @@ export class NodeTable implements NodeStore {
 
   #nextPiece(from = 0): readonly NewNode[] {
     const nodes: NewNode[] = [];
-    const bytesMax = this.#hasPriority ? LARGE_PIECE_BYTES : PIECE_BYTES;
+    const bytesMax = this.#pace.pieceBytes(this.#hasPriority);
     let bytes = 0;
     for (const [id, value] of this.#waiting) {
       if (id < from) continue;
@@ -308,9 +291,10 @@ export class NodeTable implements NodeStore {
     this.#lastIdInPiece = nodes.at(-1)?.id ?? 0;
     const [written, writtenBytes] = [[...this.#unsyncedPlaces], this.#unsyncedBytes];
     const stored = await this.#shortenAll(nodes);
+    this.#pace.onPieceBegun();
     const places = nodes.length + written.length === 0 ? [] : await file.write(stored, health);
     const isWaiting = (id: number): boolean => this.#waiting.has(id) || this.#unsyncedPlaces.has(id);
-    const next = this.#idsToDelete.slice(0, DELETIONS_PER_COMMIT_MAX);
+    const next = this.#idsToDelete.slice(0, this.#pace.deletions);
     const kept = next.filter(isWaiting);
     const removed = [...new Set(next.filter((id) => !isWaiting(id)))];
     // No progress was possible: the nodes to delete are still buffered, so they must be written first.
@@ -324,7 +308,8 @@ export class NodeTable implements NodeStore {
     for (const id of removed)
       if (this.#inDatabase.delete(id)) operations.push({ key: nodeKey(id), value: null });
     await commit(operations);
-    this.#idsToDelete.splice(0, next.length, ...(this.#isClosing ? [] : kept));
+    this.#pace.onPieceStored();
+    this.#idsToDelete = (this.#isClosing ? [] : kept).concat(this.#idsToDelete.slice(next.length));
     for (const place of free) file.release(place);
     for (const [id] of written) this.#unsyncedPlaces.delete(id);
     this.#unsyncedBytes -= writtenBytes;
@@ -387,12 +372,4 @@ export class NodeTable implements NodeStore {
 export function readOnlyNodes(database: SealedDatabase, file: NodeFile): NodeTable {
   const nothing = (): void => undefined;
   return new NodeTable({ database, file, commit: async () => undefined, stored: nothing, failed: nothing });
-}
-
-/** Yields to the event loop, and returns the time at which the next slice must end. */
-async function nextSlice(): Promise<number> {
-  const before = performance.now();
-  await setImmediate();
-  const now = performance.now();
-  return now + Math.min(SLICE_MILLIS_MAX, Math.max(SLICE_MILLIS_MIN, SLICE_SHARE * (now - before)));
 }
