@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
@@ -89,6 +89,21 @@ test("a quota that is set while serving refuses growth on every way in, and is r
   expect(performance.now() - begun).toBeGreaterThan(700);
   await until("the record is deleted", async () => !(await hasRecords()));
   expect(await run("status")).toMatch(new RegExp(`${db.id} +8.8 KiB +\\S+ KiB +3(.0)? MiB +3(.0)? MiB`));
+
+  // The replica returns with a cache that is smaller than the state.
+  const file = join(directory, "replica-2", "replica.json");
+  const settings = JSON.parse(readFileSync(file, "utf8"));
+  writeFileSync(file, JSON.stringify({ ...settings, limits: { cacheBytesMax: "1MiB" } }));
+  await cluster.local.startReplica(2);
+  await until("the cache is shown", async () =>
+    /^ *2 +serving .* \/ 1(.0)? MiB +[\d.]+%$/m.test(await run("status")),
+  );
+  const { cache } = JSON.parse(await run("status", "--json")).replicas[2];
+  expect(cache).toMatchObject({ limitBytes: 1_048_576, hitRate: cache.hits / (cache.hits + cache.misses) });
+  expect(cache.misses).toBeGreaterThan(0);
+  expect(await (await fetch(`http://${host}:${port}/metrics`)).text()).toMatch(
+    /^destiny_cache_hits_total [1-9]/m,
+  );
 });
 
 test.each(IS_FULL_RUN ? ["destiny", "single-hybster"] : ["destiny"])(

@@ -63,6 +63,9 @@ The first table has a line for each replica:
   engine      its version of Destiny / the highest feature level of that version
   service     the versions of the service that its program has
   size        the size of the state, as it counts against the quota
+  cache       the memory that its cache of the state takes / limits.cacheBytesMax
+  hits        the share of accesses that found their page in memory, since the
+              replica has started or the epoch has begun
 
 The second table has a line for each instance, or one for each opinion on it:
   instance    O orders; D0 disseminates the commands that replica 0 coordinates
@@ -235,6 +238,8 @@ const HEADINGS = [
   "engine",
   "service",
   "size",
+  "cache",
+  "hits",
 ];
 
 function stateOf(report: StatusReport, isPresent: boolean): string {
@@ -257,7 +262,14 @@ function cellsOf(report: StatusReport): (string | number)[] {
     engineText(report.engine),
     servicesText(report.services),
     report.quota === undefined ? "-" : formatBytes(report.quota.bytes),
+    ...cacheCellsOf(report),
   ];
+}
+
+function cacheCellsOf({ cache }: StatusReport): string[] {
+  if (cache === undefined) return ["-", "-"];
+  const hits = cache.hitRate === null ? "-" : `${Math.floor(1_000 * cache.hitRate) / 10}%`;
+  return [`${formatBytes(cache.bytes)} / ${formatBytes(cache.limitBytes)}`, hits];
 }
 
 function cryptoOf({ nativeCode }: StatusReport): string {

@@ -308,6 +308,7 @@ export class Replica {
       ...statusOfState(this.#state),
       stable: this.#checkpointer.settled,
       checkpoint: this.#checkpointer.checkpoint,
+      cache: this.#checkpointer.cache,
       queuedBytes: this.#handler.queuedBytes,
       lag: this.#memory?.withholds === true ? null : this.#status.lag,
       peers: this.#status.peers,

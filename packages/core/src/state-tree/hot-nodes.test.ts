@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { HotNodes } from "./hot-nodes.ts";
 import { MemoryNodes } from "./node-store.ts";
 import { Sealing } from "./sealing.ts";
@@ -77,4 +77,26 @@ test.each([true, false])("a view outlasts the eviction of its page (brief: %s)",
   });
 
   expect(keysThatDiffer(values)).toEqual([]);
+});
+
+test("pages that are read once evict neither often used pages nor the branches above them", () => {
+  const { store, nodes, tree } = largeTree();
+  const [often, others] = [KEYS.slice(0, 8), KEYS.slice(8)];
+  const read = vi.spyOn(store, "read");
+  const readsForOftenUsed = (): number => {
+    let count = 0;
+    for (const [index, key] of others.entries()) {
+      tree.get(key);
+      read.mockClear();
+      tree.get(often[index % often.length] as Uint8Array);
+      count += read.mock.calls.length;
+    }
+    return count;
+  };
+  readsForOftenUsed();
+  const { hits, misses } = nodes.usage;
+
+  expect(readsForOftenUsed()).toBe(0);
+  expect(nodes.usage).toMatchObject({ hits: hits + others.length, misses: misses + others.length });
+  expect(nodes.usage.bytes).toBeLessThanOrEqual(200_000);
 });

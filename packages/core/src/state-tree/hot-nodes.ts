@@ -14,12 +14,22 @@ import type { NodeStore } from "./node-store.ts";
 import { BUFFER_BYTES, giveBuffer, takeBuffer } from "./page-buffers.ts";
 
 /** Default capacity of the cache of nodes that are also on disk: 96 MiB. */
-const HOT_BYTES_MAX = 100_663_296;
+export const HOT_BYTES_MAX = 100_663_296;
 /** The estimated heap overhead of a page beyond its bytes, of a branch, and of each child of a branch. */
 const PAGE_OVERHEAD = 300;
 const BRANCH_OVERHEAD = 280;
 const CHILD_OVERHEAD = 170;
 const EVICTED_MAX = 4_096;
+
+/** The size of the cache, and its accesses since the replica has started or entered its epoch. */
+export interface CacheUsage {
+  readonly bytes: number;
+  readonly limitBytes: number;
+  /** Accesses to pages that were in memory. */
+  readonly hits: number;
+  /** Accesses that had to read their page from the state's file. */
+  readonly misses: number;
+}
 
 /** A node on disk is missing, unreadable or does not match its digest. */
 export class DamagedStateError extends Error {
@@ -43,9 +53,11 @@ export class HotNodes {
   #evictionCursor = 0;
   #bytes = 0;
   #droppedCount = 0;
+  #hits = 0;
+  #misses = 0;
   #damage: DamagedStateError | null = null;
 
-  constructor(hash: Hash, store: NodeStore, bytesMax: number = HOT_BYTES_MAX) {
+  constructor(hash: Hash, store: NodeStore, bytesMax: number = store.cacheBytesMax ?? HOT_BYTES_MAX) {
     this.hash = hash;
     this.#store = store;
     this.#bytesMax = bytesMax;
@@ -86,13 +98,22 @@ export class HotNodes {
     return this.#bytes;
   }
 
+  get usage(): CacheUsage {
+    return { bytes: this.#bytes, limitBytes: this.#bytesMax, hits: this.#hits, misses: this.#misses };
+  }
+
   /**
    * A page's bytes, loaded into the cache if necessary. They are only a brief view, unless the
    * caller sets `hasViews`.
    */
   bytesOf(page: Page): Uint8Array {
-    page.isUsed = true;
-    if (page.bytes !== null) return page.bytes;
+    if (page.bytes !== null) {
+      // Only a second access protects a page, so pages that are read once are evicted first.
+      page.isUsed = true;
+      this.#hits += 1;
+      return page.bytes;
+    }
+    this.#misses += 1;
     const stored = this.#read(page.id, true);
     const bytes = takeBuffer(stored.length);
     bytes.set(stored);

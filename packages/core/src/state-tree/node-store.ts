@@ -13,6 +13,8 @@ export interface NodeStore {
   readonly left: readonly number[];
   /** Whether the backlog of writes is so large that work that is not urgent should be postponed. */
   readonly isBehind: boolean;
+  /** The memory in which a replica may cache nodes of this store, if the operator has chosen it. */
+  readonly cacheBytesMax?: number | undefined;
   /**
    * Returns the node's bytes, which the caller must not change, or undefined if there is no such node. With
    * `isBrief`, they may be valid only until the next call of the store.

@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { HOT_BYTES_MAX } from "@destiny/core/state-tree/hot-nodes";
 import { readSize } from "@destiny/system/files/read-size";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
@@ -24,6 +25,8 @@ export interface ReplicaLimits {
    * first. 0 keeps none.
    */
   readonly auditBytesMax: number;
+  /** Memory for the [cache of the state](../storage.md#the-cache). */
+  readonly cacheBytesMax: number;
   /** Maximum bytes queued for one peer. Further messages are dropped. */
   readonly meshBacklogBytesMax: number;
   /** Connections of clients, in all. */
@@ -100,6 +103,7 @@ const MEBIBYTE = 1_048_576;
 export const DEFAULT_REPLICA_LIMITS: ReplicaLimits = {
   historyBytesMax: 512 * MEBIBYTE,
   auditBytesMax: 1_024 * MEBIBYTE,
+  cacheBytesMax: HOT_BYTES_MAX,
   meshBacklogBytesMax: 64 * MEBIBYTE,
   clientConnectionsMax: 16_384,
   clientBacklogBytesMax: 16 * MEBIBYTE,
@@ -125,6 +129,7 @@ function bytesOf(value: unknown): unknown {
 const limitsShape = z.strictObject({
   historyBytesMax: limitShape("historyBytesMax", 0, 2 ** 50),
   auditBytesMax: limitShape("auditBytesMax", 0, 2 ** 50),
+  cacheBytesMax: limitShape("cacheBytesMax", MEBIBYTE, 8_192 * MEBIBYTE),
   meshBacklogBytesMax: limitShape("meshBacklogBytesMax", 8 * MEBIBYTE, 2_047 * MEBIBYTE),
   clientConnectionsMax: limitShape("clientConnectionsMax", 1, 65_536),
   clientBacklogBytesMax: limitShape("clientBacklogBytesMax", 5 * MEBIBYTE, 1_024 * MEBIBYTE),
@@ -188,7 +193,9 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
 /** The content of a new `replica.json`. */
 export function newSettings(
   chosen: Pick<ReplicaSettings, "id" | "listen" | "logLevel" | "origins" | "relayOnly">,
-): ReplicaSettings {
+): Omit<ReplicaSettings, "limits"> & { readonly limits: Partial<ReplicaLimits> } {
+  // Versions up to 0.6.0 refuse a file that names the cache.
+  const { cacheBytesMax: _, ...limits } = DEFAULT_REPLICA_LIMITS;
   const { id, listen, logLevel, origins, relayOnly } = chosen;
   const { genesis, data, signer } = FILES;
   return {
@@ -201,7 +208,7 @@ export function newSettings(
     logLevel,
     origins,
     relayOnly,
-    limits: DEFAULT_REPLICA_LIMITS,
+    limits,
   };
 }
 

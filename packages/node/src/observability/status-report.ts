@@ -5,6 +5,7 @@ import type { TransferProgress } from "@destiny/core/replica/checkpoints/transfe
 import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
 import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
+import type { CacheUsage } from "@destiny/core/state-tree/hot-nodes";
 import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";
@@ -157,6 +158,8 @@ export interface StatusReport
   readonly conversions?: readonly ConversionReport[];
   /** The size of the state and its limits. Absent below feature level 5. */
   readonly quota?: QuotaStatus | undefined;
+  /** The cache of the state. `hitRate` is from 0 to 1, or null before any access. Absent up to version 0.6.0. */
+  readonly cache?: (CacheUsage & { readonly hitRate: number | null }) | undefined;
   /** Whether an unfinished import has closed the store. Absent up to version 0.5.0. */
   readonly importing?: boolean | undefined;
   /** The disk of the data folder; null while unknown. Absent before version 0.5.0. */
@@ -221,6 +224,7 @@ export function statusReport(
     queuedBytes,
     time: core.time,
     quota: core.quota,
+    cache: core.cache && { ...core.cache, hitRate: hitRateOf(core.cache) },
     importing: core.importing,
     outsideRealm: machine.outsideRealm,
     disk: status.disk ?? null,
@@ -229,6 +233,10 @@ export function statusReport(
     refused: Object.fromEntries(misbehaviour),
     ...more,
   };
+}
+
+function hitRateOf({ hits, misses }: CacheUsage): number | null {
+  return hits + misses === 0 ? null : hits / (hits + misses);
 }
 
 function peerReportsOf(

@@ -8,6 +8,8 @@ export interface StoreOptions extends LogOptions {
   readonly cluster: Digest;
   /** The replica's member number. Unlike its position, this number stays the same in all epochs. */
   readonly replica: ReplicaId;
+  /** See `NodeStore.cacheBytesMax`. */
+  readonly cacheBytesMax?: number | undefined;
   /** Called at most once, when the disk has failed. The replica must stop. */
   readonly failed: (failure: StoreFailure) => void;
   /** Called once for each file in which data for peers or followers cannot be read. The replica goes on. */

@@ -77,7 +77,7 @@ export class Store {
       stored: () => this.#onStored(),
     });
     this.#nodes = new NodeTable({
-      ...{ database, file: nodeFile, health },
+      ...{ database, file: nodeFile, health, cacheBytesMax: options.cacheBytesMax },
       commit: (operations) => health.timed(this.#groupCommit.commit(operations)),
       stored: () => this.#write(),
       failed: (reason) => health.fail(reason),

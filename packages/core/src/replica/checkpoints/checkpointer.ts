@@ -8,7 +8,7 @@ import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer, Saved } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
-import { HotNodes } from "../../state-tree/hot-nodes.ts";
+import { type CacheUsage, HotNodes } from "../../state-tree/hot-nodes.ts";
 import type { NodeStore } from "../../state-tree/node-store.ts";
 import { Anchor } from "../../wire/anchor.ts";
 import type { Message } from "../../wire/messages.ts";
@@ -148,6 +148,10 @@ export class Checkpointer {
     return this.#isFinal(this.#checkpoint.seq) && form instanceof TreeForm
       ? (form.saved?.digest ?? null)
       : null;
+  }
+
+  get cache(): CacheUsage {
+    return this.#nodes.usage;
   }
 
   get anchors(): Anchors {

@@ -2,6 +2,7 @@ import type { Configuration } from "../../kernel/configurations.ts";
 import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
 import type { InstanceStatus } from "../../ordering/orderer.ts";
 import type { CollectionProgress } from "../../service/interface/background-work.ts";
+import type { CacheUsage } from "../../state-tree/hot-nodes.ts";
 import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
 import type { TimeStatus } from "../clock/clock-reader.ts";
 import type { EpochStatus } from "../epochs/epochs.ts";
@@ -18,6 +19,8 @@ export interface ReplicaStatus {
   readonly stable: SequenceNumber;
   /** Newest checkpoint taken here: its slot and the digest of the replicated state after it. */
   readonly checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null };
+  /** Absent at a machine that only fetches the state. */
+  readonly cache?: CacheUsage;
   readonly clients: number;
   readonly queuedBytes: number;
   /** Slots by which the most advanced peer claims to be ahead; null while too few peers have answered. */

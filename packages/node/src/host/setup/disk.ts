@@ -78,6 +78,7 @@ export async function openDisk(
     const store = await Store.open({
       ...{ dir: configuration.dataDirectory, cluster: preamble.cluster, replica: member, recall, failed },
       historyBytesMax: limits.historyBytesMax,
+      cacheBytesMax: limits.cacheBytesMax,
       keptKinds: STATE_KINDS,
       damaged: (file, reason) => options.log("warn", DAMAGE_WARNING, { file, reason }),
       synced: (records, seconds) => options.recorder.groupSynced(records, seconds),

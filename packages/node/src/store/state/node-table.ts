@@ -26,6 +26,7 @@ export interface NodeTableOptions {
   readonly stored: () => void;
   readonly failed: (reason: unknown) => void;
   readonly health?: DiskWatch;
+  readonly cacheBytesMax?: number | undefined;
   /** Replaces `HELD_BYTES_MAX`. Only tests set this. */
   readonly heldBytesMax?: number;
 }
@@ -84,6 +85,10 @@ export class NodeTable implements NodeStore {
   /** The numbers of the nodes that were written before this process started and belong to no checkpoint. */
   get left(): readonly number[] {
     return this.#unreferencedIds;
+  }
+
+  get cacheBytesMax(): number | undefined {
+    return this.#options.cacheBytesMax;
   }
 
   get isBehind(): boolean {
