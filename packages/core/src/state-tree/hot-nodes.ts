@@ -208,6 +208,7 @@ export class HotNodes {
     measure(branch, cells);
     const { encoded, record } = encodeRecord(cells, branch.depth);
     branch.digest = this.hash(encoded);
+    branch.branchBytes = encoded.length;
     this.#save(branch, record);
   }
 
@@ -300,12 +301,12 @@ export function measure(branch: Branch, cells: readonly Node[]): void {
     if (node === last) continue;
     last = node;
     branch.length += node.length;
-    branch.pages += node instanceof Page ? 1 : node.pages;
+    branch.pages += node.pages;
   }
 }
 
 function estimatedBytes(node: Node): number {
-  if (!(node instanceof Page)) return BRANCH_OVERHEAD + CHILD_OVERHEAD * Math.min(node.pages, CELLS);
+  if (!(node instanceof Page)) return BRANCH_OVERHEAD + node.branchBytes + CHILD_OVERHEAD * Math.min(node.pages, CELLS);
   if (node.bytes === null) return 0;
   return PAGE_OVERHEAD + (node.bytes.buffer.byteLength === BUFFER_BYTES ? BUFFER_BYTES : node.length);
 }

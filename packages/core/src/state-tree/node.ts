@@ -4,6 +4,8 @@ import { LIMITS } from "../wire/limits.ts";
 import { Leaf } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
+import { ORDERED_DEPTH, type OrderedSummary, readOrderedBranch, writeOrderedBranch } from "./ordered/branch-bytes.ts";
+import { NO_SUMS, type Sums } from "./ordered/totals.ts";
 
 /** Number of bits of a path that one branch consumes. */
 export const BRANCH_BITS = 4;
@@ -17,8 +19,6 @@ export const PAGE_BYTES_LIMIT: number = LIMITS.pageBytesMax;
 const IS_BRANCH = 8;
 const CHILD_BYTES = 43;
 const ID_BYTES = 6;
-/** Maximum size of an encoded branch, without the ids of its children. */
-export const BRANCH_BYTES_MAX: number = 1 + CELLS * CHILD_BYTES;
 
 /** A token that marks the nodes that a tree has created since its last capture (snapshot). */
 export type Owner = object;
@@ -48,6 +48,10 @@ export class Page {
   isUsed = false;
   /** Whether a reader may still have a view of the bytes, so that no entry may move within them. */
   hasViews = false;
+  /** In the ordered tree: see {@link OrderedSummary}. */
+  bound = "";
+  count = 0;
+  sums: Sums = NO_SUMS;
 
   constructor(fields: Pick<Page, "depth" | "owner" | "length" | "bytes">) {
     this.depth = fields.depth;
@@ -55,11 +59,20 @@ export class Page {
     this.length = fields.length;
     this.bytes = fields.bytes;
   }
+
+  get pages(): number {
+    return 1;
+  }
+
+  get branchBytes(): number {
+    return 0;
+  }
 }
 
 /**
  * An inner node of the state tree, with one cell for each value of the next four bits of a path. Each cell
- * holds a page or a branch. A page with a shorter prefix occupies two, four or eight adjacent cells.
+ * holds a page or a branch. A page with a shorter prefix occupies two, four or eight adjacent cells. A
+ * branch of the ordered tree has one cell for each of its children, of which there are at most as many.
  */
 export class Branch {
   /** A multiple of {@link BRANCH_BITS}. */
@@ -71,10 +84,15 @@ export class Branch {
   digest: Digest | null = null;
   /** The total size of all pages in the branch's subtree. */
   length = 0;
-  /** The number of pages in the branch's subtree, which is at least two. */
+  /** The number of pages in the branch's subtree. */
   pages = 0;
   id = 0;
   isUsed = false;
+  /** In the ordered tree: see {@link OrderedSummary}. */
+  bound = "";
+  count = 0;
+  sums: Sums = NO_SUMS;
+  branchBytes = 0;
 
   constructor(depth: number, cells: Node[] | null, owner: Owner | null) {
     this.depth = depth;
@@ -86,7 +104,7 @@ export class Branch {
 export type Node = Page | Branch;
 
 /** A branch's description of one child, which suffices to fetch the child and to verify it. */
-export interface ChildSummary {
+export interface ChildSummary extends Partial<OrderedSummary> {
   readonly cell: number;
   readonly depth: number;
   readonly isBranch: boolean;
@@ -98,7 +116,7 @@ export interface ChildSummary {
 
 /** Yields each distinct child of a branch with the index of its first cell. */
 export function* childrenOf(cells: readonly Node[], depth: number): Generator<readonly [number, Node]> {
-  for (let cell = 0; cell < CELLS; ) {
+  for (let cell = 0; cell < cells.length; ) {
     const node = present(cells[cell], "every cell of a branch must hold a node");
     yield [cell, node];
     cell += spanOf(depth, node.depth);
@@ -112,7 +130,7 @@ export function distinct(cells: readonly Node[]): Node[] {
 
 /** Number of cells that a node of depth `depth` occupies in a branch of depth `branch`. */
 export function spanOf(branch: number, depth: number): number {
-  return CELLS >> (depth - branch);
+  return depth === ORDERED_DEPTH ? 1 : CELLS >> (depth - branch);
 }
 
 /** Stores a node in all cells that it occupies, starting at `cell`, in a branch of depth `branch`. */
@@ -158,7 +176,7 @@ export function encodeRecord(
 
 /** The part of a branch's disk record that the branch's digest covers. */
 export function encodedIn(record: Uint8Array): Uint8Array {
-  const children = Math.floor(record.length / (CHILD_BYTES + ID_BYTES));
+  const children = record[0] === Leaf.OrderedBranch ? (record[1] ?? 0) : Math.floor(record.length / (CHILD_BYTES + ID_BYTES));
   return record.subarray(0, record.length - children * ID_BYTES);
 }
 
@@ -173,7 +191,7 @@ export function decodeRecord(
   const input = new Reader(record);
   const children = readBranch(input, depth);
   const encoded = encodedIn(record);
-  const cells = new Array<Node>(CELLS);
+  const cells = cellsFor(children);
   for (const child of children) {
     const node = stubOf(child);
     node.id = input.u48();
@@ -191,32 +209,50 @@ export function decodeBranch(bytes: Uint8Array, depth: number): readonly ChildSu
   return children;
 }
 
+/** Empty cells for a branch with these children. */
+export function cellsFor(children: readonly ChildSummary[]): Node[] {
+  return new Array<Node>(children[0]?.depth === ORDERED_DEPTH ? children.length : CELLS);
+}
+
+/** Whether these are the bytes of a branch, and not of a page. */
+export function isBranchRecord([tag]: Uint8Array): boolean {
+  return tag === Leaf.TreeBranch || tag === Leaf.OrderedBranch;
+}
+
 /** Creates a node from its summary, without loading its content. */
-export function stubOf({ depth, isBranch, digest, length, pages }: ChildSummary): Node {
+export function stubOf(child: ChildSummary): Node {
+  const { depth, isBranch, digest, length, pages, branchBytes = 0, bound = "", count = 0, sums = NO_SUMS } = child;
   const node = isBranch
     ? new Branch(depth, null, null)
     : new Page({ depth, length, bytes: null, owner: null });
   node.digest = digest;
+  node.bound = bound;
+  node.count = count;
+  node.sums = sums;
   if (node instanceof Branch) {
     node.length = length;
     node.pages = pages;
+    node.branchBytes = branchBytes;
   }
   return node;
 }
 
 function writeBranch(children: readonly Node[], depth: number): Writer {
+  if (children[0]?.depth === ORDERED_DEPTH) return writeOrderedBranch(children);
   const out = Writer.pooled(1 + children.length * (CHILD_BYTES + ID_BYTES)).u8(Leaf.TreeBranch);
   for (const node of children) {
     const isBranch = node instanceof Branch;
     invariant(node.digest !== null, "a branch is sealed after what is below it");
     out.u8(node.depth - depth + (isBranch ? IS_BRANCH : 0)).digest(node.digest);
-    out.u48(node.length).u32(isBranch ? node.pages : 1);
+    out.u48(node.length).u32(node.pages);
   }
   return out;
 }
 
 function readBranch(input: Reader, depth: number): readonly ChildSummary[] {
-  if (input.u8() !== Leaf.TreeBranch) throw new DecodeError("no branch of a state's tree");
+  const tag = input.u8();
+  if (tag === Leaf.OrderedBranch) return readOrderedBranch(input);
+  if (tag !== Leaf.TreeBranch) throw new DecodeError("no branch of a state's tree");
   const children: ChildSummary[] = [];
   let cell = 0;
   while (cell < CELLS) {

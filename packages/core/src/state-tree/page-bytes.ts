@@ -200,7 +200,8 @@ export function compareEntries(a: Uint8Array, at: number, b: Uint8Array, next: n
   return keyLength(a, at) - keyLength(b, next);
 }
 
-function keyAt(page: Uint8Array, at: number): Uint8Array {
+/** A view of the key of the entry at offset `at`. */
+export function keyAt(page: Uint8Array, at: number): Uint8Array {
   return page.subarray(at + HEAD_BYTES, at + HEAD_BYTES + keyLength(page, at));
 }
 

@@ -2,7 +2,8 @@ import type { Digest } from "../kernel/ids.ts";
 import { DecodeError } from "../wire/reader.ts";
 import type { Hash } from "../wire/value.ts";
 import type { HotNodes } from "./hot-nodes.ts";
-import { Branch, cellOf, decodeBranch, encodeBranch, type Node, spanOf } from "./node.ts";
+import { Branch, type ChildSummary, cellOf, decodeBranch, encodeBranch, type Node, spanOf } from "./node.ts";
+import { childFor, ORDERED_CELL } from "./ordered/branch-bytes.ts";
 import { checkPage, findEntry, valueAt } from "./page-bytes.ts";
 import { pathOf } from "./path.ts";
 
@@ -50,6 +51,40 @@ export function verifyProof(
     expected = next;
   }
   if (expected.isBranch || hash(page) !== expected.digest) throw new DecodeError("a proof of another page");
+  return valueIn(page, key);
+}
+
+/** The nodes of the ordered tree from its root to the page of a key; none if the state has no such tree. */
+export function orderedProofOf(nodes: HotNodes, root: Branch, key: Uint8Array): Uint8Array[] {
+  const path: Uint8Array[] = [];
+  let node = nodes.cellsOf(root)[ORDERED_CELL] as Node;
+  while (node instanceof Branch) {
+    const cells = nodes.cellsOf(node);
+    path.push(encodeBranch(cells, node.depth));
+    node = cells[childFor(cells, key)] as Node;
+  }
+  return path.length === 0 ? path : [...path, nodes.peek(node)];
+}
+
+/** As {@link verifyProof}, for the ordered tree. `top` is the verified encoding of the state tree's root. */
+export function verifyOrderedProof(
+  path: readonly Uint8Array[],
+  key: Uint8Array,
+  { top, hash }: { readonly top: Uint8Array; readonly hash: Hash },
+): Uint8Array | undefined {
+  let expected = decodeBranch(top, 0).find(({ cell, isBranch }) => cell === ORDERED_CELL && isBranch);
+  if (expected === undefined && path.length === 0) return undefined;
+  for (const bytes of path) {
+    if (expected?.digest !== hash(bytes)) break;
+    if (expected.isBranch) {
+      const children = decodeBranch(bytes, expected.depth).map((child: ChildSummary) => ({ bound: "", ...child }));
+      expected = children[childFor(children, key)];
+    } else if (bytes === path.at(-1)) return valueIn(bytes, key);
+  }
+  throw new DecodeError("a proof of another ordered tree");
+}
+
+function valueIn(page: Uint8Array, key: Uint8Array): Uint8Array | undefined {
   checkPage(page);
   const at = findEntry(page, key);
   return at < 0 ? undefined : valueAt(page, at);

@@ -1,7 +1,7 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { HotNodes } from "./hot-nodes.ts";
-import { Branch, CELLS, type Node, spanOf } from "./node.ts";
+import { Branch, type Node, spanOf } from "./node.ts";
 
 /** The cost in bytes that `advance` charges for sealing a branch, not counting its pages. */
 const BRANCH_BYTES = 1_024;
@@ -53,7 +53,7 @@ export class Sealing {
   #visitNextCell(): number {
     const visit = this.#visits.at(-1) as Visit;
     const { branch, cells, cell } = visit;
-    if (cell >= CELLS) return this.#endVisit(visit);
+    if (cell >= cells.length) return this.#endVisit(visit);
     const node = cells[cell] as Node;
     visit.cell += spanOf(branch.depth, node.depth);
     if (node.digest !== null) return 1;

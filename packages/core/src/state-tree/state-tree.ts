@@ -1,6 +1,6 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
-import type { Hash } from "../wire/value.ts";
+import type { Entries, TreeView } from "./entries.ts";
 import type { HotNodes } from "./hot-nodes.ts";
 import {
   BRANCH_BITS,
@@ -10,52 +10,20 @@ import {
   cellOf,
   childrenOf,
   type Node,
-  type Owner,
   PAGE_BYTES_LIMIT,
   Page,
   place,
   spanOf,
 } from "./node.ts";
+import { ORDERED_CELL } from "./ordered/branch-bytes.ts";
+import { OrderedTree } from "./ordered/ordered-tree.ts";
 import * as pageBytes from "./page-bytes.ts";
 import { fits, fitTogether, mayFitTogether, mayMerge } from "./page-fit.ts";
 import { partOf, pathOf } from "./path.ts";
-import { type ScannedPage, scanPage } from "./scan.ts";
+import { scanPage } from "./scan.ts";
+import { type Replaced, TreeChanges } from "./tree-changes.ts";
 
-/** A map from bytes to bytes. */
-export interface Entries {
-  /**
-   * Returns a view of the value, which is valid until this key changes. With `isBrief`, the view is valid only
-   * until any key changes or the command ends, and later changes need not copy its page.
-   */
-  get(key: Uint8Array, isBrief?: boolean): Uint8Array | undefined;
-  /** Sets a value, and says whether the key had one. The bytes are copied. */
-  put(key: Uint8Array, value: Uint8Array): boolean;
-  /** Removes a key, and says whether it was there. */
-  delete(key: Uint8Array): boolean;
-  /** All entries, in unspecified order. */
-  entries(): Iterable<pageBytes.Entry>;
-  /** Present if the entries are a part of a state tree. */
-  readonly tree?: TreeView | undefined;
-}
-
-/** The operations on one part of a state tree in addition to those of a map. */
-export interface TreeView {
-  readonly hash: Hash;
-  /**
-   * A number that changes when a restart or a state transfer replaces the entries, or the quota undoes a
-   * command. It may differ between replicas.
-   */
-  generation(): number;
-  /**
-   * Reads one page of entries, in an order that is equal at all replicas. A scan starts at the empty
-   * position. It finds every key that exists during the whole scan, and may find a key twice if entries
-   * change between two pages.
-   */
-  scan(position: Uint8Array): ScannedPage;
-}
-
-/** A node that was removed from the tree: its id, or the node itself if it had no id yet. */
-export type Replaced = number | Node;
+export type { Entries, Replaced, TreeView };
 
 /** An immutable snapshot of the tree. */
 export interface Capture {
@@ -78,21 +46,25 @@ export interface Capture {
  * entry, so an old root remains a valid snapshot.
  */
 export class StateTree implements Entries {
+  /** A second map, in the order of its keys. Once it is used, no key of this map may belong to its cell. */
+  readonly ordered: OrderedTree;
   readonly #nodes: HotNodes;
-  /**
-   * The token that marks the nodes created since the last capture. Nodes with an older token must not be
-   * changed.
-   */
-  #owner: Owner = {};
+  readonly #changes: TreeChanges;
   #root: Branch;
-  #replaced: Replaced[] = [];
-  #changedBytes = 0;
   #generation = 0;
   /** The size of the entries of each part, with their headers. */
   readonly #partBytes = new Float64Array(CELLS);
 
   constructor(nodes: HotNodes) {
     this.#nodes = nodes;
+    this.#changes = new TreeChanges(nodes);
+    this.ordered = new OrderedTree(nodes, this.#changes, {
+      current: () => {
+        const node = nodes.cellsOf(this.#root)[ORDERED_CELL];
+        return node instanceof Branch ? node : undefined;
+      },
+      writable: () => this.#writableOrderedRoot(),
+    });
     this.#root = this.#branch(0);
     for (const cell of [0, CELLS / 2])
       this.#storeSplitting(this.#root, cell, { depth: 1, bytes: pageBytes.EMPTY_PAGE, former: 0 });
@@ -100,7 +72,7 @@ export class StateTree implements Entries {
 
   /** Total size of the pages created since the last capture. These pages cannot be evicted from memory. */
   get changedBytes(): number {
-    return this.#changedBytes;
+    return this.#changes.bytes;
   }
 
   /**
@@ -143,7 +115,7 @@ export class StateTree implements Entries {
     const found = pageBytes.findEntry(bytes, key);
     if (this.#overwrite(page, bytes, found, value)) return found >= 0;
     // A saved page passes its buffer on to the page that replaces it.
-    const mayMove = page.owner === this.#owner ? !page.hasViews : this.#nodes.hasOwnBuffer(page);
+    const mayMove = page.owner === this.#changes.owner ? !page.hasViews : this.#nodes.hasOwnBuffer(page);
     this.#nodes.drop(page);
     if (found < 0 && value !== null && pageBytes.staysApart(bytes, value)) {
       const added = pageBytes.withEntry(pageBytes.EMPTY_PAGE, ~pageBytes.FIRST, { key, value });
@@ -162,12 +134,12 @@ export class StateTree implements Entries {
     (this.#partBytes[partOf(key)] as number) += growth;
     const first = cell & ~(spanOf(branch.depth, page.depth) - 1);
     // The path to a writable branch is writable.
-    if (branch.owner !== this.#owner || (growth < 0 && mayMerge(branch, first, page.depth, next.length)))
+    if (branch.owner !== this.#changes.owner || (growth < 0 && mayMerge(branch, first, page.depth, next.length)))
       this.#replace(pathOf(key, digest), page, next);
-    else if (page.owner !== this.#owner || !fits(next))
+    else if (page.owner !== this.#changes.owner || !fits(next))
       this.#storeSplitting(branch, first, this.#supersede(page, next));
     else {
-      this.#changedBytes += growth;
+      this.#changes.bytes += growth;
       page.bytes = next;
       page.length = next.length;
       page.former = 0;
@@ -196,11 +168,7 @@ export class StateTree implements Entries {
 
   /** Takes a snapshot in constant time. Later changes copy the captured nodes instead of modifying them. */
   capture(): Capture {
-    this.#owner = {};
-    this.#changedBytes = 0;
-    const replaced = this.#replaced;
-    this.#replaced = [];
-    return { root: this.#root, replaced };
+    return { root: this.#root, replaced: this.#changes.capture() };
   }
 
   /** Replaces the tree by the tree with this sealed root. Changes since the last capture are discarded. */
@@ -209,6 +177,7 @@ export class StateTree implements Entries {
     this.#generation += 1;
     this.capture();
     this.#measureParts();
+    this.ordered.bytes = this.bytesOf(ORDERED_CELL);
   }
 
   /** A sealed branch knows the size of its pages, so only the pages directly below the root are read. */
@@ -235,7 +204,7 @@ export class StateTree implements Entries {
     if (at < 0 || value === null) return at < 0 && value === null;
     const start = pageBytes.startOfValue(bytes, at);
     if (pageBytes.endOf(bytes, at) - start !== value.length) return false;
-    if (page.owner !== this.#owner) return pageBytes.hasBytesAt(bytes, start, value);
+    if (page.owner !== this.#changes.owner) return pageBytes.hasBytesAt(bytes, start, value);
     bytes.set(value, start);
     page.former = 0;
     return true;
@@ -270,20 +239,13 @@ export class StateTree implements Entries {
 
   /** Releases a page, and returns the content that takes its place. */
   #supersede(page: Page, bytes: Uint8Array): PageContent {
-    this.#release(page);
-    return { depth: page.depth, bytes, former: page.owner === this.#owner ? 0 : page.id || page.former };
-  }
-
-  /** Accounts for a node that was removed from the tree. */
-  #release(node: Node): void {
-    node.isUsed = false;
-    if (node.owner !== this.#owner) this.#replaced.push(node.id > 0 ? node.id : node);
-    else if (node instanceof Page) this.#changedBytes -= node.length;
+    this.#changes.release(page);
+    return { depth: page.depth, bytes, former: page.owner === this.#changes.owner ? 0 : page.id || page.former };
   }
 
   /** Makes the branches on a path writable, copying them if necessary, and returns them, root first. */
   #writablePath(path: Digest): Branch[] {
-    let branch = this.#writableBranch(this.#root);
+    let branch = this.#changes.writable(this.#root);
     this.#root = branch;
     const trail = [branch];
     for (;;) {
@@ -291,19 +253,33 @@ export class StateTree implements Entries {
       const cell = cellOf(path, branch.depth);
       const next = cells[cell];
       if (!(next instanceof Branch)) return trail;
-      const own = this.#writableBranch(next);
+      const own = this.#changes.writable(next);
       cells[cell] = own;
       trail.push(own);
       branch = own;
     }
   }
 
-  /** Returns a writable branch: the branch itself if no capture contains it, otherwise a copy. */
-  #writableBranch(branch: Branch): Branch {
-    if (branch.owner === this.#owner) return branch;
-    const cells = this.#nodes.cellsOf(branch).slice();
-    this.#release(branch);
-    return new Branch(branch.depth, cells, this.#owner);
+  #writableOrderedRoot(): Branch {
+    this.#root = this.#changes.writable(this.#root);
+    const cells = this.#root.cells as Node[];
+    const node = cells[ORDERED_CELL] as Node;
+    if (node instanceof Page) this.#vacateLastCell(node);
+    const root = node instanceof Page ? new Branch(BRANCH_BITS, [], this.#changes.owner) : this.#changes.writable(node);
+    cells[ORDERED_CELL] = root;
+    return root;
+  }
+
+  /** Divides the page that covers the root's last cell among the other cells that it covers. */
+  #vacateLastCell(page: Page): void {
+    let rest: Uint8Array = new Uint8Array(this.#nodes.bytesOf(page));
+    this.#changes.release(page);
+    for (let { depth } = page; depth < BRANCH_BITS; depth += 1) {
+      const [bytes, ones] = pageBytes.divide(rest, (key) => this.#bitOf(key, depth) === 1);
+      this.#storeSplitting(this.#root, CELLS - spanOf(0, depth), { depth: depth + 1, bytes, former: 0 });
+      rest = ones;
+    }
+    invariant(rest.length === pageBytes.FIRST, "no hashed entry in the cell of the ordered tree");
   }
 
   /**
@@ -343,7 +319,7 @@ export class StateTree implements Entries {
       const others = this.#nodes.bytesOf(neighbour);
       if (!fitTogether(bytes, others)) break;
       bytes = pageBytes.unite(bytes, others);
-      this.#release(neighbour);
+      this.#changes.release(neighbour);
     }
     const branch = trail[level] as Branch;
     const cell = cellOf(path, branch.depth) & ~(spanOf(branch.depth, depth) - 1);
@@ -351,14 +327,11 @@ export class StateTree implements Entries {
   }
 
   #page({ depth, bytes, former }: PageContent): Page {
-    this.#changedBytes += bytes.length;
-    const page = new Page({ depth, bytes, length: bytes.length, owner: this.#owner });
-    page.former = former;
-    return page;
+    return this.#changes.newPage(depth, bytes, former);
   }
 
   #branch(depth: number): Branch {
-    return new Branch(depth, new Array<Node>(CELLS), this.#owner);
+    return new Branch(depth, new Array<Node>(CELLS), this.#changes.owner);
   }
 }
 

@@ -11,6 +11,7 @@ export const Leaf = {
   TreePage: 4,
   TreeBranch: 5,
   SessionRequest: 6,
+  OrderedBranch: 7,
 } as const;
 
 /** The maximum length of a Merkle path, which suffices for 2^32 leaves. */

@@ -1,7 +1,9 @@
+import { keyOfText } from "../../state-tree/ordered/text-keys.ts";
+import { decodeUtf8, isUtf8 } from "../../wire/utf8.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { findEntry } from "../../state-tree/page-bytes.ts";
-import { type EntryProof, verifyProof } from "../../state-tree/proof.ts";
+import { type EntryProof, verifyOrderedProof, verifyProof } from "../../state-tree/proof.ts";
 import { type Anchor, pageLeaf } from "../../wire/anchor.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { rootFromPath } from "../../wire/merkle.ts";
@@ -28,6 +30,8 @@ export interface ProvenEntry {
    */
   readonly part: Digest;
   readonly entry: EntryProof;
+  /** The path to the key in the ordered tree, if the state has that tree. */
+  readonly ordered?: readonly Uint8Array[];
 }
 
 /**
@@ -44,15 +48,17 @@ export function proveEntry(
   const mark = traits?.steps && partKey(Part.Map, traits.steps.unfinishedKey);
   if (mark && findEntry(snapshot.prove(mark).page, mark) >= 0) return null;
   const part = pageLeaf(0, anchor.part, hash);
-  return { checkpoint: anchor.proof, part, entry: snapshot.prove(partKey(Part.Map, key)) };
+  const ordered = snapshot.proveOrdered(orderedKeyOf(key));
+  return { checkpoint: anchor.proof, part, entry: snapshot.prove(partKey(Part.Map, key)), ordered };
 }
 
-export function encodeProvenEntry({ checkpoint, part, entry }: ProvenEntry): Uint8Array {
+export function encodeProvenEntry({ checkpoint, part, entry, ordered = [] }: ProvenEntry): Uint8Array {
   const { seq, root, aggregate } = checkpoint;
   const out = new Writer(4_096).u48(seq).digest(root).bytes(aggregate).digest(part);
   out.u32(entry.branches.length);
   for (const branch of entry.branches) out.bytes(branch);
-  return out.bytes(entry.page).finish();
+  for (const node of [entry.page, ...ordered]) out.bytes(node);
+  return out.finish();
 }
 
 /** Throws {@link DecodeError}. */
@@ -63,8 +69,10 @@ export function decodeProvenEntry(bytes: Uint8Array): ProvenEntry {
   const part = input.digest();
   const branches = Array.from({ length: input.count(BRANCHES_MAX, 4) }, () => input.bytes(input.remaining));
   const page = input.bytes(input.remaining);
+  const ordered: Uint8Array[] = [];
+  while (input.remaining > 0 && ordered.length < BRANCHES_MAX) ordered.push(input.bytes(input.remaining));
   input.end();
-  return { checkpoint, part, entry: { branches, page } };
+  return { checkpoint, part, entry: { branches, page }, ordered };
 }
 
 /**
@@ -72,7 +80,7 @@ export function decodeProvenEntry(bytes: Uint8Array): ProvenEntry {
  * DecodeError} if the proof is invalid. The caller must verify the checkpoint's certificate.
  */
 export function openProvenEntry(
-  { checkpoint, part, entry }: ProvenEntry,
+  { checkpoint, part, entry, ordered = [] }: ProvenEntry,
   key: Uint8Array,
   hash: Hash,
 ): Uint8Array | undefined {
@@ -81,5 +89,10 @@ export function openProvenEntry(
   const root = hash(top);
   if (rootFromPath(root, { index: 1, count: 2 }, [part], hash) !== checkpoint.root)
     throw new DecodeError("a proof of another checkpoint");
-  return verifyProof(entry, partKey(Part.Map, key), { root, hash });
+  const hashed = verifyProof(entry, partKey(Part.Map, key), { root, hash });
+  return verifyOrderedProof(ordered, orderedKeyOf(key), { top, hash }) ?? hashed;
+}
+
+function orderedKeyOf(key: Uint8Array): Uint8Array {
+  return isUtf8(key) ? keyOfText(decodeUtf8(key)) : key;
 }

@@ -4,6 +4,7 @@ import type { PagedState, Service } from "@destiny/core/service/interface/servic
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 
 type MapMembers = Pick<PagedState, "copyInto" | "moveInto">;
+type MapMethods = Pick<Entries, "get" | "put" | "delete">;
 
 /**
  * Computes checksums of a service's state. When the log is replayed, they reveal a command that changes the
@@ -98,13 +99,25 @@ export class StateChecksums {
   }
 
   #observeEntries(entries: Entries): Entries {
+    const { tree, ordered } = entries;
+    return {
+      tree,
+      entries: () => entries.entries(),
+      ...this.#observeWrites(entries),
+      ordered: ordered && {
+        keys: (range) => ordered.keys(range),
+        total: (from, to) => ordered.total(from, to),
+        ...this.#observeWrites(ordered),
+      },
+    };
+  }
+
+  #observeWrites(entries: MapMethods): MapMethods {
     const add = (checksum: number): void => {
       if (this.#writesChecksum !== null) this.#writesChecksum = (this.#writesChecksum + checksum) >>> 0;
     };
     return {
-      tree: entries.tree,
-      get: (key) => entries.get(key),
-      entries: () => entries.entries(),
+      get: (key, isBrief) => entries.get(key, isBrief),
       put: (key, value) => {
         add(extendCrc(extendCrc(0, key), value));
         return entries.put(key, value);

@@ -145,8 +145,15 @@ function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void)
 }
 
 function unguardedEntries(entries: Entries): Entries {
-  const { tree } = entries;
+  const { tree, ordered } = entries;
   return {
+    ordered: ordered && {
+      get: (key) => inScope("replica", () => ordered.get(key)),
+      put: (key, value) => inScope("replica", () => ordered.put(key, value)),
+      delete: (key) => inScope("replica", () => ordered.delete(key)),
+      keys: (range) => inScope("replica", () => ordered.keys(range)),
+      total: (from, to) => inScope("replica", () => ordered.total(from, to)),
+    },
     tree: tree && {
       generation: tree.generation,
       hash: (...parts) => inScope("replica", () => tree.hash(...parts)),

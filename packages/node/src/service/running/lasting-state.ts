@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { PagedState } from "@destiny/core/service/interface/service";
-import type { Entries, TreeView } from "@destiny/core/state-tree/state-tree";
+import type { Entries, OrderedEntries, TreeView } from "@destiny/core/state-tree/entries";
 
 /**
  * Wraps the state of a service that exists only once in the process, so that the `Replica` of each epoch can
@@ -43,6 +43,13 @@ export function lastingState(state: PagedState): PagedState {
 
 class SwitchedEntries implements Entries {
   tree: TreeView | undefined;
+  readonly ordered: OrderedEntries = {
+    get: (key) => this.#ordered().get(key),
+    put: (key, value) => this.#ordered().put(key, value),
+    delete: (key) => this.#ordered().delete(key),
+    keys: (range) => this.#ordered().keys(range),
+    total: (from, to) => this.#ordered().total(from, to),
+  };
   #target!: Entries;
   /**
    * The offset that is added to the present target's generation, so that generations keep growing when the
@@ -72,6 +79,10 @@ class SwitchedEntries implements Entries {
 
   entries(): ReturnType<Entries["entries"]> {
     return this.#target.entries();
+  }
+
+  #ordered(): OrderedEntries {
+    return present(this.#target.ordered, "an ordered tree in every epoch");
   }
 
   #view(): TreeView {

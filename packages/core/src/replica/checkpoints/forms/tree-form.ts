@@ -301,6 +301,7 @@ function walk(nodes: HotNodes, node: Node, visit: (node: Node) => boolean): void
  */
 export class PartEntries implements Entries {
   readonly tree: TreeView;
+  readonly ordered: Entries["ordered"];
   /** Called before each write while a quota watches the entries. `value` is undefined for a deletion. */
   onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null = null;
   readonly #tree: StateTree;
@@ -312,6 +313,7 @@ export class PartEntries implements Entries {
     this.#entryBytesMax = entryBytesMax;
     this.#part = part;
     this.tree = tree.viewOf(part);
+    this.ordered = part === Part.Map ? tree.ordered : undefined;
   }
 
   get(key: Uint8Array, isBrief?: boolean): Uint8Array | undefined {

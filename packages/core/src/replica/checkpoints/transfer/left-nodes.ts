@@ -1,7 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import { Branch, childrenOf, decodeRecord } from "../../../state-tree/node.ts";
+import { Branch, childrenOf, decodeRecord, isBranchRecord } from "../../../state-tree/node.ts";
 import type { NodeStore } from "../../../state-tree/node-store.ts";
-import { Leaf } from "../../../wire/merkle.ts";
 import type { Hash } from "../../../wire/value.ts";
 
 interface LeftNode {
@@ -42,7 +41,7 @@ function readBranches(
   // A branch has a higher id than its descendants.
   for (const id of ids.toSorted((a, b) => b - a)) {
     const bytes = inBranches.has(id) ? undefined : readNode(store, id);
-    if (bytes?.[0] === Leaf.TreeBranch) {
+    if (bytes !== undefined && isBranchRecord(bytes)) {
       const branch = readBranch(id, bytes, hash);
       branches.push(branch);
       for (const page of branch.pages) inBranches.add(page.id);

@@ -1,13 +1,15 @@
+import { ORDERED_CELL, ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { InvariantViolation, present } from "../../../kernel/invariant.ts";
 import { type HotNodes, measure } from "../../../state-tree/hot-nodes.ts";
 import {
+  BRANCH_BITS,
   Branch,
-  CELLS,
+  cellsFor,
   type ChildSummary,
-  childrenOf,
   decodeBranch,
   distinct,
+  encodeBranch,
   encodeRecord,
   type Node,
   Page,
@@ -179,14 +181,17 @@ export class TreeCollecting implements Collecting {
     missing: Pick<MissingNode, "place" | "others" | "parent">,
     found: MissingNode[],
   ): void {
-    const cells = new Array<Node>(CELLS);
+    const cells = cellsFor(children);
     branch.cells = cells;
     const { depth, path } = missing.place;
     const opened: IncompleteBranch = { branch, left: 1, parent: missing.parent };
     for (const child of children) {
-      const others = this.#localNodesInCell(missing.others, child.cell);
+      const others =
+        child.bound === undefined
+          ? this.#localNodesInCell(missing.others, child.cell)
+          : this.#localNodesAt(missing.others, child.bound);
       const same = others.find((other) => other.id > 0 && isSame(other, child));
-      const node = same === undefined ? this.#stubOf(child) : atDepth(same, child.depth);
+      const node = same === undefined ? this.#stubOf(child) : reused(same, child);
       place(cells, depth, child.cell, node);
       if (node.id > 0) continue;
       opened.left += 1;
@@ -198,7 +203,7 @@ export class TreeCollecting implements Collecting {
     }
     measure(branch, cells);
     if (missing.parent === null) this.#pages += branch.pages;
-    for (const node of distinct(cells)) if (node.id > 0) this.#pages -= node instanceof Page ? 1 : node.pages;
+    for (const node of distinct(cells)) if (node.id > 0) this.#pages -= node.pages;
     this.#completeChild(opened);
   }
 
@@ -223,17 +228,17 @@ export class TreeCollecting implements Collecting {
     fields: Pick<MissingNode, "node" | "others" | "parent" | "place">,
     found: MissingNode[],
   ): void {
-    const { digest, isBranch, length } = child;
+    const { digest } = child;
     const { place, node, others, parent } = fields;
     const known = others.find((other) => other.digest === digest);
     if (known instanceof Branch)
       return this.#fillBranch(
         fields.node as Branch,
-        summariesOf(this.#nodes.cellsOf(known), known.depth),
+        decodeBranch(encodeBranch(this.#nodes.cellsOf(known), known.depth), known.depth),
         fields,
         found,
       );
-    const bytes = isBranch ? BRANCH_BYTES : length;
+    const bytes = bytesOf(child);
     found.push({ place, digest, node, bytes, others, parent, isHere: false });
   }
 
@@ -255,6 +260,19 @@ export class TreeCollecting implements Collecting {
       .map((other) => (other instanceof Page ? other : (this.#nodes.cellsOf(other)[cell] as Node)))
       .filter(isHere);
   }
+
+  /**
+   * The roots of the local ordered trees, which are among `others`, and all their nodes above a bound. A node
+   * keeps its bound when its position changes.
+   */
+  #localNodesAt(others: readonly Node[], bound: string): readonly Node[] {
+    const found = others.filter((other) => other instanceof Branch && other.depth !== ORDERED_DEPTH);
+    for (const node of found) {
+      const child = node instanceof Branch && this.#nodes.cellsOf(node).findLast((each) => each.bound <= bound);
+      if (child && isHere(child)) found.push(child);
+    }
+    return found;
+  }
 }
 
 /** Whether a node is on the disk, or is a branch whose children are known. */
@@ -270,25 +288,22 @@ function isSame(other: Node, { digest, depth, length }: ChildSummary): boolean {
   return other.digest === digest && (other.depth === depth || length > EMPTY_PAGE.length);
 }
 
-/** Adapts a local node for reuse: an identical page may have a different depth in the new tree. */
-function atDepth(node: Node, depth: number): Node {
-  if (node.depth === depth || node instanceof Branch) return node;
-  const page = new Page({ depth, length: node.length, bytes: null, owner: null });
-  page.digest = node.digest;
-  page.id = node.id;
-  return page;
+/** Adapts a local node for reuse: an identical node may have another depth or bound in the new tree. */
+function reused(node: Node, child: ChildSummary): Node {
+  if (node.depth === child.depth && node.bound === (child.bound ?? "")) return node;
+  return Object.assign(stubOf(child), { id: node.id });
 }
 
-function summariesOf(cells: readonly Node[], depth: number): readonly ChildSummary[] {
-  return [...childrenOf(cells, depth)].map(([cell, node]) => ({
-    ...{ cell, depth: node.depth, length: node.length, digest: node.digest as Digest },
-    ...{ isBranch: node instanceof Branch, pages: node instanceof Branch ? node.pages : 1 },
-  }));
+/** The size of a node, or more. The root of the ordered tree has no stated size, so it is requested alone. */
+function bytesOf({ isBranch, length, branchBytes = BRANCH_BYTES, depth, cell }: ChildSummary): number {
+  if (!isBranch) return length;
+  return depth === BRANCH_BITS && cell === ORDERED_CELL ? NODES_BYTES_MAX : branchBytes;
 }
 
-/** The position in the tree of a child of the branch at `path` and `depth`. */
-function placeOf(path: string, depth: number, child: ChildSummary): NodePlace {
-  return { depth: child.depth, path: extend(path, depth, child.cell).slice(0, Math.ceil(child.depth / 8)) };
+/** The position in the tree of a child of the branch at `path` and `above`. */
+function placeOf(path: string, above: number, child: ChildSummary): NodePlace {
+  const depth = child.depth === ORDERED_DEPTH ? above + BRANCH_BITS : child.depth;
+  return { depth, path: extend(path, above, child.cell).slice(0, Math.ceil(depth / 8)) };
 }
 
 /** Appends the four bits of a cell index to the path of a branch. */

@@ -1,8 +1,9 @@
+import { ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
 import type { Port } from "../../../effects/port.ts";
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
-import { BRANCH_BYTES_MAX, Branch, cellOf, type Node } from "../../../state-tree/node.ts";
-import { type EntryProof, proofOf } from "../../../state-tree/proof.ts";
+import { BRANCH_BITS, Branch, cellOf, type Node } from "../../../state-tree/node.ts";
+import { type EntryProof, orderedProofOf, proofOf } from "../../../state-tree/proof.ts";
 import { FetchNodes, NODES_BYTES_MAX, type NodePlace, StatePages } from "../../../wire/state-transfer.ts";
 import type { Request, Snapshot } from "./snapshots.ts";
 
@@ -48,16 +49,20 @@ export class TreeSnapshot implements Snapshot {
   *#slices(from: ReplicaId, request: Request, port: Port): Generator<void, boolean> {
     if (!(request instanceof FetchNodes)) return false;
     const { seq, ticket, places } = request;
-    const found: Node[] = [];
+    let bytes = 0;
     const pieces: Uint8Array[] = [];
     for (let first = 0; first < places.length; first += SLICE_NODES) {
       if (first > 0) yield;
       const nodes = this.#find(places.slice(first, first + SLICE_NODES));
       if (nodes === null) return false;
-      found.push(...nodes);
-      if (exceedsLimit(found)) return false;
       this.#nodes.prefetch(nodes);
-      for (const node of nodes) pieces.push(this.#nodes.peek(node));
+      for (const node of nodes) {
+        // The last node does not count towards the limit of an answer.
+        if (bytes > NODES_BYTES_MAX) return false;
+        const piece = this.#nodes.peek(node);
+        pieces.push(piece);
+        bytes += piece.length;
+      }
     }
     port.send(from, new StatePages({ seq, ticket, pieces }));
     return true;
@@ -68,30 +73,28 @@ export class TreeSnapshot implements Snapshot {
     return proofOf(this.#nodes, this.#root, key);
   }
 
+  /** Builds the Merkle proof for a key of the ordered tree. */
+  proveOrdered(key: Uint8Array): Uint8Array[] {
+    return orderedProofOf(this.#nodes, this.#root, key);
+  }
+
   /**
    * The nodes at these positions; null if a position has no node. Descends level by level, so that the
    * branches of one level are read from the disk in parallel.
    */
   #find(places: readonly NodePlace[]): readonly Node[] | null {
-    const nodes: Node[] = places.map(() => this.#root);
-    const isAbove = (node: Node, at: number): node is Branch =>
-      node instanceof Branch && node.depth < (places[at] as NodePlace).depth;
-    for (let above = nodes.filter(isAbove); above.length > 0; above = nodes.filter(isAbove)) {
-      const branches = [...new Set(above)];
+    const walks = places.map((place) => ({ place, node: this.#root as Node | undefined, depth: 0 }));
+    const goesOn = ({ place, node, depth }: (typeof walks)[0]) => node instanceof Branch && depth < place.depth;
+    for (let above = walks.filter(goesOn); above.length > 0; above = above.filter(goesOn)) {
+      const branches = [...new Set(above.map(({ node }) => node as Branch))];
       this.#nodes.prefetch(branches);
       const cells = new Map(branches.map((branch) => [branch, this.#nodes.peekCells(branch)]));
-      for (const [at, { path }] of places.entries()) {
-        const node = nodes[at] as Node;
-        if (isAbove(node, at)) nodes[at] = cells.get(node)?.[cellOf(path, node.depth)] as Node;
+      for (const walk of above) {
+        walk.node = cells.get(walk.node as Branch)?.[cellOf(walk.place.path, walk.depth)];
+        if (walk.node === undefined) return null;
+        walk.depth = walk.node.depth === ORDERED_DEPTH ? walk.depth + BRANCH_BITS : walk.node.depth;
       }
     }
-    return nodes.every(({ depth }, at) => depth === places[at]?.depth) ? nodes : null;
+    return walks.every(({ place, depth }) => depth === place.depth) ? walks.map(({ node }) => node as Node) : null;
   }
-}
-
-/** Whether the nodes exceed the size limit of one answer. The last node does not count towards the limit. */
-function exceedsLimit(nodes: readonly Node[]): boolean {
-  let bytes = 0;
-  for (const node of nodes.slice(0, -1)) bytes += node instanceof Branch ? BRANCH_BYTES_MAX : node.length;
-  return bytes > NODES_BYTES_MAX;
 }

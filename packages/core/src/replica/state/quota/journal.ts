@@ -12,7 +12,10 @@ export interface EntryChange {
   bytesAfter: number;
 }
 
+type WrittenMap = Pick<Entries, "get" | "put" | "delete">;
+
 interface Undoable extends EntryChange {
+  readonly map: WrittenMap;
   readonly key: Uint8Array;
   readonly before: Uint8Array | undefined;
 }
@@ -21,7 +24,7 @@ interface Undoable extends EntryChange {
 export class Journal {
   readonly #entries: Entries;
   readonly #hash: Hash;
-  readonly #changes = new Map<Digest, Undoable>();
+  readonly #changes = new Map<string, Undoable>();
 
   constructor(entries: Entries, hash: Hash) {
     this.#entries = entries;
@@ -29,17 +32,20 @@ export class Journal {
   }
 
   /** To be called before each write. `value` is undefined for a deletion. */
-  note(key: Uint8Array, value: Uint8Array | undefined): void {
+  note(key: Uint8Array, value: Uint8Array | undefined, map: WrittenMap = this.#entries): void {
     const name = this.#hash(key);
+    // A node of a hashed index may have the key of a row of the ordered tree.
+    const place = map === this.#entries ? name : `${name}+`;
     const bytesAfter = sizeOf(key, value);
-    const known = this.#changes.get(name);
+    const known = this.#changes.get(place);
     if (known !== undefined) {
       known.bytesAfter = bytesAfter;
       return;
     }
-    const view = this.#entries.get(key, true);
+    const view = map.get(key, true);
     const before = view && new Uint8Array(view);
-    this.#changes.set(name, {
+    this.#changes.set(place, {
+      map,
       name,
       key: new Uint8Array(key),
       before,
@@ -54,9 +60,9 @@ export class Journal {
   }
 
   undo(): void {
-    for (const { key, before } of this.#changes.values()) {
-      if (before === undefined) this.#entries.delete(key);
-      else this.#entries.put(key, before);
+    for (const { map, key, before } of this.#changes.values()) {
+      if (before === undefined) map.delete(key);
+      else map.put(key, before);
     }
   }
 }

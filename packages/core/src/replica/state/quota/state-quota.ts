@@ -167,7 +167,7 @@ export class StateQuota implements DirectPart {
   }
 
   get #serviceBytes(): number {
-    return this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map);
+    return this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map) + this.#tree.ordered.bytes;
   }
 
   /** Whether more is stored than the retentions allow. */
@@ -313,14 +313,18 @@ export class StateQuota implements DirectPart {
 
   #activate(): void {
     this.isActive = this.#quotaBytes < UNLIMITED || this.disks.capacity < AMPLE || this.#owners !== null;
-    this.#serviceEntries.onWrite = this.isActive ? (key, value) => this.#onWrite(key, value) : null;
+    for (const map of [this.#serviceEntries, this.#tree.ordered])
+      map.onWrite = this.isActive ? (key, value) => this.#onWrite(key, value, map) : null;
     if (!this.isActive) this.#pagedBytes = null;
   }
 
   /** Conversions and background steps write without a journal, and are never refused. */
-  #onWrite(key: Uint8Array, value: Uint8Array | undefined): void {
-    if (this.#journal !== null) this.#journal.note(key, value);
-    else if (value === undefined) this.#owners?.release(this.#options.hash(key));
+  #onWrite(key: Uint8Array, value: Uint8Array | undefined, map: Entries | StateTree["ordered"]): void {
+    if (this.#journal !== null) return this.#journal.note(key, value, map);
+    if (value !== undefined || this.#owners === null) return;
+    // An entry that has moved into the ordered tree keeps its owner.
+    const { ordered } = this.#tree;
+    if (map === ordered || ordered.get(key) === undefined) this.#owners.release(this.#options.hash(key));
   }
 
   #measurePages(): number {

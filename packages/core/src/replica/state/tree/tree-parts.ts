@@ -5,7 +5,7 @@ import { DecodeError } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { ClientTable } from "../clients/client-table.ts";
 
-/** First byte of every key in the tree: the part of the state that the entry belongs to. */
+/** First byte of every key in the tree: the part of the state that the entry belongs to. 15 is `ORDERED_CELL`. */
 export const Part = {
   /** The client table, with one record per client. */
   Clients: 1,

@@ -1,0 +1,87 @@
+// How a page of the ordered tree is searched, split and joined. The places of the cuts are part of the state's digest.
+import { Leaf } from "../../wire/merkle.ts";
+import { takeBuffer } from "../page-buffers.ts";
+import { compareKey, endOf, FIRST, HEAD_BYTES, keyAt, startOfValue } from "../page-bytes.ts";
+import { fits, PAGE_BYTES_MAX } from "../page-fit.ts";
+import { boundOf } from "./branch-bytes.ts";
+import { addTo, amountsIn, type Total } from "./totals.ts";
+
+/** Rising keys fill a page up to this size, which leaves its values room to grow. */
+const FILLED_BYTES = 3_800;
+const OFFSETS = new Uint16Array(PAGE_BYTES_MAX / HEAD_BYTES);
+
+/** A page that a split has made, and its lower bound. */
+export interface Piece {
+  readonly bound: string;
+  readonly bytes: Uint8Array;
+}
+
+/** As `findEntry`, by a binary search, because the keys of one page have long common beginnings. */
+export function searchPage(page: Uint8Array, key: Uint8Array): number {
+  let count = 0;
+  for (let at = FIRST; at < page.length; at = endOf(page, at)) OFFSETS[count++] = at;
+  let low = 0;
+  for (let high = count; low < high; ) {
+    const middle = (low + high) >> 1;
+    const order = compareKey(page, OFFSETS[middle] as number, key);
+    if (order === 0) return OFFSETS[middle] as number;
+    if (order < 0) low = middle + 1;
+    else high = middle;
+  }
+  return ~(low < count ? (OFFSETS[low] as number) : page.length);
+}
+
+/** The offset of the first entry whose key is not below this key. */
+export function offsetOf(page: Uint8Array, key: Uint8Array): number {
+  const found = searchPage(page, key);
+  return found < 0 ? ~found : found;
+}
+
+/** Adds the entries before the offset `end` to a total. */
+export function addEntries(total: Total, page: Uint8Array, end: number = page.length): void {
+  for (let at = FIRST; at < end; at = endOf(page, at))
+    addTo(total, 1, amountsIn(page, startOfValue(page, at), endOf(page, at)));
+}
+
+/** Copies a page that is too large into pages that fit. `added` is the offset of its new entry, if it has one. */
+export function splitPage({ bound, bytes }: Piece, added?: number): Piece[] {
+  const leftBytesMax =
+    added !== undefined && endsRun(bytes, added)
+      ? Math.min(FILLED_BYTES, endOf(bytes, added))
+      : bytes.length / 2;
+  let last = FIRST;
+  while (endOf(bytes, endOf(bytes, last)) <= leftBytesMax) last = endOf(bytes, last);
+  const cut = endOf(bytes, last);
+  const shortest = keyAt(bytes, cut).subarray(0, commonLength(bytes, last, cut) + 1);
+  return [
+    { bound, bytes: pageWith(bytes.subarray(FIRST, cut)) },
+    { bound: boundOf(shortest), bytes: pageWith(bytes.subarray(cut)) },
+  ].flatMap((piece) => (fits(piece.bytes) ? piece : splitPage(piece)));
+}
+
+/** A new page with these runs of entries. */
+export function pageWith(first: Uint8Array, second?: Uint8Array): Uint8Array {
+  const page = takeBuffer(FIRST + first.length + (second?.length ?? 0));
+  page[0] = Leaf.TreePage;
+  page.set(first, FIRST);
+  if (second !== undefined) page.set(second, FIRST + first.length);
+  return page;
+}
+
+/**
+ * Whether an entry ends the page, or ends a run of similar keys that fills most of the page. Further keys are
+ * then likely to follow the entry, and a cut in the middle would leave every page half empty.
+ */
+function endsRun(page: Uint8Array, at: number): boolean {
+  const next = endOf(page, at);
+  if (next === page.length) return true;
+  return 2 * at > page.length && commonLength(page, FIRST, at) > commonLength(page, at, next);
+}
+
+/** The number of bytes with which the keys of two entries both begin. */
+function commonLength(page: Uint8Array, first: number, second: number): number {
+  const [one, other] = [keyAt(page, first), keyAt(page, second)];
+  let length = 0;
+  while (length < one.length && one[length] === other[length]) length += 1;
+  return length;
+}

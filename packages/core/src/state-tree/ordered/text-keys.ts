@@ -1,0 +1,40 @@
+// A text as a key of the ordered tree. Each UTF-16 code unit is encoded by itself, as in CESU-8, so the bytes are
+// ordered as `<` orders the texts, and a bound may end within a surrogate pair.
+import { Scratch } from "../../wire/scratch.ts";
+
+const KEY = new Scratch(1_024);
+const { charCodeAt } = String.prototype;
+
+/** The key for a text from its character `start` on. The result is valid until the next call. */
+export function keyOfText(text: string, start = 0): Uint8Array {
+  const { length } = text;
+  const ascii = KEY.view(length - start);
+  let all = 0;
+  for (let at = start; at < length; at += 1) {
+    const unit = charCodeAt.call(text, at);
+    ascii[at - start] = unit;
+    all |= unit;
+  }
+  if (all < 0x80) return ascii;
+  const bytes: number[] = [];
+  for (let at = start; at < length; at += 1) {
+    const unit = charCodeAt.call(text, at);
+    if (unit < 0x80) bytes.push(unit);
+    else if (unit < 0x800) bytes.push(0xc0 | (unit >> 6), 0x80 | (unit & 0x3f));
+    else bytes.push(0xe0 | (unit >> 12), 0x80 | ((unit >> 6) & 0x3f), 0x80 | (unit & 0x3f));
+  }
+  return Uint8Array.from(bytes);
+}
+
+/** The reverse of {@link keyOfText}. */
+export function textOfKey(key: Uint8Array): string {
+  const units: number[] = [];
+  for (let at = 0; at < key.length; ) {
+    let unit = key[at] as number;
+    const end = at + (unit < 0x80 ? 1 : unit < 0xe0 ? 2 : 3);
+    if (unit >= 0x80) unit &= 0x1f;
+    for (at += 1; at < end; at += 1) unit = (unit << 6) | ((key[at] as number) & 0x3f);
+    units.push(unit);
+  }
+  return String.fromCharCode.apply(null, units);
+}
