@@ -55,4 +55,3 @@ export interface TreeView {
    */
   scan(position: Uint8Array): ScannedPage;
 }
-

@@ -306,7 +306,8 @@ export function measure(branch: Branch, cells: readonly Node[]): void {
 }
 
 function estimatedBytes(node: Node): number {
-  if (!(node instanceof Page)) return BRANCH_OVERHEAD + node.branchBytes + CHILD_OVERHEAD * Math.min(node.pages, CELLS);
+  if (!(node instanceof Page))
+    return BRANCH_OVERHEAD + node.branchBytes + CHILD_OVERHEAD * Math.min(node.pages, CELLS);
   if (node.bytes === null) return 0;
   return PAGE_OVERHEAD + (node.bytes.buffer.byteLength === BUFFER_BYTES ? BUFFER_BYTES : node.length);
 }

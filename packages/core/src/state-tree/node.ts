@@ -4,7 +4,12 @@ import { LIMITS } from "../wire/limits.ts";
 import { Leaf } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
-import { ORDERED_DEPTH, type OrderedSummary, readOrderedBranch, writeOrderedBranch } from "./ordered/branch-bytes.ts";
+import {
+  ORDERED_DEPTH,
+  type OrderedSummary,
+  readOrderedBranch,
+  writeOrderedBranch,
+} from "./ordered/branch-bytes.ts";
 import { NO_SUMS, type Sums } from "./ordered/totals.ts";
 
 /** Number of bits of a path that one branch consumes. */
@@ -176,7 +181,10 @@ export function encodeRecord(
 
 /** The part of a branch's disk record that the branch's digest covers. */
 export function encodedIn(record: Uint8Array): Uint8Array {
-  const children = record[0] === Leaf.OrderedBranch ? (record[1] ?? 0) : Math.floor(record.length / (CHILD_BYTES + ID_BYTES));
+  const children =
+    record[0] === Leaf.OrderedBranch
+      ? (record[1] ?? 0)
+      : Math.floor(record.length / (CHILD_BYTES + ID_BYTES));
   return record.subarray(0, record.length - children * ID_BYTES);
 }
 
@@ -221,7 +229,17 @@ export function isBranchRecord([tag]: Uint8Array): boolean {
 
 /** Creates a node from its summary, without loading its content. */
 export function stubOf(child: ChildSummary): Node {
-  const { depth, isBranch, digest, length, pages, branchBytes = 0, bound = "", count = 0, sums = NO_SUMS } = child;
+  const {
+    depth,
+    isBranch,
+    digest,
+    length,
+    pages,
+    branchBytes = 0,
+    bound = "",
+    count = 0,
+    sums = NO_SUMS,
+  } = child;
   const node = isBranch
     ? new Branch(depth, null, null)
     : new Page({ depth, length, bytes: null, owner: null });

@@ -77,7 +77,10 @@ export function verifyOrderedProof(
   for (const bytes of path) {
     if (expected?.digest !== hash(bytes)) break;
     if (expected.isBranch) {
-      const children = decodeBranch(bytes, expected.depth).map((child: ChildSummary) => ({ bound: "", ...child }));
+      const children = decodeBranch(bytes, expected.depth).map((child: ChildSummary) => ({
+        bound: "",
+        ...child,
+      }));
       expected = children[childFor(children, key)];
     } else if (bytes === path.at(-1)) return valueIn(bytes, key);
   }

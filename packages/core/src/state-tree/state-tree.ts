@@ -134,7 +134,10 @@ export class StateTree implements Entries {
     (this.#partBytes[partOf(key)] as number) += growth;
     const first = cell & ~(spanOf(branch.depth, page.depth) - 1);
     // The path to a writable branch is writable.
-    if (branch.owner !== this.#changes.owner || (growth < 0 && mayMerge(branch, first, page.depth, next.length)))
+    if (
+      branch.owner !== this.#changes.owner ||
+      (growth < 0 && mayMerge(branch, first, page.depth, next.length))
+    )
       this.#replace(pathOf(key, digest), page, next);
     else if (page.owner !== this.#changes.owner || !fits(next))
       this.#storeSplitting(branch, first, this.#supersede(page, next));
@@ -240,7 +243,11 @@ export class StateTree implements Entries {
   /** Releases a page, and returns the content that takes its place. */
   #supersede(page: Page, bytes: Uint8Array): PageContent {
     this.#changes.release(page);
-    return { depth: page.depth, bytes, former: page.owner === this.#changes.owner ? 0 : page.id || page.former };
+    return {
+      depth: page.depth,
+      bytes,
+      former: page.owner === this.#changes.owner ? 0 : page.id || page.former,
+    };
   }
 
   /** Makes the branches on a path writable, copying them if necessary, and returns them, root first. */
@@ -265,7 +272,8 @@ export class StateTree implements Entries {
     const cells = this.#root.cells as Node[];
     const node = cells[ORDERED_CELL] as Node;
     if (node instanceof Page) this.#vacateLastCell(node);
-    const root = node instanceof Page ? new Branch(BRANCH_BITS, [], this.#changes.owner) : this.#changes.writable(node);
+    const root =
+      node instanceof Page ? new Branch(BRANCH_BITS, [], this.#changes.owner) : this.#changes.writable(node);
     cells[ORDERED_CELL] = root;
     return root;
   }

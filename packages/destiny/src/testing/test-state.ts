@@ -1,18 +1,20 @@
 import { freeze } from "@destiny/core/service/collections/entry-functions";
-import type { Collection, Range } from "@destiny/core/service/interface/collection-types";
+import type { Range, CollectionPage } from "@destiny/core/service/interface/collection-types";
 import type { CollectionView, StateView } from "@destiny/core/service/interface/state-view";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** A service's state without the means to change it. */
-export type ReadonlyState<State> =
-  State extends Pick<Collection<unknown>, "page" | "size">
-    ? Omit<State, "set" | "delete">
-    : State extends (...args: never[]) => unknown
-      ? State
-      : State extends object
-        ? { readonly [Key in keyof State]: ReadonlyState<State[Key]> }
-        : State;
+export type ReadonlyState<State> = State extends {
+  readonly size: number;
+  page(): CollectionPage<unknown, unknown>;
+}
+  ? Omit<State, "set" | "insert" | "delete">
+  : State extends (...args: never[]) => unknown
+    ? State
+    : State extends object
+      ? { readonly [Key in keyof State]: ReadonlyState<State[Key]> }
+      : State;
 
 /** Runs a function on a part of the present state, under the guard of commands. */
 type Reader<Part> = <Result>(run: (part: Part) => Result) => Result;
@@ -48,10 +50,14 @@ function readonlyCollection(read: Reader<CollectionView["collection"]>): object 
 }
 
 /** Iterations are completed under the guard, because reading an entry may convert it. */
-function listings(read: Reader<Pick<Collection<unknown>, "entries" | "keys" | "page">>): object {
+function listings(
+  read: Reader<CollectionView["collection"] | ReturnType<CollectionView["collection"]["index"]>>,
+): object {
   return {
     entries: (range?: Range) => read((list) => [...list.entries(range)]).values(),
     keys: (range?: Range) => read((list) => [...list.keys(range)]).values(),
     page: (range?: Range) => read((list) => list.page(range)),
+    count: (range?: Range) => read((list) => list.count(range)),
+    sum: (field: string, range?: Range) => read((list) => list.sum(field, range)),
   };
 }

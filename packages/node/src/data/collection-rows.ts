@@ -1,4 +1,4 @@
-import type { IndexRange } from "@destiny/core/service/interface/collection-types";
+import type { IndexRange, IndexKey, Range } from "@destiny/core/service/interface/collection-types";
 import type { CollectionView } from "@destiny/core/service/interface/state-view";
 import type { Json } from "@destiny/core/service/values/canonical-json";
 import { functionGuard } from "@destiny/core/service/values/function-guard";
@@ -18,18 +18,35 @@ export function collectionRows(views: ReadonlyMap<string, CollectionView>, asked
     );
   if (path.length > 2) throw new Error("name a collection and at most one key");
   if (key !== undefined) {
-    if (!view.collection.has(key)) throw new Error(`${name} has no key ${JSON.stringify(key)}`);
+    if (!view.collection.has(keyIn(view, key)))
+      throw new Error(`${name} has no key ${JSON.stringify(keyIn(view, key))}`);
     return { rows: [rowOf(view, key)] };
   }
   if (index !== undefined) return indexRows(view, index, asked);
+  if (view.hasTypedKeys) {
+    const range = { ...(prefix && { prefix: keyIn(view, prefix) }), after: after && keyIn(view, after) };
+    const keys = [...view.collection.keys({ ...range, reverse, limit: limit + 1 } as Range)];
+    return takeRows(keys.map(textOf), limit, (each) => rowOf(view, each));
+  }
   // Ranges ignore `after` below feature level 4, and bounds work at every level.
   const bound = after !== undefined && (reverse ? { to: after } : { from: `${after}\0` });
-  return takeRows(view.collection.keys({ prefix, reverse, ...bound }), limit, (each) => rowOf(view, each));
+  return takeRows(view.collection.keys({ prefix, reverse, ...bound }) as Iterable<string>, limit, (each) =>
+    rowOf(view, each),
+  );
 }
 
-function rowOf({ collection }: CollectionView, key: string): EntryRow {
+/** An operator reads and types a key that is a number or a list as JSON. */
+function keyIn({ hasTypedKeys }: CollectionView, text: string): IndexKey {
+  return hasTypedKeys ? (parsedIfJson(text) as IndexKey) : text;
+}
+
+function textOf(key: IndexKey): string {
+  return typeof key === "string" ? key : JSON.stringify(key);
+}
+
+function rowOf(view: CollectionView, key: string): EntryRow {
   try {
-    return { key, value: collection.get(key) as Json };
+    return { key, value: view.collection.get(keyIn(view, key)) as Json };
   } catch (error) {
     // An entry whose conversion fails must not hide the others.
     return { key, error: describeError(error) };
@@ -43,7 +60,7 @@ function indexRows({ collection, indexes }: CollectionView, index: string, asked
   const keyOf = indexes.get(index);
   return {
     rows: entries.map(([key, value]) => ({
-      key,
+      key: textOf(key),
       indexKey: functionGuard().pure(() => keyOf?.(value, key)) as Json,
       value,
     })),

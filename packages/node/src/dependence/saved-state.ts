@@ -1,7 +1,7 @@
-import type { EntryMap } from "@destiny/core/service/collections/collection-changes";
 import type { PagedState } from "@destiny/core/service/interface/service";
+import { BufferedWrites, bufferedMap } from "@destiny/core/service/storage/buffered-writes";
+import type { EntryMap } from "@destiny/core/service/storage/entry-map";
 import { pagesOf } from "@destiny/core/service/versions/convertible";
-import { decodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** The state of a defined service as it is before a call. */
 export interface SavedState {
@@ -28,23 +28,22 @@ export function saveState(state: PagedState): SavedState {
   };
 }
 
-/** Values by the names of their entries; undefined for an entry that does not exist. */
-type Values = Map<string, Uint8Array | undefined>;
-
 class SavedEntries implements SavedState {
   readonly #map: EntryMap;
-  readonly #replaced: Values = new Map();
+  /** The map with the values that the call has replaced. */
+  readonly #saved: BufferedWrites;
 
   constructor(map: EntryMap) {
     this.#map = map;
+    this.#saved = new BufferedWrites(map);
   }
 
   change(call: () => void): string {
     const map = this.#map;
     const methods = { put: map.put, delete: map.delete };
     const saving = (write: EntryMap["put"]) => (name: string, value: Uint8Array) => {
-      const before = this.#savedValue(name);
-      this.#replaced.set(name, before && new Uint8Array(before));
+      const before = this.#saved.get(name);
+      this.#saved.set(name, before ? new Uint8Array(before) : null);
       return write.call(map, name, value);
     };
     Object.assign(map, { put: saving(methods.put), delete: saving(methods.delete) });
@@ -53,32 +52,22 @@ class SavedEntries implements SavedState {
     } finally {
       Object.assign(map, methods);
     }
-    return this.#describe(new Map([...this.#replaced.keys()].map((name) => [name, map.get(name)])));
+    return this.#describe(this.#saved.writes.keys(), map);
   }
 
   changeCopy(copy: PagedState, call: () => void): string {
-    const written: Values = new Map();
-    const read = (name: string) => (written.has(name) ? written.get(name) : this.#savedValue(name));
-    const write = (key: Uint8Array, value?: Uint8Array): boolean => {
-      const name = decodeUtf8(key);
-      const existed = read(name) !== undefined;
-      written.set(name, value && new Uint8Array(value));
-      return existed;
-    };
-    copy.moveInto?.({ get: (key) => read(decodeUtf8(key)), put: write, delete: write, entries: () => [] });
-    // The move has written the copy's initial entries.
-    written.clear();
+    const written = new BufferedWrites(this.#saved);
+    // A load makes the copy forget what it has decoded.
+    copy.load(Array.from({ length: copy.pageCount }, () => new Uint8Array(0)));
+    Object.assign(copy, bufferedMap(written));
     call();
-    return this.#describe(written);
+    return this.#describe(written.writes.keys(), written);
   }
 
-  #savedValue(name: string): Uint8Array | undefined {
-    return this.#replaced.has(name) ? this.#replaced.get(name) : this.#map.get(name);
-  }
-
-  #describe(written: Values): string {
-    const changed = [...written].filter(([name, value]) => textOf(value) !== textOf(this.#savedValue(name)));
-    return JSON.stringify(changed.map(([name, value]) => JSON.stringify([name, textOf(value)])).sort());
+  #describe(names: Iterable<string>, map: Pick<EntryMap, "get">): string {
+    const written = [...names].map((name) => [name, textOf(map.get(name))] as const);
+    const changed = written.filter(([name, value]) => value !== textOf(this.#saved.get(name)));
+    return JSON.stringify(changed.map((entry) => JSON.stringify(entry)).sort());
   }
 }
 

@@ -3,8 +3,11 @@ import { type Entry, hasBytesAt } from "../../state-tree/page-bytes.ts";
 import type { TreeView } from "../../state-tree/state-tree.ts";
 import { decodeUtf8, encodeUtf8, utf8Length } from "../../wire/utf8.ts";
 import { functionGuard } from "../values/function-guard.ts";
-import { type Cursor, type Layout, rowsOf } from "./catalog.ts";
+import type { Cursor, Layout } from "./catalog.ts";
+import { rowsOf } from "./key-set.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
+import { continueMove } from "./move-step.ts";
+import { firstOf } from "./ranges.ts";
 import { continueCheck } from "./stale-indexes.ts";
 import { decodeEntry, type StoredEntry } from "./stored-entry.ts";
 import type { Storage, Table } from "./table.ts";
@@ -13,7 +16,8 @@ import type { Storage, Table } from "./table.ts";
 const VISIT_BYTES = 32;
 
 /**
- * One step of the background work: brings outdated entries of one collection up to date, or else checks
+ * One step of the background work: moves a part of one collection into the ordered tree or brings its outdated
+ * entries up to date, or else checks
  * the indexes that an upgrade has kept, or else deletes nodes of a dropped index. The step is bounded by
  * counts and bytes, so every replica does the same (docs/adr/background-steps.md).
  */
@@ -37,16 +41,28 @@ export class BackgroundStep {
     catalog.save();
     // The smallest collection goes first, so that its indexes do not wait for a large collection.
     const [layout] = catalog.layouts
-      .filter(({ cursor }) => cursor !== null)
-      .sort((a, b) => a.total - b.total);
+      .filter(({ cursor, move }) => cursor !== null || move !== undefined)
+      .sort((a, b) => (a.move ?? a).total - (b.move ?? b).total);
     const unchecked = catalog.layouts.find(({ uncheckedFrom }) => uncheckedFrom !== undefined);
     const [dropped] = catalog.dropped;
     const tableOf = ({ name }: Layout): Table => present(tables.get(name), "a table");
-    if (layout !== undefined) layout.cursor = this.#advance(tableOf(layout), layout);
+    if (layout?.move !== undefined) continueMove(changes, tableOf(layout), layout);
+    else if (layout !== undefined) layout.cursor = this.#advance(tableOf(layout), layout);
     else if (unchecked !== undefined)
       continueCheck(catalog, tableOf(unchecked), unchecked, COLLECTION_LIMITS.stepEntriesMax);
-    else if (dropped !== undefined && rowsOf(changes, dropped.id).discard(COLLECTION_LIMITS.stepNodesMax))
+    else if (dropped !== undefined && this.#discard(dropped.id, catalog.layoutOf(dropped.collection)))
       catalog.dropped.shift();
+  }
+
+  /** Deletes a part of a dropped index, which may lie in both trees. Returns whether all of it is deleted. */
+  #discard(id: number, layout: Layout | undefined): boolean {
+    const { changes } = this.#storage;
+    const { hashed, ordered } = rowsOf(changes, id, () => layout);
+    if (!hashed.discard(COLLECTION_LIMITS.stepNodesMax)) return false;
+    if (!layout?.isOrdered) return true;
+    const rows = [...firstOf(ordered.between("", undefined, false), COLLECTION_LIMITS.stepEntriesMax)];
+    for (const row of rows) changes.delete(ordered.prefix + row);
+    return rows.length < COLLECTION_LIMITS.stepEntriesMax;
   }
 
   get #isOver(): boolean {
@@ -56,7 +72,7 @@ export class BackgroundStep {
 
   #advance(table: Table, layout: Layout): Cursor | null {
     if (layout.remaining === 0) return null;
-    const isLarge = layout.total > COLLECTION_LIMITS.keyOrderEntriesMax;
+    const isLarge = !layout.isOrdered && layout.total > COLLECTION_LIMITS.keyOrderEntriesMax;
     const cursor =
       isLarge && this.#tree ? this.#inPageOrder(table, layout, this.#tree) : this.#inKeyOrder(table, layout);
     return layout.remaining === 0 ? null : cursor;
@@ -73,7 +89,7 @@ export class BackgroundStep {
   }
 
   /**
-   * Neighbouring keys lie in different pages, so only this order writes each page once. It also reads the
+   * Neighbouring hashed keys lie in different pages, so only this order writes each page once. It also reads the
    * pages of other collections.
    */
   #inPageOrder(table: Table, layout: Layout, tree: TreeView): Cursor | null {

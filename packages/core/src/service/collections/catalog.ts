@@ -1,23 +1,18 @@
+import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { IndexChange } from "../interface/background-work.ts";
 import type { CollectionRules, LayoutRules } from "../storage/collection-rules.ts";
 import { jsonText, parseStored } from "../values/canonical-json.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { KeyIndex } from "./index/key-index.ts";
-
-// The names of the entries that collections store. A collection's name has no colon and no number sign.
-//   NAME:KEY   an entry of a collection
-//   NAME#…     the sorted keys of the collection
-//   NAME#!…    the sorted keys of its failed entries
-//   ##         the catalog
-//   ##ID#…     the rows of an index
-export const CATALOG_NAME = "##";
+import { CATALOG_NAME, keysOf, failedKeysOf, rowsOf, type Placement } from "./key-set.ts";
+import { describeKeyType } from "./typed-keys.ts";
 
 /** An index as the catalog lists it. An index that is built anew gets a new id. */
 export interface IndexRecord {
   readonly name: string;
   readonly id: number;
+  readonly isUnique?: true;
   isComplete: boolean;
 }
 
@@ -41,8 +36,8 @@ interface ConversionRecord {
   readonly undoes?: string;
 }
 
-/** The record of a collection that has, or once had, indexes or conversions. */
-export interface Layout {
+/** The record of a collection that is ordered, or has had indexes or conversions. */
+export interface Layout extends Placement {
   readonly name: string;
   /**
    * Grows with each upgrade that converts the entries or adds an index. An entry of an earlier generation is
@@ -65,6 +60,10 @@ export interface Layout {
   cursor: Cursor | null;
   /** After an upgrade that has kept indexes: the key from which steps have yet to check these indexes. */
   uncheckedFrom?: string;
+  /** In an ordered collection: the type of the keys. */
+  keyType?: string;
+  /** Present once the collection has had summed fields. */
+  sums?: { readonly fields: readonly string[]; isComplete: boolean };
 }
 
 interface CatalogRecord {
@@ -83,8 +82,8 @@ export interface LayoutUpgrade {
 }
 
 /**
- * The stored record of generations, indexes and background work. A service that has never declared an index
- * or a conversion stores none. Whenever the record is read from the state, it is fitted to the declarations,
+ * The stored record of generations, indexes and background work. A service whose collections have no
+ * {@link Layout} stores none. Whenever the record is read from the state, it is fitted to the declarations,
  * so no lookup uses an index that the state lacks. The fitted record is stored with the next write that
  * depends on it.
  */
@@ -130,7 +129,10 @@ export class Catalog {
   get hasWork(): boolean {
     return (
       this.dropped.length > 0 ||
-      this.layouts.some(({ cursor, uncheckedFrom }) => cursor !== null || uncheckedFrom !== undefined)
+      this.layouts.some(
+        ({ cursor, move, uncheckedFrom }) =>
+          cursor !== null || move !== undefined || uncheckedFrom !== undefined,
+      )
     );
   }
 
@@ -187,17 +189,50 @@ export class Catalog {
   #fit(name: string, rules: CollectionRules): void {
     const conversion = this.#upgrade && rules.conversions.get(this.#upgrade.version);
     const known = this.#layouts.get(name);
-    if (known === undefined && rules.indexes.size === 0 && conversion?.convert === undefined) return;
-    const layout = known ?? this.#addLayout(name);
     const converts = conversion?.convert !== undefined;
+    if (!(known || rules.table || rules.indexes.size > 0 || converts)) return;
+    const layout = known ?? this.#addLayout(name);
+    this.#fitPlacement(layout, rules);
+    this.#fitKeyType(layout, rules);
+    const hasNewSums = fitSums(layout, rules, converts);
     const changes = this.#fitIndexes(layout, rules, converts);
-    if (changes.length === 0 && conversion === undefined) return;
+    if (changes.length === 0 && !hasNewSums && conversion === undefined) return;
 
     this.#isUnsaved = true;
-    if (converts || changes.some(({ kind }) => kind === "added")) this.#beginGeneration(layout);
+    if (converts || hasNewSums || changes.some(({ kind }) => kind === "added")) this.#beginGeneration(layout);
     // A new cluster stores no record before its first write, so an empty collection's indexes seem new.
     if (layout === known || layout.total > 0) this.fitted.push(...changes);
     this.#beginPass(layout, conversion && this.#upgrade?.version);
+  }
+
+  /** Begins the move into the ordered tree. */
+  #fitPlacement(layout: Layout, { table }: CollectionRules): void {
+    if (table === undefined || layout.isOrdered) return;
+    const placement = (): Layout => layout;
+    const sets = [
+      ...[keysOf, failedKeysOf].map((setOf) => setOf(this.#changes, layout.name, placement)),
+      ...layout.indexes.map(({ id }) => rowsOf(this.#changes, id, placement)),
+    ];
+    const total = sets.reduce((sum, { size }) => sum + size, 0);
+    if (total > 0) layout.move = { total, from: Object.fromEntries(sets.map(({ name }) => [name, ""])) };
+    layout.isOrdered = true;
+    this.#isUnsaved = true;
+  }
+
+  #fitKeyType(layout: Layout, { table }: CollectionRules): void {
+    const [stored, declared] = [layout.keyType ?? describeKeyType(), describeKeyType(table?.keyType)];
+    if (stored === declared) return;
+    if (this.#sizeOf(layout) > 0)
+      throw new ConfigurationError(
+        `each key stored in ${layout.name} is ${stored}, and the program declares ${declared}: ` +
+          "keep the type of the keys, or declare a second collection and move the entries there",
+      );
+    layout.keyType = declared;
+    this.#isUnsaved = true;
+  }
+
+  #sizeOf(layout: Layout): number {
+    return keysOf(this.#changes, layout.name, () => layout).size;
   }
 
   /** `version` is that of the conversion which the pass adds, if it adds one. */
@@ -226,10 +261,13 @@ export class Catalog {
    * A key function cannot be compared with another, so an upgrade keeps an index only if both versions
    * declare the same object.
    */
-  #fitIndexes(layout: Layout, { indexes }: CollectionRules, converts: boolean): IndexChange[] {
+  #fitIndexes(layout: Layout, { indexes, table }: CollectionRules, converts: boolean): IndexChange[] {
     const before = this.#upgrade?.from.get(layout.name)?.indexes ?? indexes;
-    const isKept = ({ name }: IndexRecord): boolean =>
-      !converts && indexes.has(name) && indexes.get(name) === before.get(name);
+    const isKept = ({ name, isUnique }: IndexRecord): boolean =>
+      !converts &&
+      !isUnique === !table?.unique.has(name) &&
+      indexes.has(name) &&
+      indexes.get(name) === before.get(name);
     const dropped = layout.indexes.filter((index) => !isKept(index));
     this.#dropIndexes(layout, dropped);
     const added = [...indexes.keys()].filter((name) => !layout.indexes.some((index) => index.name === name));
@@ -246,12 +284,18 @@ export class Catalog {
   }
 
   #addIndex(layout: Layout, name: string): void {
-    layout.indexes.push({ name, id: this.#record.nextIndexId, isComplete: false });
+    const isUnique = this.#rules.get(layout.name)?.table?.unique.has(name);
+    layout.indexes.push({
+      name,
+      id: this.#record.nextIndexId,
+      isComplete: false,
+      ...(isUnique && { isUnique }),
+    });
     this.#record.nextIndexId += 1;
   }
 
   #beginGeneration(layout: Layout): void {
-    layout.total = keysOf(this.#changes, layout.name).size;
+    layout.total = this.#sizeOf(layout);
     layout.remaining = layout.total;
     layout.generation += Number(layout.total > 0);
     this.#renewed.add(layout);
@@ -270,19 +314,14 @@ export class Catalog {
 export function complete(layout: Layout): void {
   layout.conversions = [];
   for (const index of layout.indexes) index.isComplete = true;
+  if (layout.sums !== undefined) layout.sums.isComplete = true;
 }
 
-/** The sorted keys of a collection. */
-export function keysOf(changes: CollectionChanges, collection: string): KeyIndex {
-  return new KeyIndex(changes, `${collection}#`);
-}
-
-/** The sorted keys of a collection's failed entries. */
-export function failedKeysOf(changes: CollectionChanges, collection: string): KeyIndex {
-  return new KeyIndex(changes, `${collection}#!`);
-}
-
-/** The sorted rows of an index. */
-export function rowsOf(changes: CollectionChanges, id: number): KeyIndex {
-  return new KeyIndex(changes, `${CATALOG_NAME}${id}#`);
+/** Returns whether the entries need other amounts. */
+function fitSums(layout: Layout, { table }: CollectionRules, converts: boolean): boolean {
+  const fields = table?.sums ?? [];
+  if (jsonText(fields) === jsonText(layout.sums?.fields ?? []) && !(converts && fields.length > 0))
+    return false;
+  layout.sums = { fields, isComplete: false };
+  return true;
 }

@@ -1,28 +1,14 @@
+import type { OrderedRange } from "../../state-tree/entries.ts";
+import type { Total } from "../../state-tree/ordered/totals.ts";
 import { Scratch } from "../../wire/scratch.ts";
-import { pooledUtf8, utf8Length } from "../../wire/utf8.ts";
+import { utf8Length } from "../../wire/utf8.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
+import type { NodeRecords, OpenRecords } from "../released/hashed-index/index-nodes.ts";
+import { BufferedWrites } from "../storage/buffered-writes.ts";
+import type { EntryMap } from "../storage/entry-map.ts";
 import { PlainDataError, StateOutsideCommandError } from "../values/data-errors.ts";
 import { WORK, type WorkMeter } from "../values/work.ts";
 import type { OpenValues } from "./open-values.ts";
-
-/** The map that stores the encoded entries of all collections, by entry name. */
-export interface EntryMap {
-  /** As `Entries.get`. */
-  get(name: string, isBrief?: boolean): Uint8Array | undefined;
-  /** A view of a larger buffer is valid only during the call. */
-  put(name: string, value: Uint8Array): void;
-  delete(name: string): void;
-  /** Changes with every change of the entries. Without it, nothing stays decoded between calls. */
-  readonly revision?: number;
-}
-
-/** Records of the engine, such as the nodes of an index, which a command changes in decoded form. */
-export interface OpenRecords {
-  /** Passes the changed records to `saveRecord`. */
-  save(): void;
-  /** Called when the command has ended. */
-  close?(isSaved: boolean): void;
-}
 
 /** About 50 MB of branches. */
 const HELD_NODES_MAX = 16_384;
@@ -32,7 +18,7 @@ const VALUE = new Scratch(2_048);
  * The entries of all collections of a service, by entry name. A command's writes are buffered until the
  * command succeeds, so a command that throws changes nothing.
  */
-export class CollectionChanges {
+export class CollectionChanges implements NodeRecords {
   /** The decoded nodes of each index, by the prefix of their names. */
   readonly indexes: Map<string, { evict(isAll: boolean): void }> = new Map();
   /** The number of nodes in `indexes`. */
@@ -47,8 +33,12 @@ export class CollectionChanges {
   searchesNodes = false;
   observer: StateObserver | undefined = undefined;
   readonly #saved: EntryMap;
-  /** The buffered writes of the running command, null outside a command. Null marks a deletion. */
-  #changes: Map<string, string | null> | null = null;
+  /** The buffered writes of the running command, null outside a command. */
+  #changes: BufferedWrites<string> | null = null;
+  /** The checks that the running command must pass when all its values are written. */
+  #checks: (() => void)[] | undefined;
+  /** The sizes that the running command has read, by the name of the set of keys. */
+  #sizes: Map<string, number> | undefined;
   #records: OpenRecords[] = [];
   /** The revision of the saved entries to which the decoded nodes belong. */
   #revision: number | undefined;
@@ -71,8 +61,8 @@ export class CollectionChanges {
    * Runs a function that may write, and applies its writes. If the function throws, the writes are discarded.
    */
   change<Result>(run: () => Result, open: OpenValues | null): Result {
-    const changes = new Map<string, string | null>();
-    this.#changes = changes;
+    this.#changes = new BufferedWrites(this.#saved);
+    const changes = this.#changes.writes;
     this.open = open;
     let isSaved = false;
     try {
@@ -80,6 +70,7 @@ export class CollectionChanges {
       open?.save();
       if (open?.changedLate && [...open.changedLate].some((name) => !changes.has(name)))
         throw new StateOutsideCommandError();
+      for (const check of this.#checks ?? []) check();
       changes.forEach(this.#apply);
       for (const records of this.#records) records.save();
       this.#revision = this.#saved.revision;
@@ -87,6 +78,8 @@ export class CollectionChanges {
       return result;
     } finally {
       this.#changes = null;
+      this.#checks = undefined;
+      this.#sizes = undefined;
       this.open = null;
       for (const records of this.#records) records.close?.(isSaved);
       this.#records = [];
@@ -103,7 +96,7 @@ export class CollectionChanges {
   has(name: string): boolean {
     this.observer?.read(name);
     this.work.units += WORK.read;
-    const changed = this.#changes?.get(name);
+    const changed = this.#changes?.writes.get(name);
     return changed === undefined ? this.#saved.get(name, true) !== undefined : changed !== null;
   }
 
@@ -124,6 +117,39 @@ export class CollectionChanges {
   delete(name: string): void {
     this.checkWritable().set(name, null);
     this.work.units += WORK.write;
+  }
+
+  /** As `EntryMap.names`, with the running command's writes. */
+  names(range: OrderedRange<string>): string[] {
+    const names = (this.#changes ?? this.#saved).names(range);
+    this.work.units += WORK.read + WORK.key * (this.#changes?.takeVisited() ?? names.length);
+    for (const { length } of names) this.work.units += length / WORK.scannedBytesPerUnit;
+    return names;
+  }
+
+  /** As `EntryMap.total`, with the running command's writes. */
+  total(from: string, to: string, withSums = false): Total {
+    const total = (this.#changes ?? this.#saved).total(from, to, withSums);
+    this.work.units += WORK.total + WORK.key * (this.#changes?.takeVisited() ?? 0);
+    return total;
+  }
+
+  /** The number of all names with a prefix. A command counts them once, and must then call {@link resize}. */
+  size(prefix: string, end: string): number {
+    const size = this.#sizes?.get(prefix) ?? this.total(prefix, end).count;
+    if (this.#changes !== null) this.#sizes = (this.#sizes ?? new Map()).set(prefix, size);
+    return size;
+  }
+
+  resize(prefix: string, added: number): void {
+    const size = this.#sizes?.get(prefix);
+    if (size !== undefined) this.#sizes?.set(prefix, size + added);
+  }
+
+  /** Runs a check at the end of the running command, which fails if the check throws. */
+  checkAtEnd(check: () => void): void {
+    this.#checks ??= [];
+    this.#checks.push(check);
   }
 
   /** As {@link bytes}, for a record of the engine. */
@@ -161,7 +187,7 @@ export class CollectionChanges {
   }
 
   /** Throws outside a command. Returns the command's writes. */
-  checkWritable(): Map<string, string | null> {
+  checkWritable(): BufferedWrites<string> {
     if (this.#changes === null) throw new PlainDataError("a query does not change the state");
     return this.#changes;
   }
@@ -171,8 +197,6 @@ export class CollectionChanges {
   }
 
   #find(name: string): Uint8Array | undefined {
-    const changed = this.#changes?.get(name);
-    if (changed === undefined) return this.#saved.get(name, true);
-    return changed === null ? undefined : pooledUtf8(changed);
+    return (this.#changes ?? this.#saved).get(name, true);
   }
 }

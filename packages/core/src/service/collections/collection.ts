@@ -1,5 +1,12 @@
-import type { Collection, IndexedCollection, KeyFunction } from "../interface/collection-types.ts";
+import type {
+  Collection,
+  IndexedCollection,
+  KeyFunction,
+  KeyType,
+  KeyOfType,
+} from "../interface/collection-types.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
+import type { Declared } from "./table-rules.ts";
 
 /** Declares the type of the values of a collection. */
 export interface CollectionOf<Value> {
@@ -15,16 +22,55 @@ export interface IndexedCollectionOf<Value, Keys> extends CollectionOf<Value> {
   };
 }
 
+/** An index with options. Needs `rules: "0.7"`. */
+export interface IndexDeclaration<Value, Key = string> {
+  readonly key: KeyFunction<Value, Key>;
+  /** Whether a write is refused with `DUPLICATE_KEY` if another entry has its key. Keys with a null may repeat. */
+  readonly unique?: boolean;
+}
+
+type IndexKeyOf<Index> = Index extends { readonly key: infer Of }
+  ? IndexKeyOf<Of>
+  : Index extends (...given: never) => infer Key
+    ? NonNullable<Key>
+    : never;
+
+type NumberFields<Value> = unknown extends Value
+  ? string
+  : {
+      [Name in keyof Value & string]: Value[Name] extends number | null | undefined ? Name : never;
+    }[keyof Value & string];
+
 /** The result of {@link collection}. */
-export interface CollectionDeclaration<Value> extends CollectionOf<Value> {
+export interface CollectionDeclaration<Value, Key = string, Summed = never> extends CollectionOf<Value> {
+  /** Exists only for type inference, and is never set. */
+  readonly types?: readonly [Key, Summed];
+  /** Declares keys that are numbers or lists: `withKey(["string", "number"])`. Needs `rules: "0.7"`. */
+  withKey<const Type extends KeyType>(type: Type): CollectionDeclaration<Value, KeyOfType<Type>, Summed>;
+  /** Declares the fields that `sum` can add up, also over an index: `withSums("amount")`. Needs `rules: "0.7"`. */
+  withSums<Field extends NumberFields<Value>>(
+    ...fields: Field[]
+  ): CollectionDeclaration<Value, Key, Summed | Field>;
   /**
    * Declares indexes by their key functions: `withIndexes({ byOwner: (note) => note.owner })`. A later
    * version keeps an index if it declares the same function object and does not convert the entries.
    * Otherwise the index is built anew. From feature level 4.
    */
-  withIndexes<Functions extends Readonly<Record<string, KeyFunction<Value>>>>(
+  withIndexes<
+    Functions extends Readonly<Record<string, KeyFunction<Value, Key> | IndexDeclaration<Value, Key>>>,
+  >(
     indexes: Functions,
-  ): IndexedCollectionOf<Value, { [Name in keyof Functions]: NonNullable<ReturnType<Functions[Name]>> }>;
+  ): IndexedDeclaration<Value, Key, Summed, { [Name in keyof Functions]: IndexKeyOf<Functions[Name]> }>;
+}
+
+/** The result of `withIndexes`. */
+export interface IndexedDeclaration<Value, Key, Summed, Keys> extends IndexedCollectionOf<Value, Keys> {
+  /** Exists only for type inference, and is never set. */
+  readonly types?: readonly [Key, Summed];
+  /** As `withSums` before `withIndexes`. */
+  withSums<Field extends NumberFields<Value>>(
+    ...fields: Field[]
+  ): IndexedDeclaration<Value, Key, Summed | Field, Keys>;
 }
 
 /** Names a collection in a service's definition: `collections: { accounts: collection<Account>() }`. */
@@ -34,28 +80,59 @@ export function collection<Value>(): CollectionDeclaration<Value>;
  * accepts the value as it is. An edit or upgrade is not put in force while stored entries do not fit.
  */
 export function collection<Value>(schema: StandardSchema<unknown, Value>): CollectionDeclaration<Value>;
-export function collection(schema?: unknown): CollectionDeclaration<unknown> {
+export function collection(schema?: unknown, ...others: unknown[]): CollectionDeclaration<unknown> {
   const hasSchema = typeof schema === "object" || typeof schema === "function";
   if (hasSchema) checkSchema(schema, "collection() takes no options: its argument");
-  const declared = hasSchema ? { schema } : {};
-  return { ...declared, withIndexes: (indexes) => ({ ...declared, indexes }) as never };
+  const ignored = hasSchema ? others : [schema, ...others];
+  return declaration(hasSchema ? { schema } : {}, "collection", ignored);
 }
+
+/** `defineService` checks what was declared, because only the definition says which rules apply. */
+function declaration(
+  given: Declared,
+  method: string,
+  ignored: unknown[] = [],
+): CollectionDeclaration<unknown> {
+  const declared = ignored.some((each) => each !== undefined) ? { ...given, misusedMethod: method } : given;
+  return {
+    ...declared,
+    withKey: (type, ...others) =>
+      declaration({ ...declared, keyType: type ?? null }, "withKey", others) as never,
+    withSums: (...fields) =>
+      declaration({ ...declared, sums: [...(declared.sums ?? []), ...fields] }, "withSums") as never,
+    withIndexes: (added, ...others) => {
+      const indexes = declared.indexes ? { ...declared.indexes, ...added } : added;
+      return declaration({ ...declared, indexes }, "withIndexes", others) as never;
+    },
+  };
+}
+
+type TypesOf<Kind> = 0 extends 1 & Kind
+  ? [string, never]
+  : "types" extends keyof Kind
+    ? Extract<Kind["types"], readonly unknown[]>
+    : [string, never];
 
 export type CollectionKinds = Readonly<Record<string, CollectionOf<unknown>>>;
 /** The first argument of a service's functions: the collections by name. */
 export type Collections<Kinds extends CollectionKinds> = {
   readonly [Name in keyof Kinds]: Kinds[Name] extends IndexedCollectionOf<infer Value, infer Keys>
-    ? IndexedCollection<Value, Keys>
-    : Collection<Kinds[Name] extends CollectionOf<infer Value> ? Value : never>;
+    ? IndexedCollection<Value, Keys, TypesOf<Kinds[Name]>[0], TypesOf<Kinds[Name]>[1]>
+    : Collection<
+        Kinds[Name] extends CollectionOf<infer Value> ? Value : never,
+        TypesOf<Kinds[Name]>[0],
+        TypesOf<Kinds[Name]>[1]
+      >;
 };
 
-type ValueIn<Held> = Held extends { get(key: string): infer Value } ? Exclude<Value, undefined> : never;
+type KeyIn<Held> = Held extends { keys(): Iterable<infer Key> } ? Key : string;
+type ValueIn<Held> = Held extends { get(key: never): infer Value } ? Exclude<Value, undefined> : never;
 
 /** For collections that two versions have: the function that returns the new value of one entry. */
 export type ConvertEach<Old, State> = {
   readonly [Name in keyof State & keyof Old]?: (
     value: ValueIn<Old[Name]>,
-    key: string,
+    key: KeyIn<State[Name]>,
   ) => ValueIn<State[Name]>;
 };
 
@@ -64,5 +141,5 @@ export type ConvertEach<Old, State> = {
  * that conversion got.
  */
 export type RepairEach<State> = {
-  readonly [Name in keyof State]?: (value: unknown, key: string) => ValueIn<State[Name]>;
+  readonly [Name in keyof State]?: (value: unknown, key: KeyIn<State[Name]>) => ValueIn<State[Name]>;
 };

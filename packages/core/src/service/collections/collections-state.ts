@@ -2,21 +2,23 @@ import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { present } from "../../kernel/invariant.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
-import type { PagedState } from "../interface/service.ts";
 import { type ServiceRules, serviceRulesOf } from "../interface/service-rules.ts";
+import type { PagedState } from "../interface/service.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
-import type { StateView } from "../interface/state-view.ts";
+import type { StateView, CollectionView } from "../interface/state-view.ts";
+import { CollectionMap } from "../storage/collection-map.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
+import type { EntryMap } from "../storage/entry-map.ts";
 import type { HeldState, StateFunctions, StateRules } from "../storage/held-state.ts";
-import { PagedMap } from "../storage/paged-map.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
-import { CollectionChanges, type EntryMap } from "./collection-changes.ts";
+import { CollectionChanges } from "./collection-changes.ts";
 import { collectionHandle } from "./handles.ts";
 import { OpenValues } from "./open-values.ts";
 import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
+import { TableCollection } from "./table-collection.ts";
 import { type Storage, Table } from "./table.ts";
 
 export interface CollectionsOptions<State> {
@@ -36,7 +38,7 @@ export interface CollectionsOptions<State> {
  */
 export class CollectionsState<State> implements HeldState<State> {
   readonly pages: PagedState;
-  readonly #map = new PagedMap();
+  readonly #map = new CollectionMap();
   readonly #storage: Storage;
   readonly #tables: ReadonlyMap<string, Table>;
   readonly #collections: State;
@@ -45,7 +47,7 @@ export class CollectionsState<State> implements HeldState<State> {
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
   rules: StateRules;
-  /** `initial` runs before the level is set, and must give the state that it gave in version 0.4.0. */
+  /** `initial` runs before the level is set, and without ordered collections must give the state that it gave in version 0.4.0. */
   levelRules: ServiceRules = serviceRulesOf(4);
 
   constructor(
@@ -64,17 +66,19 @@ export class CollectionsState<State> implements HeldState<State> {
     const changes = new CollectionChanges(entries ?? this.#map);
     this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
     this.#tables = new Map([...layouts].map(([name, each]) => [name, new Table(name, each, this.#storage)]));
-    const collections = [...this.#tables].map(
-      ([name, table]) => [name, new StoredCollection(table, changes, this)] as const,
-    );
+    const collections = [...this.#tables].map(([name, table]) => [name, this.#collectionOf(table)] as const);
     const handles = collections.map(([name, each]) => [name, collectionHandle(name, each, this.#calls)]);
     this.#handles = Object.freeze(Object.fromEntries(handles)) as State;
-    this.#collections = Object.freeze(Object.fromEntries(collections)) as State;
+    const isOrdered = [...layouts.values()].some(({ table }) => table !== undefined);
+    this.#collections = isOrdered ? this.#handles : (Object.freeze(Object.fromEntries(collections)) as State);
+    if (isOrdered) this.levelRules = serviceRulesOf(7, "0.7");
     if (initial !== undefined) this.change(initial);
   }
 
   setFeatureLevel(featureLevel: number): void {
-    this.levelRules = serviceRulesOf(featureLevel, this.rules.set);
+    // The rules of a conversion are those of the level, whichever rules the version names.
+    const { orderedCollections } = this.levelRules;
+    this.levelRules = { ...serviceRulesOf(featureLevel, this.rules.set), orderedCollections };
     this.#storage.changes.searchesNodes = this.levelRules.searchedNodes;
     if (this.levelRules.largeCollections) return;
     for (const { name, rules } of this.#tables.values()) {
@@ -105,6 +109,10 @@ export class CollectionsState<State> implements HeldState<State> {
   read<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
     return this.#call(run);
+  }
+
+  #collectionOf(table: Table): StoredCollection | TableCollection {
+    return new (table.rules.table ? TableCollection : StoredCollection)(table, this.#storage.changes, this);
   }
 
   #openValues(invocation: Invocation | undefined): OpenValues {
@@ -168,8 +176,11 @@ export class CollectionsState<State> implements HeldState<State> {
   #view(): StateView {
     this.#begin();
     const views = [...this.#tables].map(([name, table]) => {
-      const collection = new StoredCollection(table, this.#storage.changes, this);
-      return [name, { collection, indexes: table.rules.indexes }] as const;
+      const collection = this.#collectionOf(table) as unknown as CollectionView["collection"];
+      return [
+        name,
+        { collection, indexes: table.rules.indexes, hasTypedKeys: table.rules.table?.keyType !== undefined },
+      ] as const;
     });
     return { form: "collections", collections: new Map(views) };
   }

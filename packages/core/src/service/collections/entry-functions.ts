@@ -1,7 +1,8 @@
 // Runs a user's conversions and key functions on one entry, and names the entry in their errors.
+import { encodeAmounts } from "../../state-tree/ordered/totals.ts";
 import { exceedsBytes, utf8Length } from "../../wire/utf8.ts";
 import type { CollectionRules, EntryFunction } from "../storage/collection-rules.ts";
-import { quoted, VALUE_BYTES_MAX } from "../storage/entries.ts";
+import { VALUE_BYTES_MAX } from "../storage/entries.ts";
 import { type Json, parseStored } from "../values/canonical-json.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import { withOriginal } from "../values/original-error.ts";
@@ -13,6 +14,7 @@ import { checkEntry } from "./entry-schema.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
 import { encodeIndexKey } from "./index-key.ts";
 import type { StoredEntry } from "./stored-entry.ts";
+import { shownKey, givenKey } from "./typed-keys.ts";
 
 /** The JSON of a value of a collection. Throws if the value is not plain data, or is too large. */
 export function valueText(collection: string, key: string, value: unknown, dropsUndefined = true): string {
@@ -24,8 +26,10 @@ export function valueText(collection: string, key: string, value: unknown, drops
 }
 
 /** Throws if the collection has a schema, and the value does not fit. */
-export function checkValue(name: string, { schema }: CollectionRules, key: string, json: string): void {
-  if (schema) checkEntry(schema, json, `the entry ${quoted(key)} of ${name} does not fit its schema`);
+export function checkValue(name: string, rules: CollectionRules, key: string, json: string): void {
+  const { schema } = rules;
+  if (schema)
+    checkEntry(schema, json, `the entry ${shownKey(rules, key)} of ${name} does not fit its schema`);
 }
 
 /** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
@@ -51,7 +55,9 @@ export function convertEntry(
   let thrown: unknown;
   const run = (convert: EntryFunction, subject: string, schema?: StandardSchema): string | null => {
     try {
-      const value = functionGuard().pure(() => synchronous(convert(parseStored(json), key), "the function"));
+      const value = functionGuard().pure(() =>
+        synchronous(convert(parseStored(json), givenKey(rules, key)), "the function"),
+      );
       if (value === undefined) throw new Error("the function must return the new value");
       const converted = valueText(layout.name, key, value);
       if (schema) checkEntry(schema, converted, "the result does not fit the schema");
@@ -59,7 +65,7 @@ export function convertEntry(
       return null;
     } catch (error) {
       thrown = error;
-      return `${subject} failed for the entry ${quoted(key)} of ${layout.name}: ${causeOf(error)}`;
+      return `${subject} failed for the entry ${shownKey(rules, key)} of ${layout.name}: ${causeOf(error)}`;
     }
   };
   const inputs = new Map<string, string>();
@@ -94,16 +100,33 @@ export function indexKeysOf(
   for (const { name, id } of layout.indexes) {
     try {
       const indexKey = functionGuard().pure(() =>
-        synchronous(rules.indexes.get(name)?.(value, key), "the function"),
+        synchronous(rules.indexes.get(name)?.(value, givenKey(rules, key)), "the function"),
       );
-      if (indexKey !== undefined && indexKey !== null) keys.set(id, encodeIndexKey(indexKey));
+      if (indexKey !== undefined && indexKey !== null)
+        keys.set(id, encodeIndexKey(indexKey, rules.table !== undefined));
     } catch (error) {
-      const subject = `the key function of the index ${name} failed for the entry ${quoted(key)} of ${layout.name}`;
+      const subject = `the key function of the index ${name} failed for the entry ${shownKey(rules, key)} of ${layout.name}`;
       const message = `${subject}: ${causeOf(error)}`;
       throw withOriginal(indexKeyFailed({ collection: layout.name, index: name }, message), error);
     }
   }
   return keys;
+}
+
+/** The summed fields of a value. A field that is absent or null counts as 0. Throws {@link indexKeyFailed}. */
+export function amountsOf({ name, sums }: Layout, rules: CollectionRules, key: string, json: string): string {
+  if (sums === undefined) return "";
+  const value = Object(parseStored(json));
+  const amountOf = (field: string): number => {
+    const amount: unknown = Object.hasOwn(value, field) ? (value[field] ?? 0) : 0;
+    if (typeof amount === "number" && Math.abs(amount) <= Number.MAX_SAFE_INTEGER) return amount;
+    const subject = `the summed field ${field} of the entry ${shownKey(rules, key)} of ${name}`;
+    throw indexKeyFailed(
+      { collection: name, index: field },
+      `${subject} must be a number between -2^53 and 2^53`,
+    );
+  };
+  return encodeAmounts(sums.fields.map(amountOf));
 }
 
 /** A replica does not start with such a program, but a replay of its log may. */

@@ -14,6 +14,9 @@ export const indexBuilding: RefusalKind<OfIndex> = refusal("INDEX_BUILDING");
 export const indexIncomplete: RefusalKind<OfIndex> = refusal("INDEX_INCOMPLETE");
 /** The key function of an index fails for an entry. */
 export const indexKeyFailed: RefusalKind<OfIndex> = refusal("INDEX_KEY_FAILED");
+/** Another entry has the key, in the collection or in a unique index. */
+export const duplicateKey: RefusalKind<Pick<OfIndex, "collection"> & Partial<OfIndex>> =
+  refusal("DUPLICATE_KEY");
 /** An entry cannot be read, because its conversion fails. */
 export const conversionFailed: RefusalKind<Pick<OfIndex, "collection">> = refusal("CONVERSION_FAILED");
 

@@ -2,7 +2,7 @@
 // spread, `Object.keys`, JSON, a clone or a comparison would take them for empty. Only a proxy can refuse
 // these. The texts of errors become part of replies, so changing one needs a new feature level.
 
-import type { CollectionIndex, IndexRange, Range } from "../interface/collection-types.ts";
+import type { IndexRange, Range } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { PlainDataError, StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeClass } from "../values/freeze-class.ts";
@@ -10,12 +10,16 @@ import { countAccess } from "../values/function-guard.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
 import type { StoredCollection } from "./stored-collection.ts";
+import type { StoredIndex } from "./stored-index.ts";
+import { TableCollection, type TableIndex } from "./table-collection.ts";
 
 /** Tells the calls on one state apart. */
 export interface Calls {
   /** The number of the running call; 0 between calls. */
   readonly running: number;
 }
+
+type Source = StoredCollection | StoredIndex | TableCollection | TableIndex;
 
 /** Libraries that merge or copy plain objects keep an instance of a class as it is. */
 class Handle {}
@@ -30,18 +34,27 @@ const REFUSING_LISTS: ProxyHandler<object> = {
 };
 
 /** A frozen collection whose methods need no `this`. */
-export function collectionHandle(name: string, stored: StoredCollection, calls: Calls): object {
-  const inCall = (): StoredCollection => {
+export function collectionHandle(
+  name: string,
+  stored: StoredCollection | TableCollection,
+  calls: Calls,
+): object {
+  const inCall = (): typeof stored => {
     if (calls.running === 0) throw new StateOutsideCommandError();
     countAccess(ACCESS_STEPS.collection);
     return stored;
   };
+  const isTable = stored instanceof TableCollection;
   const indexes = new Map<string, object>();
   const size = (): number => inCall().size;
   const members = Object.assign(Object.defineProperty(new Handle(), "size", { get: size }), {
     get: (key: string) => inCall().get(key),
     has: (key: string) => inCall().has(key),
     set: (key: string, value: Json, options?: unknown) => inCall().set(key, value, options),
+    ...(isTable && {
+      insert: (key: unknown, value: Json, options?: unknown) =>
+        (inCall() as TableCollection).insert(key, value, options),
+    }),
     delete: (key: string) => inCall().delete(key),
     index: (index: string): object => {
       const known = indexes.get(index);
@@ -50,7 +63,7 @@ export function collectionHandle(name: string, stored: StoredCollection, calls: 
       const path = `${name}.index(${JSON.stringify(index)})`;
       const made = sealed(
         new Handle(),
-        listings(() => inCall().index(index), calls),
+        listings(() => inCall().index(index), calls, isTable),
         "index",
         path,
       );
@@ -58,10 +71,10 @@ export function collectionHandle(name: string, stored: StoredCollection, calls: 
       return made;
     },
   });
-  return sealed(members, listings(inCall, calls), "collection", name);
+  return sealed(members, listings(inCall, calls, isTable), "collection", name);
 }
 
-function listings(source: () => CollectionIndex<Json> | StoredCollection, calls: Calls): object {
+function listings(source: () => Source, calls: Calls, isTable: boolean): object {
   const iterate = (inner: Iterator<unknown>): object =>
     new Proxy(new CallIterator(inner, calls), REFUSING_LISTS);
   const entries = (range?: Range & IndexRange): object => iterate(source().entries(range));
@@ -70,6 +83,10 @@ function listings(source: () => CollectionIndex<Json> | StoredCollection, calls:
     keys: (range?: Range & IndexRange) => iterate(source().keys(range)),
     page: (range?: Range & IndexRange) => source().page(range),
     [Symbol.iterator]: entries,
+    ...(isTable && {
+      count: (range?: IndexRange) => (source() as TableIndex).count(range),
+      sum: (field: string, range?: IndexRange) => (source() as TableIndex).sum(field, range),
+    }),
   };
 }
 

@@ -5,23 +5,47 @@ import { checkScalar, jsonText } from "../values/canonical-json.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 
 const END = " ";
-const SIGN_BIT = 0x80;
-const DIGITS = "0123456789abcdef";
+const NULL = "a";
+const SIGN_BIT = 1 << 31;
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+/** No number has more characters in JSON, with its comma. */
+const NUMBER_LENGTH_MAX = 26;
 const NUMBER_BYTES = new DataView(new ArrayBuffer(8));
 
 /**
  * Encodes the parts of a key, or the first parts of one. Throws an error that names the cause if `key` is no
  * valid key.
  */
-export function encodeIndexKey(key: unknown): string {
+export function encodeIndexKey(key: unknown, takesNull = false): string {
   const parts = Array.isArray(key) ? key : [key];
   if (parts.length === 0) throw new Error("a key that is a list needs at least one part");
   let encoded = "";
-  for (const part of parts) encoded += encodePart(part) + END;
+  for (const part of parts)
+    encoded += (part === null && takesNull && parts === key ? NULL : encodePart(part)) + END;
+  if (takesNull && 3 * encoded.length + NUMBER_LENGTH_MAX * parts.length < COLLECTION_LIMITS.indexKeyBytesMax)
+    return encoded;
   const json = jsonText(key);
   if (!exceedsBytes(json, COLLECTION_LIMITS.indexKeyBytesMax)) return encoded;
   const { length } = encodeUtf8(json);
   throw new Error(`a key has ${length} bytes of JSON, and may have ${COLLECTION_LIMITS.indexKeyBytesMax}`);
+}
+
+/** The parts of an encoded key. */
+export function decodeIndexKey(encoded: string): (string | number | boolean | null)[] {
+  const parts = [];
+  for (let at = 0, end = 0; at < encoded.length; at = end + 1) {
+    end = encoded.indexOf(END, at);
+    const [type, text] = [encoded[at], encoded.slice(at + 1, end)];
+    if (type === "n") parts.push(decodeNumber(text));
+    else if (type === "s") parts.push(unescaped(text));
+    else parts.push(type === NULL ? null : text === "1");
+  }
+  return parts;
+}
+
+/** Whether a part of an encoded key is null. */
+export function hasNull(encoded: string): boolean {
+  return (END + encoded).includes(END + NULL);
 }
 
 /** The beginning of all rows whose key's first part begins with this text. */
@@ -40,8 +64,8 @@ export function keyInRow(row: string): string {
 }
 
 /** Whether a text has the form of a row. */
-export function isRow(text: string): boolean {
-  return /^(?:[bns][^ ]* )+ /.test(text);
+export function isRow(text: string, takesNull = false): boolean {
+  return (takesNull ? /^(?:[abns][^ ]* )+ / : /^(?:[bns][^ ]* )+ /).test(text);
 }
 
 function encodePart(part: unknown): string {
@@ -79,11 +103,35 @@ function escaped(text: string): string {
  */
 function encodeNumber(value: number): string {
   NUMBER_BYTES.setFloat64(0, value + 0);
-  const units: number[] = [];
-  for (let at = 0; at < 8; at += 1) {
-    const byte = NUMBER_BYTES.getUint8(at) ^ (value < 0 ? 0xff : at === 0 ? SIGN_BIT : 0);
-    units.push(DIGITS.charCodeAt(byte >> 4), DIGITS.charCodeAt(byte & 15));
+  let high = NUMBER_BYTES.getInt32(0) ^ (value < 0 ? -1 : SIGN_BIT);
+  let low = NUMBER_BYTES.getInt32(4) ^ (value < 0 ? -1 : 0);
+  let text = "";
+  // Zeros at the end are left out.
+  for (; high << 8 !== 0 || low !== 0; low <<= 8) {
+    text += HEX[high >>> 24];
+    high = (high << 8) | (low >>> 24);
   }
-  while (units[units.length - 1] === DIGITS.charCodeAt(0)) units.pop();
-  return String.fromCharCode.apply(null, units);
+  const last = HEX[high >>> 24] as string;
+  return text + (high << 4 === 0 ? last[0] : last);
+}
+
+function decodeNumber(text: string): number {
+  let [high, low] = [0, 0];
+  for (let at = 0; at < text.length; at += 1) {
+    const unit = String.prototype.charCodeAt.call(text, at);
+    const bits = (unit - (unit > 0x39 ? 0x57 : 0x30)) << (28 - 4 * (at & 7));
+    if (at < 8) high |= bits;
+    else low |= bits;
+  }
+  NUMBER_BYTES.setInt32(0, high < 0 ? high ^ SIGN_BIT : ~high);
+  NUMBER_BYTES.setInt32(4, high < 0 ? low : ~low);
+  return NUMBER_BYTES.getFloat64(0);
+}
+
+function unescaped(text: string): string {
+  if (!text.includes("!")) return text;
+  const [first, ...others] = text.split("!");
+  return (
+    first + others.map((each) => String.fromCharCode(each.charCodeAt(0) - 0x5d) + each.slice(1)).join("")
+  );
 }

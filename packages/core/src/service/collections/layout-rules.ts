@@ -1,7 +1,10 @@
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
+import { type RulesName, serviceRulesOf, checkRulesName } from "../interface/service-rules.ts";
 import type { CollectionRules, EntryFunction, LayoutRules } from "../storage/collection-rules.ts";
 import { isSchema } from "../values/standard-schema.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
+import { tableRulesOf, hasOptions } from "./table-rules.ts";
 
 /** The rules of a collection without indexes and conversions. */
 export const PLAIN_RULES: CollectionRules = { indexes: new Map(), conversions: new Map() };
@@ -11,6 +14,7 @@ interface Declarations {
   readonly name: string;
   readonly version?: string | number;
   readonly collections: Readonly<Record<string, unknown>>;
+  readonly rules?: RulesName | undefined;
   readonly convertEach?: unknown;
   readonly repairEach?: unknown;
 }
@@ -22,6 +26,7 @@ interface Declarations {
 export function layoutRulesOf(definition: Declarations, before: LayoutRules | undefined): LayoutRules {
   const converts = entryFunctionsOf(definition, "convertEach", before);
   const repairs = entryFunctionsOf(definition, "repairEach", before);
+  const { orderedCollections } = serviceRulesOf(NEWEST_FEATURE_LEVEL, checkRulesName(definition.rules));
   const rulesOf = (name: string, kind: unknown): CollectionRules => {
     const declared: unknown = Object(kind).schema;
     const schema = isSchema(declared) ? declared : undefined;
@@ -32,7 +37,8 @@ export function layoutRulesOf(definition: Declarations, before: LayoutRules | un
         repair: repairs.get(name),
         schema,
       });
-    return { indexes: indexesOf(name, kind), conversions, schema };
+    const table = tableRulesOf(name, Object(kind), orderedCollections);
+    return { indexes: indexesOf(name, kind), conversions, schema, table };
   };
   return new Map(Object.entries(definition.collections).map(([name, kind]) => [name, rulesOf(name, kind)]));
 }
@@ -75,7 +81,9 @@ function functionsIn(given: unknown, subject: string, named: string): Map<string
   if (given === undefined) return new Map();
   if (typeof given !== "object" || given === null || Array.isArray(given))
     throw new TypeError(`${subject} takes an object with a function for each ${named}`);
-  const members = Object.entries(given).sort(([a], [b]) => (a < b ? -1 : 1));
+  const members = Object.entries(given)
+    .map(([name, member]) => [name, named === "index" && hasOptions(member) ? member.key : member] as const)
+    .sort(([a], [b]) => (a < b ? -1 : 1));
   for (const [name, member] of members) {
     if (!isWellFormed(name)) throw new TypeError(`${subject}: a name has half of a surrogate pair`);
     if (typeof member !== "function" || Object.prototype.toString.call(member) !== "[object Function]")

@@ -5,6 +5,10 @@
 export const COLLECTION_LIMITS = {
   /** The most indexes of one collection. */
   indexesMax: 16,
+  /** The most summed fields of one collection. */
+  sumsMax: 8,
+  /** Under the rules "0.7", the most characters in the name of a collection. */
+  nameLengthMax: 200,
   /** The longest key in an index, in bytes of JSON. */
   indexKeyBytesMax: 1_024,
   /** The entries of a page, unless the range has a limit. */

@@ -6,6 +6,7 @@ import { PartEntries } from "../../replica/checkpoints/forms/tree-form.ts";
 import { Part } from "../../replica/state/tree/tree-parts.ts";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../state-tree/node-store.ts";
+import { textOfKey } from "../../state-tree/ordered/text-keys.ts";
 import { StateTree } from "../../state-tree/state-tree.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import { agreedRandom } from "../calling/agreed-random.ts";
@@ -64,10 +65,12 @@ function act({ items }: Items, [kind, key, group, rank]: Action, indexes: KeyFun
   }
 }
 
-const VERSIONS: ServiceVersion[] = [];
-for (const [at, [indexes, converts]] of PLANS.entries()) {
+/** With `orderedFrom`, the versions from that place on name the rules "0.7", except the last version. */
+function versionAt(at: number, orderedFrom = PLANS.length): ServiceVersion {
+  const [indexes, converts] = present(PLANS[at], "a plan");
   const definition = {
-    ...{ name: "model", version: at + 1, previous: VERSIONS.at(-1) },
+    ...{ name: "model", version: at + 1, previous: at > 0 ? versionAt(at - 1, orderedFrom) : undefined },
+    rules: at >= orderedFrom && at < PLANS.length - 1 ? "0.7" : undefined,
     collections: { items: collection<Item>().withIndexes(indexes), other: collection<number>() },
     convertEach: converts ? { items: convertTo(at + 1) } : undefined,
     commands: {
@@ -81,24 +84,28 @@ for (const [at, [indexes, converts]] of PLANS.entries()) {
       ],
     },
   };
-  VERSIONS.push(buildService(definition as never));
+  return buildService(definition as never);
 }
 
 /** A service on a state tree, as a replica runs it. */
 class Machine {
   readonly #nodes = new HotNodes((bytes: Uint8Array) => hash("sha256", bytes, "binary"), new MemoryNodes());
   #tree = new StateTree(this.#nodes);
-  service: Service = this.#open(0);
+  readonly #orderedFrom: number | undefined;
+  service: Service;
   place = 0;
+
+  constructor(orderedFrom?: number) {
+    this.#orderedFrom = orderedFrom;
+    this.service = this.#open(0);
+  }
 
   get background() {
     return present(this.service.state.background, "collections");
   }
 
   get content(): string[] {
-    return [...this.#tree.part(Part.Map)].map(
-      ({ key, value }) => `${decodeUtf8(key.subarray(1))}=${decodeUtf8(value)}`,
-    );
+    return [...this.#tree.entries()].map(({ key, value }) => `${textOfKey(key)}=${decodeUtf8(value)}`);
   }
 
   restart(): void {
@@ -106,8 +113,8 @@ class Machine {
   }
 
   upgrade(place: number): void {
-    const line = lineOf(present(VERSIONS[place], "a version")).slice(this.place);
-    new Convertible(this.service, line, 4).prepare(`${place + 1}`)();
+    const line = lineOf(versionAt(place, this.#orderedFrom)).slice(this.place);
+    new Convertible(this.service, line, this.#orderedFrom === undefined ? 4 : 7).prepare(`${place + 1}`)();
     this.place = place;
     this.restart();
   }
@@ -118,7 +125,7 @@ class Machine {
 
   #open(place: number): Service {
     const { root } = this.#tree.capture();
-    const service = present(VERSIONS[place], "a version").create();
+    const service = versionAt(place, this.#orderedFrom).create();
     this.#tree = new StateTree(this.#nodes);
     service.state.moveInto?.(new PartEntries(this.#tree, Part.Map));
     this.#tree.adopt(root);
@@ -148,13 +155,14 @@ function isIn(parts: Parts, { equals, prefix, from, to }: IndexRange): boolean {
 
 /** Runs the same history on a machine that restarts and on one that does not. */
 class Run {
-  readonly machines = [new Machine(), new Machine()] as const;
+  readonly machines: readonly [Machine, Machine];
   readonly lookups = { answered: 0, refused: 0 };
   model = new Map<string, Item>();
   readonly #random: () => number;
   readonly #keyCount: number;
 
-  constructor(seed: number, keyCount: number) {
+  constructor(seed: number, keyCount: number, orderedFrom?: number) {
+    this.machines = [new Machine(orderedFrom), new Machine(orderedFrom)];
     this.#random = agreedRandom(`${seed}`.padEnd(32), 0);
     this.#keyCount = keyCount;
   }
@@ -273,10 +281,10 @@ class Run {
   }
 }
 
-test.each([1, 2])(
+test.each([[1], [2], [3, 0], [5, 1]])(
   "indexes and conversions behave as on a Map, through upgrades and restarts (seed %i)",
-  (seed) => {
-    const run = new Run(seed, 450);
+  (seed, orderedFrom?: number) => {
+    const run = new Run(seed, 450, orderedFrom);
     run.fill();
     for (let place = 0; place < PLANS.length; place += 1 + Number(place < 4 && run.below(4) === 0)) {
       if (place > 0) run.upgrade(place);
@@ -289,7 +297,7 @@ test.each([1, 2])(
     }
     run.finish();
     expect(Math.min(run.lookups.answered, run.lookups.refused)).toBeGreaterThan(5);
-    const indexIds = run.machines[0].content.flatMap((line) => /^##(\d+)#/.exec(line)?.[1] ?? []);
+    const indexIds = run.machines[0].content.flatMap((line) => /^.?##(\d+)#/.exec(line)?.[1] ?? []);
     expect(new Set(indexIds).size, "the nodes of dropped indexes are deleted").toBe(1);
   },
 );
@@ -311,4 +319,27 @@ test("steps in the order of the state's pages reach every entry of a large colle
     run.machines[0].restart();
   }
   run.finish();
+});
+
+test("a collection moves into the ordered tree between commands, restarts and a further upgrade", () => {
+  const run = new Run(6, 1_700, 1);
+  const [machine] = run.machines;
+  run.fill();
+  run.upgrade(1);
+  let steps = 0;
+  for (; machine.background.progress()[0]?.move !== undefined; steps += 1) {
+    if (steps === 3) run.upgrade(3);
+    for (let count = 0; count < 3; count += 1) run.randomCommand();
+    machine.restart();
+    run.check(steps > 0);
+    run.check();
+    run.step();
+  }
+  run.finish();
+  expect(steps).toBe(4);
+  const hashed = machine.content.filter((line) => line.charCodeAt(0) === Part.Map);
+  expect(
+    hashed.map((line) => line.slice(1, line.indexOf("="))),
+    "only the catalog is left",
+  ).toEqual(["##"]);
 });

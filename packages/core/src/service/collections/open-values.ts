@@ -61,6 +61,11 @@ export class OpenValues {
     this.#values.delete(name);
   }
 
+  /** Writes the object of one entry, if the command holds that object and has changed it. */
+  saveOne(name: string): void {
+    this.#values.get(name)?.save();
+  }
+
   /**
    * Writes the changed objects whose entries' names begin with `prefix`. Throws if an object is no longer a
    * valid value.

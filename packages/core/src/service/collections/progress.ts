@@ -29,7 +29,9 @@ export function reportUnfitEntry(table: Table, report: (error: unknown) => void)
 
 /** The progress of each collection that has outdated entries or dropped indexes. */
 export function progressOf(catalog: Catalog, tables: ReadonlyMap<string, Table>): CollectionProgress[] {
-  const unfinished = catalog.layouts.filter(({ remaining }) => remaining > 0).map(({ name }) => name);
+  const unfinished = catalog.layouts
+    .filter(({ remaining, move }) => remaining > 0 || move)
+    .map(({ name }) => name);
   const names = new Set([...unfinished, ...catalog.dropped.map(({ collection }) => collection)]);
   return [...names].map((collection) => {
     const {
@@ -37,23 +39,37 @@ export function progressOf(catalog: Catalog, tables: ReadonlyMap<string, Table>)
       remaining = 0,
       failed = 0,
       cursor = null,
+      move,
       ...layout
     } = catalog.layoutOf(collection) ?? {};
     const dropping = catalog.dropped.filter((each) => each.collection === collection).map(({ name }) => name);
     return {
-      ...{ collection, isRunning: cursor !== null || dropping.length > 0, total, remaining, failed },
+      ...{
+        collection,
+        isRunning: cursor !== null || move !== undefined || dropping.length > 0,
+        total,
+        remaining,
+        failed,
+      },
       failures: failed === 0 ? [] : (tables.get(collection)?.failures(FAILURES_SHOWN) ?? []),
       ...namesIn(layout),
       dropping,
+      ...(move && { move: { total: move.total, remaining: unmovedIn(tables.get(collection)) } }),
     };
   });
 }
 
+function unmovedIn(table: Table | undefined): number {
+  return table?.sets.reduce((sum, { hashed }) => sum + hashed.size, 0) ?? 0;
+}
+
 function namesIn({
+  sums,
   conversions = [],
   indexes = [],
-}: Partial<Layout>): Pick<CollectionProgress, "versions" | "building"> {
+}: Partial<Layout>): Pick<CollectionProgress, "versions" | "building" | "summing"> {
   return {
+    ...(sums?.isComplete === false && { summing: sums.fields }),
     versions: [...new Set(conversions.map(({ version }) => version))],
     building: indexes.filter(({ isComplete }) => !isComplete).map(({ name }) => name),
   };
@@ -98,7 +114,7 @@ export function checkReversion(table: Table, version: string): void {
   if (rules.reversion?.version !== version || rules.conversions.get(version)?.repair || !layout?.failed)
     return;
   try {
-    for (const { key } of table.failures(COLLECTION_LIMITS.sampleEntries)) table.read(key);
+    for (const key of firstOf(table.failedKeys.between(""), COLLECTION_LIMITS.sampleEntries)) table.read(key);
   } catch (error) {
     if (!conversionFailed.is(error)) throw error;
     throw new Error(

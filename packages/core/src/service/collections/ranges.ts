@@ -4,8 +4,8 @@ import type { CollectionPage, IndexRange, Range } from "../interface/collection-
 import type { ServiceRules } from "../interface/service-rules.ts";
 import { type Json, jsonText } from "../values/canonical-json.ts";
 import { causeOf } from "./errors.ts";
-import type { KeyIndex } from "./index/key-index.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
+import type { KeySet } from "./key-set.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { rowInCursor } from "./page-cursor.ts";
 
@@ -39,7 +39,8 @@ export function rangeOfRows(range: IndexRange, rules: ServiceRules, errorOf: Err
   checkPaging(range, errorOf);
   const { equals, prefix, from, to, limit, reverse = false } = range;
   const after = rowAfter(range, rules, errorOf);
-  const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeIndexKey): string => {
+  const encodeKey = (key: unknown): string => encodeIndexKey(key, rules.orderedCollections);
+  const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeKey): string => {
     try {
       return encoder(range[name] as never);
     } catch (error) {
@@ -60,27 +61,36 @@ export function rangeOfRows(range: IndexRange, rules: ServiceRules, errorOf: Err
     if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
     rows.prefix = rowOf(encode("equals"), "");
   } else if (prefix !== undefined)
-    rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeIndexKey);
+    rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeKey);
   return rows as Range;
 }
 
 function rowAfter({ after }: IndexRange, rules: ServiceRules, errorOf: ErrorOf): string | undefined {
   if (typeof after !== "string") return undefined;
   const row = rules.boundCursors ? rowInCursor(after) : after;
-  if (isRow(row)) return row;
+  if (isRow(row, rules.orderedCollections)) return row;
   throw errorOf("after must be the next of a page of this index");
 }
 
 /** The keys in a range, without regard to its limit. */
-export function keysIn(
-  keys: KeyIndex,
-  { prefix = "", from = "", to, reverse = false, after }: Range,
-): Generator<string> {
+export function keysIn(keys: KeySet, range: Range): Generator<string> {
+  const [start, end] = boundsOf(range);
+  return keys.between(start, end, Boolean(range.reverse));
+}
+
+/** The lowest key of a range, and the lowest key above the range if there is one. */
+export function boundsOf({
+  prefix = "",
+  from = "",
+  to,
+  reverse,
+  after,
+}: Range): [string, string | undefined] {
   let start = from < prefix ? prefix : from;
   let end = lower(to, afterPrefix(prefix));
   if (typeof after === "string" && reverse) end = lower(end, after);
   else if (typeof after === "string" && after >= start) start = `${after}\0`;
-  return reverse ? keys.descending(start, end) : keys.ascending(start, end);
+  return [start, end];
 }
 
 /** The first `limit` keys. */

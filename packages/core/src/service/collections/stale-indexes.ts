@@ -15,7 +15,7 @@ import type { Table } from "./table.ts";
 export function findStaleIndexes(table: Table, countOf: (size: number) => number): IndexRecord[] {
   const { layout } = table;
   if (layout === undefined || layout.indexes.length === 0) return [];
-  const [end] = layout.uncheckedFrom === undefined ? [] : table.keys.ascending(layout.uncheckedFrom);
+  const [end] = layout.uncheckedFrom === undefined ? [] : table.keys.between(layout.uncheckedFrom);
   const stale = new Set<IndexRecord>();
   for (const [key, entry] of firstOf(table.entriesFrom(""), countOf(table.keys.size))) {
     if (key === end || stale.size === layout.indexes.length) break;

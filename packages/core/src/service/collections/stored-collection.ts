@@ -1,13 +1,8 @@
 import { present } from "../../kernel/invariant.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
-import type {
-  CollectionIndex,
-  CollectionPage,
-  IndexedCollection,
-  IndexKey,
-  Range,
-} from "../interface/collection-types.ts";
+import type { CollectionPage, Range } from "../interface/collection-types.ts";
 import type { ServiceRules } from "../interface/service-rules.ts";
+import { KeyIndex } from "../released/hashed-index/key-index.ts";
 import { watchedValue } from "../released/watched-value.ts";
 import { KEY_BYTES_MAX, quoted } from "../storage/entries.ts";
 import type { StateRules } from "../storage/held-state.ts";
@@ -17,7 +12,6 @@ import { countAccess } from "../values/function-guard.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { freeze, valueText } from "./entry-functions.ts";
-import { KeyIndex } from "./index/key-index.ts";
 import type { OpenValues } from "./open-values.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
@@ -33,7 +27,7 @@ export interface LevelRules {
 }
 
 /** The methods of a collection. From feature level 6, a service's functions get it through `handles.ts`. */
-export class StoredCollection implements IndexedCollection<Json, Record<string, IndexKey>> {
+export class StoredCollection {
   readonly #table: Table;
   readonly #values: CollectionChanges;
   readonly #state: LevelRules;
@@ -67,7 +61,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   }
 
   has(key: string): boolean {
-    return this.#values.has(this.#entryNameOf(key));
+    return this.#table.has(key, this.#entryNameOf(key));
   }
 
   set(key: string, value: Json, options?: unknown): void {
@@ -75,16 +69,16 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
       throw new Error(`${this.#table.name}.set takes no options`);
     const entryName = this.#entryNameOf(key);
     const json = valueText(this.#table.name, key, value, this.#state.rules.undefinedMembers);
-    const isNew = !this.#values.has(entryName);
+    const isNew = !this.#table.has(key, entryName);
     if (isNew) this.#checkKey(key);
-    this.#table.write(key, json, isNew, entryName);
+    this.#table.write(key, json, isNew ? "new" : "replaced", entryName);
     this.#values.open?.set(entryName, value, this.#saverOf(key, entryName, value, json));
   }
 
   delete(key: string): boolean {
     this.#values.checkWritable();
     const entryName = this.#entryNameOf(key);
-    if (!this.#values.has(entryName)) return false;
+    if (!this.#table.has(key, entryName)) return false;
     this.#table.delete(key);
     this.#values.open?.delete(entryName);
     return true;
@@ -114,7 +108,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     return pageOf(keysIn(this.#table.keys, range), this.#entryAt, range, errorOf);
   }
 
-  index(name: string): CollectionIndex<Json> {
+  index(name: string): StoredIndex {
     const { name: collection, rules } = this.#table;
     if (rules.indexes.has(name))
       return new StoredIndex(name, this.#table, this.#values, {
@@ -159,7 +153,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     return () => {
       countAccess(ACCESS_STEPS.collection + before.length * ACCESS_STEPS.comparedCharacter);
       const json = valueText(this.#table.name, key, value, this.#state.rules.undefinedMembers);
-      if (json !== before) this.#table.write(key, json, false, entryName);
+      if (json !== before) this.#table.write(key, json, "in place", entryName);
       before = json;
     };
   }

@@ -1,3 +1,4 @@
+import { amountsLength } from "../../state-tree/ordered/totals.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import { jsonText, parseStored, quote } from "../values/canonical-json.ts";
 
@@ -25,12 +26,24 @@ export interface StoredEntry {
   readonly indexKeys: ReadonlyMap<number, string>;
   readonly failure?: Failure | undefined;
   readonly json: string;
+  /** The summed fields as the ordered tree reads them, which precede the header. Each row of the entry has a copy. */
+  readonly amounts?: string;
 }
 
-const NO_KEYS: StoredEntry["indexKeys"] = new Map();
+/** A write of one entry. `next` is undefined for a deletion. */
+export interface EntryWrite {
+  readonly key: string;
+  readonly old: StoredEntry | undefined;
+  readonly next: StoredEntry | undefined;
+}
+
+export const NO_KEYS: StoredEntry["indexKeys"] = new Map();
 
 /** Splits the stored bytes of an entry. */
 export function decodeEntry(bytes: Uint8Array): StoredEntry {
+  const start = amountsLength(bytes);
+  if (start > 0)
+    return { ...decodeEntry(bytes.subarray(start)), amounts: decodeUtf8(bytes.subarray(0, start)) };
   const text = decodeUtf8(bytes);
   if (bytes[0] !== HEADER_START) return { generation: 0, indexKeys: NO_KEYS, failure: undefined, json: text };
   const end = text.indexOf("\n");
@@ -45,6 +58,8 @@ export function decodeEntry(bytes: Uint8Array): StoredEntry {
 
 /** A view of an entry's JSON if the entry is of this generation. The rest of the header is not decoded. */
 export function jsonOfGeneration(bytes: Uint8Array, generation: number): Uint8Array | undefined {
+  const start = amountsLength(bytes);
+  if (start > 0) return jsonOfGeneration(bytes.subarray(start), generation);
   if (bytes[0] !== HEADER_START) return generation === 0 ? bytes : undefined;
   let found = 0;
   for (let at = 2; ; at += 1) {
@@ -56,14 +71,15 @@ export function jsonOfGeneration(bytes: Uint8Array, generation: number): Uint8Ar
 }
 
 /** The text under which an entry is stored. */
-export function encodeEntry({ generation, indexKeys, failure, json }: StoredEntry): string {
+export function encodeEntry({ generation, indexKeys, failure, json, amounts = "" }: StoredEntry): string {
   const keys = keysText(indexKeys);
-  if (failure !== undefined) return `@[${generation},${keys},${jsonText(failure)}]\n${json}`;
-  if (keys !== "{}") return `@[${generation},${keys}]\n${json}`;
-  return generation === 0 ? json : `@[${generation}]\n${json}`;
+  if (failure !== undefined) return `${amounts}@[${generation},${keys},${jsonText(failure)}]\n${json}`;
+  if (keys !== "{}") return `${amounts}@[${generation},${keys}]\n${json}`;
+  return generation === 0 ? amounts + json : `${amounts}@[${generation}]\n${json}`;
 }
 
 function keysText(indexKeys: StoredEntry["indexKeys"]): string {
+  if (indexKeys.size === 0) return "{}";
   const members = [...indexKeys].map(([id, key]) => `"${id}":${quote(key)}`);
   return `{${members.length === 1 ? members[0] : members.sort().join(",")}}`;
 }

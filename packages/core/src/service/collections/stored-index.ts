@@ -1,18 +1,18 @@
 import { present } from "../../kernel/invariant.ts";
-import type { CollectionIndex, CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
+import type { CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
 import type { ServiceRules } from "../interface/service-rules.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { freezeClass } from "../values/freeze-class.ts";
-import { CATALOG_NAME } from "./catalog.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
+import { CATALOG_NAME, type KeySet } from "./key-set.ts";
 import { checkIndexCursor, checkWithin, cursorOf } from "./page-cursor.ts";
 import { keysIn, pageOf, rangeOfRows, type SizedEntry } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
 /** An index as a service's functions get it. */
-export class StoredIndex implements CollectionIndex<Json> {
+export class StoredIndex {
   readonly #name: string;
   readonly #table: Table;
   readonly #values: CollectionChanges;
@@ -76,26 +76,7 @@ export class StoredIndex implements CollectionIndex<Json> {
   }
 
   #rowsIn(range: Range): Iterable<string> {
-    const table = this.#table;
-    // Values that the command has changed in place may have other keys by now.
-    this.#values.open?.save(table.prefix);
-    const layout = present(table.layout, "a layout for a collection with indexes");
-    const index = present(
-      layout.indexes.find(({ name }) => name === this.#name),
-      "a record of each index",
-    );
-    if (index.isComplete) return keysIn(table.rows(index.id), range);
-    const subject = `the index ${this.#name} of ${table.name}`;
-    const data = { collection: table.name, index: this.#name };
-    const [failure] = layout.cursor === null ? table.failures(1) : [];
-    if (failure === undefined) {
-      const done = `${layout.total - layout.remaining} of ${layout.total} entries are done`;
-      throw indexBuilding(data, `${subject} is being built, and ${done}: try again later`);
-    }
-    throw indexIncomplete(
-      data,
-      `${subject} is incomplete until all failed entries are repaired: ${failure.error}`,
-    );
+    return keysIn(currentRows(this.#table, this.#values, this.#name), range);
   }
 
   #rangeError(message: string): Error {
@@ -104,3 +85,30 @@ export class StoredIndex implements CollectionIndex<Json> {
 }
 
 freezeClass(StoredIndex);
+
+/** The rows of an index, with the running command's changes. Throws if the index is incomplete. */
+export function currentRows(table: Table, values: CollectionChanges, name: string): KeySet {
+  // Values that the command has changed in place may have other keys by now.
+  values.open?.save(table.prefix);
+  const index = present(
+    table.layout?.indexes.find((each) => each.name === name),
+    "a record of each index",
+  );
+  if (index.isComplete) return table.rows(index.id);
+  throw incompleteError(table, "the index", name);
+}
+
+/** The refusal of a read of an index or a sum that lacks outdated entries. */
+export function incompleteError(table: Table, kind: "the index" | "the sum", name: string): Error {
+  const layout = present(table.layout, "a layout for a collection with indexes");
+  const subject = `${kind} ${name} of ${table.name}`;
+  const data = { collection: table.name, index: name };
+  const [failure] = layout.cursor === null ? table.failures(1) : [];
+  if (failure !== undefined)
+    return indexIncomplete(
+      data,
+      `${subject} is incomplete until all failed entries are repaired: ${failure.error}`,
+    );
+  const done = `${layout.total - layout.remaining} of ${layout.total} entries are done`;
+  return indexBuilding(data, `${subject} is being built, and ${done}: try again later`);
+}

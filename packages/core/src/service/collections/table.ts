@@ -3,14 +3,24 @@ import { isWellFormed, pooledUtf8, utf8Length } from "../../wire/utf8.ts";
 import type { FailedEntry } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import type { CollectionRules } from "../storage/collection-rules.ts";
-import { type Catalog, complete, failedKeysOf, keysOf, type Layout, rowsOf } from "./catalog.ts";
+import { jsonText } from "../values/canonical-json.ts";
+import { type Catalog, complete, type Layout } from "./catalog.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { checkValue, convertEntry, indexKeysOf } from "./entry-functions.ts";
+import { checkValue, convertEntry, indexKeysOf, amountsOf } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
-import type { KeyIndex } from "./index/key-index.ts";
 import { rowOf } from "./index-key.ts";
+import { type KeySet, keysOf, failedKeysOf, rowsOf } from "./key-set.ts";
 import { firstOf } from "./ranges.ts";
-import { decodeEntry, encodeEntry, jsonOfGeneration, type StoredEntry } from "./stored-entry.ts";
+import {
+  decodeEntry,
+  encodeEntry,
+  jsonOfGeneration,
+  type StoredEntry,
+  type EntryWrite,
+  NO_KEYS,
+} from "./stored-entry.ts";
+import { givenKey } from "./typed-keys.ts";
+import { UniqueIndexes } from "./unique-indexes.ts";
 
 /** What the tables of one state share. */
 export interface Storage {
@@ -27,34 +37,49 @@ export interface Storage {
 export class Table {
   readonly name: string;
   rules: CollectionRules;
-  readonly keys: KeyIndex;
-  /** The beginning of the names of the entries. */
-  readonly prefix: string;
+  readonly keys: KeySet;
+  readonly #hashedPrefix: string;
   readonly #storage: Storage;
   readonly #changes: CollectionChanges;
-  readonly #failedKeys: KeyIndex;
+  readonly failedKeys: KeySet;
+  readonly #unique: UniqueIndexes;
   /** One object for each index, so that an iteration notices changes. */
-  readonly #rows = new Map<number, KeyIndex>();
+  readonly #rows = new Map<number, KeySet>();
 
   constructor(name: string, rules: CollectionRules, storage: Storage) {
     if (/[:#]/.test(name) || !isWellFormed(name))
       throw new TypeError(`a collection cannot be called ${name}: leave out colons and number signs`);
     this.name = name;
     this.rules = rules;
-    this.prefix = `${name}:`;
+    this.#hashedPrefix = `${name}:`;
     this.#storage = storage;
     this.#changes = storage.changes;
-    this.keys = keysOf(storage.changes, name);
-    this.#failedKeys = failedKeysOf(storage.changes, name);
+    this.#unique = new UniqueIndexes(this, storage.changes);
+    this.keys = keysOf(storage.changes, name, () => this.layout);
+    this.failedKeys = failedKeysOf(storage.changes, name, () => this.layout);
   }
 
-  /** Undefined if the collection has never had an index or a conversion. */
+  /** Undefined if the collection is hashed, and has never had an index or a conversion. */
   get layout(): Layout | undefined {
     return this.#storage.catalog.layoutOf(this.name);
   }
 
-  rows(id: number): KeyIndex {
-    const rows = this.#rows.get(id) ?? rowsOf(this.#changes, id);
+  /** The beginning of the names of the entries. During a move, an entry may still be stored under another name. */
+  get prefix(): string {
+    return this.layout?.isOrdered ? this.keys.ordered.prefix : this.#hashedPrefix;
+  }
+
+  /** The keys, the failed keys, and the rows of each index. */
+  get sets(): KeySet[] {
+    return [this.keys, this.failedKeys, ...(this.layout?.indexes ?? []).map(({ id }) => this.rows(id))];
+  }
+
+  has(key: string, name: string = this.prefix + key): boolean {
+    return this.#changes.has(this.#storedName(key, name));
+  }
+
+  rows(id: number): KeySet {
+    const rows = this.#rows.get(id) ?? rowsOf(this.#changes, id, () => this.layout);
     this.#rows.set(id, rows);
     return rows;
   }
@@ -64,7 +89,7 @@ export class Table {
    * {@link conversionFailed}.
    */
   read(key: string, name: string = this.prefix + key): Uint8Array | undefined {
-    const bytes = this.#changes.bytes(name);
+    const bytes = this.#changes.bytes(this.#storedName(key, name));
     const { layout } = this;
     if (bytes === undefined || layout === undefined) return bytes;
     return (
@@ -72,14 +97,22 @@ export class Table {
     );
   }
 
-  /** Stores a value. Throws the schema's error or {@link indexKeyFailed} before it changes anything. */
-  write(key: string, json: string, isNew: boolean, name: string): void {
+  /**
+   * Stores a value. Throws the schema's error, {@link indexKeyFailed} or `duplicateKey` before it changes
+   * anything. The unique keys of a value that was changed in place are checked at the command's end.
+   */
+  write(key: string, json: string, how: "new" | "replaced" | "in place", name: string): void {
+    const isNew = how === "new";
     if (this.rules.schema) this.#isolated(() => checkValue(this.name, this.rules, key, json));
     const { layout } = this;
     if (layout === undefined) this.#changes.set(name, json);
     else {
       this.#changes.checkWritable();
-      this.#replace(layout, key, isNew ? undefined : this.#entry(key), this.#upToDate(layout, key, json));
+      const old = isNew ? undefined : this.#replacedEntry(layout, key);
+      const next = this.#upToDate(layout, key, json);
+      if (this.rules.table?.unique.size)
+        this.#unique.checkWrite(layout, { key, old, next }, how === "in place");
+      this.#replace(layout, { key, old, next }, name);
     }
     if (isNew) this.keys.add(key);
   }
@@ -88,7 +121,7 @@ export class Table {
   delete(key: string): void {
     const { layout } = this;
     if (layout === undefined) this.#changes.delete(this.prefix + key);
-    else this.#replace(layout, key, this.#entry(key), undefined);
+    else this.#replace(layout, { key, old: this.#replacedEntry(layout, key), next: undefined });
     this.keys.remove(key);
   }
 
@@ -104,14 +137,17 @@ export class Table {
   update(layout: Layout, key: string, entry: StoredEntry, onError?: (error: Error) => void): number {
     const updated = this.tryUpdate(layout, key, entry);
     if (!(updated instanceof Error)) {
-      this.#replace(layout, key, entry, updated);
+      this.#replace(layout, { key, old: entry, next: updated });
       return utf8Length(updated.json);
     }
     if (entry.failure === undefined) {
-      this.#failedKeys.add(key);
+      this.failedKeys.add(key);
       layout.failed += 1;
     }
-    this.#changes.set(this.prefix + key, encodeEntry({ ...entry, failure: [layout.pass, updated.message] }));
+    this.#changes.set(
+      this.#storedName(key),
+      encodeEntry({ ...entry, failure: [layout.pass, updated.message] }),
+    );
     onError?.(updated);
     return utf8Length(entry.json);
   }
@@ -119,7 +155,8 @@ export class Table {
   /** The entry as it would be up to date, or the reason why a user's function fails for it. */
   tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | Error {
     try {
-      return this.#upToDate(layout, key, this.#convert(layout, key, entry));
+      const next = this.#upToDate(layout, key, this.#convert(layout, key, entry));
+      return this.#unique.conflictOf(layout, { key, old: entry, next }) ?? next;
     } catch (error) {
       if (conversionFailed.is(error) || indexKeyFailed.is(error)) return error;
       throw error;
@@ -128,17 +165,31 @@ export class Table {
 
   /** The entries in the order of their keys, from `first` on. */
   *entriesFrom(first: string): Generator<[string, StoredEntry]> {
-    for (const key of this.keys.ascending(first)) yield [key, this.#entry(key)];
+    for (const key of this.keys.between(first)) yield [key, this.entry(key)];
   }
 
   /** The first failed entries. */
   failures(count: number): FailedEntry[] {
-    const keys = [...firstOf(this.#failedKeys.ascending(""), count)];
-    return keys.map((key) => ({ key, error: present(this.#entry(key).failure, "a failure")[1] }));
+    const keys = [...firstOf(this.failedKeys.between(""), count)];
+    return keys.map((key) => ({
+      key: this.rules.table?.keyType ? jsonText(givenKey(this.rules, key)) : key,
+      error: present(this.entry(key).failure, "a failure")[1],
+    }));
   }
 
-  #entry(key: string): StoredEntry {
-    return decodeEntry(present(this.#changes.bytes(this.prefix + key), "an entry for each key"));
+  entry(key: string): StoredEntry {
+    return decodeEntry(present(this.#changes.bytes(this.#storedName(key)), "an entry for each key"));
+  }
+
+  #storedName(key: string, name: string = this.prefix + key): string {
+    return this.layout?.move !== undefined && this.keys.isHashed(key) ? this.#hashedPrefix + key : name;
+  }
+
+  /** The entry that a write replaces; undefined if nothing depends on that entry. */
+  #replacedEntry({ isOrdered, indexes, sums, remaining }: Layout, key: string): StoredEntry | undefined {
+    return isOrdered && indexes.length === 0 && sums === undefined && remaining === 0
+      ? undefined
+      : this.entry(key);
   }
 
   #convert(layout: Layout, key: string, entry: StoredEntry): string {
@@ -146,8 +197,17 @@ export class Table {
   }
 
   #upToDate(layout: Layout, key: string, json: string): StoredEntry {
-    const indexKeys = this.#isolated(() => indexKeysOf(layout, this.rules, key, json));
-    return { generation: layout.generation, indexKeys, failure: undefined, json };
+    const indexKeys =
+      layout.indexes.length === 0
+        ? NO_KEYS
+        : this.#isolated(() => indexKeysOf(layout, this.rules, key, json));
+    return {
+      generation: layout.generation,
+      indexKeys,
+      failure: undefined,
+      json,
+      amounts: amountsOf(layout, this.rules, key, json),
+    };
   }
 
   /**
@@ -159,23 +219,30 @@ export class Table {
     return invocation?.withoutAgreedValues === undefined ? run() : invocation.withoutAgreedValues(run);
   }
 
-  #replace(layout: Layout, key: string, old: StoredEntry | undefined, next: StoredEntry | undefined): void {
+  #replace(layout: Layout, { key, old, next }: EntryWrite, name?: string): void {
     this.#storage.catalog.saveFitted();
+    const amounts = next?.amounts ?? "";
+    const hasOtherAmounts = amounts !== (old?.amounts ?? "");
     for (const { id } of layout.indexes) {
       const [from, to] = [old?.indexKeys.get(id), next?.indexKeys.get(id)];
-      if (from === to) continue;
-      if (from !== undefined) this.rows(id).remove(rowOf(from, key));
-      if (to !== undefined) this.rows(id).add(rowOf(to, key));
+      if (from !== to) this.#moveRow(this.rows(id), key, [from, to], amounts);
+      else if (hasOtherAmounts && to !== undefined) this.rows(id).setAmounts(rowOf(to, key), amounts);
     }
-    if (next === undefined) this.#changes.delete(this.prefix + key);
-    else this.#changes.set(this.prefix + key, encodeEntry(next));
+    if (next === undefined) this.#changes.delete(this.#storedName(key));
+    else this.#changes.set(this.#storedName(key, name), encodeEntry(next));
+    if (hasOtherAmounts) this.keys.setAmounts(key, amounts);
     if (old !== undefined && old.generation < layout.generation) this.#onOutdatedReplaced(layout, key, old);
+  }
+
+  #moveRow(rows: KeySet, key: string, [from, to]: (string | undefined)[], amounts: string): void {
+    if (from !== undefined) rows.remove(rowOf(from, key));
+    if (to !== undefined) rows.add(rowOf(to, key), amounts);
   }
 
   #onOutdatedReplaced(layout: Layout, key: string, old: StoredEntry): void {
     this.#storage.catalog.save();
     if (old.failure !== undefined) {
-      this.#failedKeys.remove(key);
+      this.failedKeys.remove(key);
       layout.failed -= 1;
     }
     layout.remaining -= 1;

@@ -21,6 +21,10 @@ export interface CollectionProgress {
   readonly versions: readonly string[];
   /** The indexes that are being built, and refuse lookups. */
   readonly building: readonly string[];
+  /** While the collection moves into the ordered tree: its entries and index rows, and those that are left. */
+  readonly move?: { readonly total: number; readonly remaining: number };
+  /** The fields whose sums are being built, if there are any. */
+  readonly summing?: readonly string[];
   /** The indexes that are being deleted. */
   readonly dropping: readonly string[];
 }

@@ -1,72 +1,91 @@
 /** Selects the entries to iterate over. An empty range selects all entries. */
-export interface Range {
-  /** Only keys that begin with this text. */
-  readonly prefix?: string;
+export interface Range<Key = string> {
+  /** Only keys that begin with this text, or with these parts. */
+  readonly prefix?: Exclude<KeyStart<Key>, number>;
   /** Inclusive lower bound of the keys. */
-  readonly from?: string;
+  readonly from?: KeyStart<Key>;
   /** Exclusive upper bound of the keys. */
-  readonly to?: string;
+  readonly to?: KeyStart<Key>;
   /** Whether to iterate in descending order. */
   readonly reverse?: boolean;
   /**
    * Only keys that follow this key in the direction of the iteration: the `next` of the previous page. From
    * feature level 4.
    */
-  readonly after?: string | null | undefined;
+  readonly after?: Readonly<Key> | null | undefined;
   /** The most entries. A page has 100 unless given, and at most 1,000. From feature level 4. */
   readonly limit?: number | undefined;
 }
 
 /**
- * A map from text to plain data, which may be larger than memory. Keys are ordered as by `<`. A command may
+ * A map from keys to plain data, which may be larger than memory. Texts are ordered as by `<`. A command may
  * change a value in place after `get` or `set`, as with a `Map`. Values are frozen in queries, after a
  * command has read 16 MiB of values, and in clusters below feature level 3.
  */
-export interface Collection<Value> {
+export interface Collection<Value, Key = string, Summed = never> {
   /** How many keys there are. */
   readonly size: number;
-  get(key: string): Value | undefined;
-  has(key: string): boolean;
+  get(key: Readonly<Key>): Value | undefined;
+  has(key: Readonly<Key>): boolean;
   /** Throws if the key has more than 1,024 bytes of UTF-8, or the value more than 262,080 bytes of JSON. */
-  set(key: string, value: Readonly<Value>): void;
+  set(key: Readonly<Key>, value: Readonly<Value>): void;
+  /** Like {@link set}, but refuses with `DUPLICATE_KEY` if the key exists. Needs `rules: "0.7"`. */
+  insert(key: Readonly<Key>, value: Readonly<Value>): void;
   /** Removes a key, and returns whether the key existed. */
-  delete(key: string): boolean;
+  delete(key: Readonly<Key>): boolean;
   /**
    * Iterates over keys and values in the order of the keys. Changes during the iteration are visible for keys
    * that the iteration has not reached yet.
    */
-  entries(range?: Range): IterableIterator<[string, Value]>;
+  entries(range?: Range<Key>): IterableIterator<[Key, Value]>;
   /** Like {@link entries}, but yields only the keys. */
-  keys(range?: Range): IterableIterator<string>;
+  keys(range?: Range<Key>): IterableIterator<Key>;
   /** The first entries of a range, and where the next page begins. From feature level 4. */
-  page(range?: Range): CollectionPage<Value>;
+  page(range?: Range<Key>): CollectionPage<Value, Key>;
+  /** The number of entries in a range. Reads no entries. Needs `rules: "0.7"`. */
+  count(range?: Bounds<Range<Key>>): number;
+  /** The sum over a range of a field that `withSums` has declared. Reads no entries. Needs `rules: "0.7"`. */
+  sum(field: Summed, range?: Bounds<Range<Key>>): number;
 }
+
+/** A range without the members for paging. */
+type Bounds<Of> = Omit<Of, "reverse" | "after" | "limit">;
 
 /**
  * Some entries of a range. A page ends before its limit when its entries have 128 KiB, so that the page fits
  * into a result.
  */
-export interface CollectionPage<Value> {
-  readonly entries: [string, Value][];
+export interface CollectionPage<Value, Key = string, Next = Key> {
+  readonly entries: [Key, Value][];
   /** Whether the range has further entries. */
   readonly more: boolean;
   /** If there are further entries, the `after` of the next page. */
-  readonly next?: string;
+  readonly next?: Next;
 }
 
 type KeyPart = string | number | boolean;
+type PartTypes = { string: string; number: number; boolean: boolean };
+
+/** What `withKey` takes: the type of a collection's keys, or the type of each of their parts. */
+export type KeyType = "string" | "number" | readonly [keyof PartTypes, ...(keyof PartTypes)[]];
+
+/** The keys of a {@link KeyType}. */
+export type KeyOfType<Type> = Type extends keyof PartTypes
+  ? PartTypes[Type]
+  : { -readonly [At in keyof Type]: KeyOfType<Type[At]> };
 
 /**
  * The key under which an index lists an entry. Booleans precede numbers, which precede texts. A list is one
- * key of several parts, and is ordered by its first part, then by its second, and so on.
+ * key of several parts, and is ordered by its first part, then by its second, and so on. With
+ * `rules: "0.7"` a part of a list may be null, which precedes all other parts.
  */
-export type IndexKey = KeyPart | readonly [KeyPart, ...KeyPart[]];
+export type IndexKey = KeyPart | readonly [KeyPart | null, ...(KeyPart | null)[]];
 
 /**
  * Computes an entry's key in an index from the entry alone. The index leaves the entry out if the result is
  * null or undefined.
  */
-export type KeyFunction<Value> = (value: Value, key: string) => IndexKey | null | undefined;
+export type KeyFunction<Value, Key = string> = (value: Value, key: Key) => IndexKey | null | undefined;
 
 /** A key, or the first parts of a key of several parts. */
 type KeyStart<Key> = Key extends readonly [...infer First, unknown] ? Readonly<Key> | KeyStart<First> : Key;
@@ -90,16 +109,21 @@ export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "lim
  * the changes that its command has made before, and yields each entry once. It throws while the index is
  * being built.
  */
-export interface CollectionIndex<Value, Key = IndexKey> {
+export interface CollectionIndex<Value, Key = IndexKey, Own = string, Summed = never> {
   /** Iterates over the entries' own keys and their values. */
-  entries(range?: IndexRange<Key>): IterableIterator<[string, Value]>;
+  entries(range?: IndexRange<Key>): IterableIterator<[Own, Value]>;
   /** Like {@link entries}, but yields only the entries' own keys. */
-  keys(range?: IndexRange<Key>): IterableIterator<string>;
+  keys(range?: IndexRange<Key>): IterableIterator<Own>;
   /** The first entries of a range, and where the next page begins. */
-  page(range?: IndexRange<Key>): CollectionPage<Value>;
+  page(range?: IndexRange<Key>): CollectionPage<Value, Own, string>;
+  /** The number of entries in a range. Reads no entries. Needs `rules: "0.7"`. */
+  count(range?: Bounds<IndexRange<Key>>): number;
+  /** The sum over a range of a field that `withSums` has declared. Reads no entries. Needs `rules: "0.7"`. */
+  sum(field: Summed, range?: Bounds<IndexRange<Key>>): number;
 }
 
 /** A collection with indexes. `Keys` maps the name of each index to the type of its keys. */
-export interface IndexedCollection<Value, Keys> extends Collection<Value> {
-  index<Name extends keyof Keys & string>(name: Name): CollectionIndex<Value, Keys[Name]>;
+export interface IndexedCollection<Value, Keys, Own = string, Summed = never>
+  extends Collection<Value, Own, Summed> {
+  index<Name extends keyof Keys & string>(name: Name): CollectionIndex<Value, Keys[Name], Own, Summed>;
 }

@@ -17,3 +17,15 @@ export interface StateObserver {
   /** A key was added to an index, or removed from it. */
   wroteKey(index: string, key: string): void;
 }
+
+/** Returns the key. A reader that stops at it does not depend on higher keys. */
+export function seenUpTo(seen: KeyRange | undefined, key: string): string {
+  if (seen !== undefined) seen.to = `${key}\0`;
+  return key;
+}
+
+/** As {@link seenUpTo}, for a descending reader. */
+export function seenDownTo(seen: KeyRange | undefined, key: string): string {
+  if (seen !== undefined) seen.from = key;
+  return key;
+}

@@ -3,8 +3,10 @@ import type { IndexedCollection, IndexKey } from "./collection-types.ts";
 
 /** A collection as a query gets it, with the key function of each index. */
 export interface CollectionView {
-  readonly collection: IndexedCollection<Json, Record<string, IndexKey>>;
-  readonly indexes: ReadonlyMap<string, (value: Json, key: string) => unknown>;
+  readonly collection: IndexedCollection<Json, Record<string, IndexKey>, IndexKey, string>;
+  /** Whether the keys are numbers or lists. */
+  readonly hasTypedKeys?: boolean;
+  readonly indexes: ReadonlyMap<string, (value: Json, key: IndexKey) => unknown>;
 }
 
 /**

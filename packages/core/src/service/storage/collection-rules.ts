@@ -1,8 +1,9 @@
+import type { KeyType, IndexKey } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 
 /** A function of a user that gets one entry. */
-export type EntryFunction = (value: Json, key: string) => unknown;
+export type EntryFunction = (value: Json, key: IndexKey) => unknown;
 
 /** What one version does to each entry of a collection. */
 export interface EntryConversion {
@@ -22,6 +23,16 @@ export interface Reversion {
   readonly undoes: string | null;
 }
 
+/** What a version with the rule `orderedCollections` declares about a collection in addition. */
+export interface TableRules {
+  /** Undefined for keys that are texts. */
+  readonly keyType: KeyType | undefined;
+  /** The names of the unique indexes. */
+  readonly unique: ReadonlySet<string>;
+  /** The summed fields, sorted. */
+  readonly sums: readonly string[];
+}
+
 /** What a version declares about one collection. */
 export interface CollectionRules {
   /** The key functions, sorted by the name of the index. */
@@ -30,6 +41,7 @@ export interface CollectionRules {
   readonly conversions: ReadonlyMap<string, EntryConversion>;
   readonly schema?: StandardSchema | undefined;
   readonly reversion?: Reversion | undefined;
+  readonly table?: TableRules | undefined;
 }
 
 /** The rules of a version's collections, by the name of the collection. */

@@ -199,12 +199,20 @@ export class PagedMap implements PagedState {
   /** Reconstructs a page after `moveInto`, by scanning all entries. */
   #rebuildPage(entries: Entries, index: number): Map<string, Uint8Array> {
     const page = new Map<string, Uint8Array>();
-    for (const entry of entries.entries()) {
-      if (!(isOfUser(entry) && isUtf8(entry.key))) continue;
-      const key = decodeUtf8(entry.key);
-      if (pageIndex(key, this.pageCount) === index) page.set(key, entry.value);
-    }
+    for (const [key, value] of this.movedEntries(entries))
+      if (pageIndex(key, this.pageCount) === index) page.set(key, value);
     return page;
+  }
+
+  /** The entries after `moveInto`. */
+  protected *movedEntries(entries: Entries): Generator<readonly [string, Uint8Array]> {
+    for (const entry of entries.entries())
+      if (isOfUser(entry) && isUtf8(entry.key)) yield [decodeUtf8(entry.key), entry.value];
+  }
+
+  /** The keys before `moveInto`. */
+  protected keysInMemory(): string[] {
+    return this.#pages.flatMap((page) => [...page.keys()]);
   }
 
   #parse(bytes: Uint8Array, index: number): Map<string, Uint8Array> {

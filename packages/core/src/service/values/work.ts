@@ -20,6 +20,10 @@ export const WORK = {
   /** A read of an entry or of a node of an index. */
   read: 2,
   write: 6,
+  /** A key that a read of a range of the ordered tree visits. */
+  key: 0.25,
+  /** A count or sum in the ordered tree. */
+  total: 8,
   /** An event or a scheduled command. */
   event: 8,
   /** A call of a service that `defineService` made. */

@@ -1,9 +1,12 @@
-import type { EntryMap } from "../collections/collection-changes.ts";
+import type { OrderedRange } from "../../state-tree/entries.ts";
+import type { Total } from "../../state-tree/ordered/totals.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
 import { PLAIN_RULES, withoutIndexes } from "../collections/layout-rules.ts";
 import type { Collection } from "../interface/collection-types.ts";
 import type { RulesName } from "../interface/service-rules.ts";
+import { BufferedWrites } from "../storage/buffered-writes.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
+import type { EntryMap } from "../storage/entry-map.ts";
 import { type Snapshots, type StateRules, setupRulesAt } from "../storage/held-state.ts";
 import { decodeJson, PlainDataError } from "../values/canonical-json.ts";
 import { encodeData } from "../values/plain-data.ts";
@@ -120,7 +123,11 @@ export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrad
  */
 export class PendingEntries implements EntryMap {
   readonly #saved: EntryMap;
-  readonly #writes = new Map<string, Uint8Array | null>();
+  readonly #buffer = new BufferedWrites({
+    get: (name) => this.#read(name),
+    names: (range) => this.#readRange(range.from + range.to, () => this.#saved.names(range)),
+    total: (from, to, withSums) => this.#readRange(from + to, () => this.#saved.total(from, to, withSums)),
+  });
   readonly #touchedEntries = new Set<string>();
   #bytesRead = 0;
   #bytesWritten = 0;
@@ -135,8 +142,26 @@ export class PendingEntries implements EntryMap {
   }
 
   get(name: string): Uint8Array | undefined {
-    const written = this.#writes.get(name);
-    if (written !== undefined) return written ?? undefined;
+    return this.#buffer.get(name);
+  }
+
+  names(range: OrderedRange<string>): string[] {
+    return this.#buffer.names(range);
+  }
+
+  total(from: string, to: string, withSums: boolean): Total {
+    return this.#buffer.total(from, to, withSums);
+  }
+
+  /** Each read of a range counts as one entry. */
+  #readRange<Result>(bounds: string, read: () => Result): Result {
+    return this.#runRecordingFailure(() => {
+      this.#touch(bounds);
+      return read();
+    });
+  }
+
+  #read(name: string): Uint8Array | undefined {
     return this.#runRecordingFailure(() => {
       const value = this.#saved.get(name);
       if (this.#touch(name)) this.#bytesRead += value?.length ?? 0;
@@ -160,11 +185,11 @@ export class PendingEntries implements EntryMap {
 
   /** The entries that the conversion has written. Null marks a deletion. */
   get writes(): ReadonlyMap<string, Uint8Array | null> {
-    return this.#writes;
+    return this.#buffer.writes;
   }
 
   commit(): void {
-    for (const [name, value] of this.#writes) {
+    for (const [name, value] of this.#buffer.writes) {
       if (value === null) this.#saved.delete(name);
       else this.#saved.put(name, value);
     }
@@ -175,7 +200,7 @@ export class PendingEntries implements EntryMap {
       this.#touch(name);
       this.#bytesWritten += value?.length ?? 0;
       checkSize(this.#bytesWritten, "write");
-      this.#writes.set(name, value);
+      this.#buffer.set(name, value);
     });
   }
 

@@ -1,10 +1,11 @@
 import { invariant, present } from "../../kernel/invariant.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
-import type { EntryMap } from "../collections/collection-changes.ts";
 import type { PagedState, Service } from "../interface/service.ts";
 import { withState } from "../interface/with-state.ts";
+import { BufferedWrites, bufferedMap } from "../storage/buffered-writes.ts";
+import type { CollectionMap } from "../storage/collection-map.ts";
+import type { EntryMap } from "../storage/entry-map.ts";
 import { type StateRules, setupRulesAt } from "../storage/held-state.ts";
-import type { PagedMap } from "../storage/paged-map.ts";
 import { joinPages, SnapshotPages } from "../storage/snapshot-pages.ts";
 import { convertCollections, convertSnapshot, PendingEntries, rulesIn } from "./conversion.ts";
 import { entryInspector } from "./entry-inspector.ts";
@@ -36,7 +37,7 @@ export interface Converters {
 export interface Trial {
   readonly converters: Converters;
   /** The present entries of collections, without and with the writes of the trial. */
-  readonly entries?: { readonly stored: PagedMap; readonly converted: EntryMap };
+  readonly entries?: { readonly stored: CollectionMap; readonly converted: EntryMap };
 }
 
 const OWN_CONVERTERS: Converters = { convertCollections, convertSnapshot, entryInspector, flawOfCommand };
@@ -88,10 +89,10 @@ export class Convertible {
   get trial(): Trial {
     const [converters, writes] = [this.#converters, this.#writes];
     if (!("onChange" in this.#runningState)) return { converters };
-    const stored = this.#runningState as PagedMap;
-    const refuse = (): void => invariant(false, "a check that only reads");
-    const get = (name: string) => (writes.has(name) ? (writes.get(name) ?? undefined) : stored.get(name));
-    return { converters, entries: { stored, converted: { get, put: refuse, delete: refuse } } };
+    const stored = this.#runningState as CollectionMap;
+    const converted = new BufferedWrites(stored);
+    for (const [name, value] of writes) converted.set(name, value);
+    return { converters, entries: { stored, converted: bufferedMap(converted) } };
   }
 
   /**
@@ -188,6 +189,8 @@ function prepareCollections(
     get: (name) => read(() => saved.get(name), name),
     put: (name, value) => saved.put(name, value),
     delete: (name) => saved.delete(name),
+    names: (range) => read(() => saved.names(range), range.from + range.to),
+    total: (from, to, withSums) => read(() => saved.total(from, to, withSums), from + to),
   });
   try {
     for (const [index, { version, named, form, convert, endsTrial, converters }] of steps.entries()) {
@@ -210,11 +213,11 @@ function prepareCollections(
 }
 
 /**
- * The state of collections as a map. Methods are tested, as the `PagedMap` may be from another copy of this
+ * The state of collections as a map. Methods are tested, as the `CollectionMap` may be from another copy of this
  * package.
  */
 function mapOf(state: PagedState): EntryMap {
-  if ("get" in state && "put" in state && "delete" in state) return state as EntryMap;
+  if ("get" in state && "put" in state && "delete" in state) return state as CollectionMap;
   throw new Error("a service that replaces the state of a defined service cannot be converted");
 }
 

@@ -1,9 +1,10 @@
 import { Catalog } from "../collections/catalog.ts";
-import { CollectionChanges, type EntryMap } from "../collections/collection-changes.ts";
-import { checkValue, convertEntry, indexKeysOf } from "../collections/entry-functions.ts";
+import { CollectionChanges } from "../collections/collection-changes.ts";
+import { checkValue, convertEntry, indexKeysOf, amountsOf } from "../collections/entry-functions.ts";
 import { causeOf } from "../collections/errors.ts";
 import { decodeEntry } from "../collections/stored-entry.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
+import type { EntryMap } from "../storage/entry-map.ts";
 
 /** What the next version would make of one entry. */
 export interface Inspection {
@@ -35,6 +36,7 @@ export function entryInspector(running: Side, next: Side): EntryInspector {
       const json = layout === undefined ? entry.json : convertEntry(layout, rules, key, entry);
       checkValue(name, rules, key, json);
       if (layout === undefined) return {};
+      amountsOf(layout, rules, key, json);
       const keys = indexKeysOf(layout, rules, key, json);
       const listed = layout.indexes.filter(({ id }) => keys.has(id)).map((index) => index.name);
       const lost = (before.layoutOf(name)?.indexes ?? [])

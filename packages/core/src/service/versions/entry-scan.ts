@@ -1,9 +1,11 @@
 import { decodeUtf8, isUtf8 } from "../../wire/utf8.ts";
-import { keysOf } from "../collections/catalog.ts";
+import { Catalog, type Layout } from "../collections/catalog.ts";
 import { CollectionChanges } from "../collections/collection-changes.ts";
+import { keysOf, type KeySet } from "../collections/key-set.ts";
 import { COLLECTION_LIMITS } from "../collections/limits.ts";
 import { firstOf } from "../collections/ranges.ts";
-import type { PagedMap } from "../storage/paged-map.ts";
+import type { CollectionMap } from "../storage/collection-map.ts";
+import { type EntryMap, ORDERED_MARK, isOrderedName } from "../storage/entry-map.ts";
 import type { Inspection } from "./entry-inspector.ts";
 
 const BATCH_KEYS = 200;
@@ -15,7 +17,7 @@ const WAITING_MAX = 100_000;
  * A scan changes nothing, so each replica runs it at its own pace.
  */
 export class EntryScan {
-  readonly #map: PagedMap;
+  readonly #map: CollectionMap;
   readonly #collections: ReadonlySet<string>;
   readonly #generation: number;
   readonly #batches: Iterator<string[]>;
@@ -26,12 +28,14 @@ export class EntryScan {
   readonly #losses = new Map<string, boolean>();
   #found = 0;
 
-  constructor(map: PagedMap, collections: readonly string[]) {
+  constructor(map: CollectionMap, collections: readonly string[]) {
     this.#map = map;
     this.#collections = new Set(collections);
     this.#generation = map.generation;
-    this.#total = collections.reduce((sum, name) => sum + keysOf(new CollectionChanges(map), name).size, 0);
-    const isLarge = this.#total > COLLECTION_LIMITS.keyOrderEntriesMax && map.entries?.tree !== undefined;
+    this.#total = collections.reduce((sum, name) => sum + keysIn(map, name).size, 0);
+    const isHashed = collections.every((name) => !layoutIn(map, name)?.isOrdered);
+    const isLarge =
+      isHashed && this.#total > COLLECTION_LIMITS.keyOrderEntriesMax && map.entries?.tree !== undefined;
     this.#batches = isLarge ? this.#inPageOrder() : this.#inKeyOrder();
     map.onChange = this.#onChange;
   }
@@ -74,6 +78,11 @@ export class EntryScan {
     return this.#waiting.values().next().value;
   }
 
+  /** The value in `entries` of an entry that {@link next} has named. The entry is in at most one of the trees. */
+  read(entries: EntryMap, name: string): Uint8Array | undefined {
+    return entries.get(name) ?? entries.get(ORDERED_MARK + name);
+  }
+
   /** Notes that an entry fits. */
   pass(name: string, { listed = [], lost = [] }: Inspection): void {
     this.#waiting.delete(name);
@@ -82,7 +91,8 @@ export class EntryScan {
     for (const index of lost.map(subjectOf)) if (!this.#losses.has(index)) this.#losses.set(index, true);
   }
 
-  readonly #onChange = (key: string | Uint8Array): void => {
+  readonly #onChange = (name: string | Uint8Array): void => {
+    const key = isOrderedName(name) ? name.slice(ORDERED_MARK.length) : name;
     if (typeof key !== "string" || !this.#collections.has(collectionIn(key))) return;
     if (this.#waiting.add(key).size > WAITING_MAX) this.end();
   };
@@ -90,9 +100,7 @@ export class EntryScan {
   *#inKeyOrder(): Generator<string[]> {
     for (const name of this.#collections) {
       for (let first = ""; ; ) {
-        const keys = [
-          ...firstOf(keysOf(new CollectionChanges(this.#map), name).ascending(first), BATCH_KEYS),
-        ];
+        const keys = [...firstOf(keysIn(this.#map, name).between(first), BATCH_KEYS)];
         if (keys.length === 0) break;
         first = `${keys.at(-1)}\0`;
         yield keys.map((key) => `${name}:${key}`);
@@ -111,6 +119,17 @@ export class EntryScan {
       yield names.filter((name) => this.#collections.has(collectionIn(name)));
     }
   }
+}
+
+function layoutIn(map: EntryMap, collection: string): Layout | undefined {
+  const catalog = new Catalog(new CollectionChanges(map), new Map());
+  catalog.load();
+  return catalog.layoutOf(collection);
+}
+
+function keysIn(map: EntryMap, collection: string): KeySet {
+  const layout = layoutIn(map, collection);
+  return keysOf(new CollectionChanges(map), collection, () => layout);
 }
 
 /** The collection in the name of an entry. The name of any other record gives no collection's name. */

@@ -29,7 +29,12 @@ export function writeOrderedBranch(children: readonly OrderedSummary[]): Writer 
   const out = Writer.pooled(children.reduce((sum, { bound }) => sum + 61 + bound.length, 2));
   out.u8(Leaf.OrderedBranch).u8(children.length);
   for (const { digest, length, pages, branchBytes, bound, count, sums } of children) {
-    out.digest(digest as Digest).u48(length).u32(pages).u32(branchBytes).u48(count);
+    out
+      .digest(digest as Digest)
+      .u48(length)
+      .u32(pages)
+      .u32(branchBytes)
+      .u48(count);
     writeCharacters(out, bound).u8(sums.length);
     for (const sum of sums) writeCharacters(out, String(sum));
   }
@@ -48,7 +53,18 @@ export function readOrderedBranch(input: Reader): OrderedChild[] {
     const bound = boundOf(input.raw(input.u16()));
     const sums = readSums(input);
     const isBranch = branchBytes > 0;
-    children.push({ cell, depth: ORDERED_DEPTH, isBranch, digest, length, pages, branchBytes, bound, count, sums });
+    children.push({
+      cell,
+      depth: ORDERED_DEPTH,
+      isBranch,
+      digest,
+      length,
+      pages,
+      branchBytes,
+      bound,
+      count,
+      sums,
+    });
   }
   if (children.length === 0) throw new DecodeError("a branch without children");
   return children;

@@ -20,7 +20,8 @@ export function collectKeys(nodes: HotNodes, node: Node, range: OrderedRange, ke
   }
   const page = nodes.bytesOf(node);
   const offsets: number[] = [];
-  for (let at = offsetOf(page, from), end = offsetOf(page, to); at < end; at = endOf(page, at)) offsets.push(at);
+  for (let at = offsetOf(page, from), end = offsetOf(page, to); at < end; at = endOf(page, at))
+    offsets.push(at);
   for (const at of reverse ? offsets.reverse() : offsets) if (keys.push(keyAt(page, at)) === limit) return;
 }
 

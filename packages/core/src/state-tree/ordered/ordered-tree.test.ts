@@ -114,9 +114,14 @@ const STEMS = ["", "a", "a\0", "é", "\u{1f600}", "\uffff", "long".repeat(300)];
 const anyKey = (draw: Draw): string => `${STEMS[draw(STEMS.length)]}${draw(2_000)}`;
 
 function anyWrites(draw: Draw, keys: readonly string[], round: number): Write[] {
-  const value = () => `${draw(3) ? `=${(draw(99) - 49) / 4};` : ""}${"v".repeat(draw(draw(40) ? 400 : 20_000))}`;
+  const value = () =>
+    `${draw(3) ? `=${(draw(99) - 49) / 4};` : ""}${"v".repeat(draw(draw(40) ? 400 : 20_000))}`;
   if (round === 9) return keys.map((key) => [key, null]);
-  if (round % 4 === 3) return keys.slice(draw(keys.length)).slice(0, 900).map((key) => [key, null]);
+  if (round % 4 === 3)
+    return keys
+      .slice(draw(keys.length))
+      .slice(0, 900)
+      .map((key) => [key, null]);
   return Array.from({ length: 700 }, (_, at): Write => {
     const known = keys[draw(keys.length)] ?? "";
     if (round % 4 === 2) return [known, draw(2) ? value() : null];
@@ -223,7 +228,11 @@ test("a request for a child that a branch lacks, or for too many bytes, gets no 
   const ask = (depth: number, path: string, count: number) =>
     source.answer(new FetchNodes({ seq: 1, ticket: 1, places: Array(count).fill({ depth, path }) }));
   expect(ask(16, "\xf0\x00", 2)?.pieces).toHaveLength(2);
-  expect([ask(8, "\xff", 1), ask(20, "\xf0\x00\x00", 1), ask(16, "\xf0\x00", 1_024)]).toEqual([null, null, null]);
+  expect([ask(8, "\xff", 1), ask(20, "\xf0\x00\x00", 1), ask(16, "\xf0\x00", 1_024)]).toEqual([
+    null,
+    null,
+    null,
+  ]);
 });
 
 test.each([4, 7])("a damaged node with the tag %i is found by a read and by the check of the disk", (tag) => {

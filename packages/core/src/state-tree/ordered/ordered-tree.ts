@@ -174,7 +174,10 @@ export class OrderedTree implements OrderedEntries {
     if (first < 0 || first + 1 >= cells.length) return false;
     const [left, right] = [cells[first] as Page, cells[first + 1] as Page];
     if (left.count > 0 && right.count > 0 && left.length + right.length > JOINED_BYTES_MAX) return false;
-    const bytes = pageWith(this.#nodes.bytesOf(left).subarray(FIRST), this.#nodes.bytesOf(right).subarray(FIRST));
+    const bytes = pageWith(
+      this.#nodes.bytesOf(left).subarray(FIRST),
+      this.#nodes.bytesOf(right).subarray(FIRST),
+    );
     for (const page of cells.splice(first, 2, this.#pageOf({ bound: left.bound, bytes }))) {
       this.#nodes.drop(page as Page);
       this.#changes.release(page);

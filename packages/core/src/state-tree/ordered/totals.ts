@@ -38,7 +38,8 @@ export function addTo(total: Total, count: number, sums: Sums, sign: 1 | -1 = 1)
   total.count += sign * count;
   if (sums.length === 0) return;
   const next = total.sums.slice();
-  for (let at = 0; at < sums.length; at += 1) next[at] = (next[at] ?? 0n) + BigInt(sign) * (sums[at] as bigint);
+  for (let at = 0; at < sums.length; at += 1)
+    next[at] = (next[at] ?? 0n) + BigInt(sign) * (sums[at] as bigint);
   while (next.at(-1) === 0n) next.pop();
   total.sums = next;
 }

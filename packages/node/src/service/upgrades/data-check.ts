@@ -1,7 +1,7 @@
-import type { EntryMap } from "@destiny/core/service/collections/collection-changes";
 import { RELEASED_CALL_LIMITS } from "@destiny/core/service/interface/call-limits";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
+import type { EntryMap } from "@destiny/core/service/storage/entry-map";
 import { rulesIn } from "@destiny/core/service/versions/conversion";
 import type { StoreRead, Trial } from "@destiny/core/service/versions/convertible";
 import type { EntryInspector } from "@destiny/core/service/versions/entry-inspector";
@@ -57,7 +57,12 @@ export class DataCheck {
     if (commands.length > 0) guarded((read) => this.#flaws.push(...flawsOfScheduled(commands, change, read)));
     const rules = collectionsOf(next);
     const names = [...rules]
-      .filter(([, each]) => each.schema !== undefined || each.indexes.size + each.conversions.size > 0)
+      .filter(
+        ([, each]) =>
+          each.schema !== undefined ||
+          each.indexes.size + each.conversions.size > 0 ||
+          each.table?.sums.length,
+      )
       .map(([name]) => name);
     if (trial.entries !== undefined && names.length > 0) {
       const { stored, converted } = trial.entries;
@@ -110,7 +115,7 @@ export class DataCheck {
       const name = read(() => scan.next(), "");
       if (name === null) return this.#stop(...scan.emptiedIndexes);
       if (name === undefined) continue;
-      const [collection, stored] = [collectionIn(name), read(() => entries.get(name), name)];
+      const [collection, stored] = [collectionIn(name), read(() => scan.read(entries, name), name)];
       const inspection = stored ? inspect(collection, name.slice(collection.length + 1), stored) : {};
       if (inspection.flaw !== undefined) return this.#stop(inspection.flaw);
       scan.pass(name, inspection);

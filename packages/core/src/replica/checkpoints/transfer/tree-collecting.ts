@@ -268,7 +268,8 @@ export class TreeCollecting implements Collecting {
   #localNodesAt(others: readonly Node[], bound: string): readonly Node[] {
     const found = others.filter((other) => other instanceof Branch && other.depth !== ORDERED_DEPTH);
     for (const node of found) {
-      const child = node instanceof Branch && this.#nodes.cellsOf(node).findLast((each) => each.bound <= bound);
+      const child =
+        node instanceof Branch && this.#nodes.cellsOf(node).findLast((each) => each.bound <= bound);
       if (child && isHere(child)) found.push(child);
     }
     return found;

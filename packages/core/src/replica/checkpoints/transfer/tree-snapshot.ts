@@ -84,7 +84,8 @@ export class TreeSnapshot implements Snapshot {
    */
   #find(places: readonly NodePlace[]): readonly Node[] | null {
     const walks = places.map((place) => ({ place, node: this.#root as Node | undefined, depth: 0 }));
-    const goesOn = ({ place, node, depth }: (typeof walks)[0]) => node instanceof Branch && depth < place.depth;
+    const goesOn = ({ place, node, depth }: (typeof walks)[0]) =>
+      node instanceof Branch && depth < place.depth;
     for (let above = walks.filter(goesOn); above.length > 0; above = above.filter(goesOn)) {
       const branches = [...new Set(above.map(({ node }) => node as Branch))];
       this.#nodes.prefetch(branches);
@@ -95,6 +96,8 @@ export class TreeSnapshot implements Snapshot {
         walk.depth = walk.node.depth === ORDERED_DEPTH ? walk.depth + BRANCH_BITS : walk.node.depth;
       }
     }
-    return walks.every(({ place, depth }) => depth === place.depth) ? walks.map(({ node }) => node as Node) : null;
+    return walks.every(({ place, depth }) => depth === place.depth)
+      ? walks.map(({ node }) => node as Node)
+      : null;
   }
 }

@@ -167,7 +167,9 @@ export class StateQuota implements DirectPart {
   }
 
   get #serviceBytes(): number {
-    return this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map) + this.#tree.ordered.bytes;
+    return (
+      this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map) + this.#tree.ordered.bytes
+    );
   }
 
   /** Whether more is stored than the retentions allow. */

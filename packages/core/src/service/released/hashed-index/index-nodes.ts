@@ -1,9 +1,30 @@
 import { present } from "../../../kernel/invariant.ts";
 import { decodeUtf8 } from "../../../wire/utf8.ts";
+import type { StateObserver } from "../../interface/state-observer.ts";
 import { parseStored } from "../../values/canonical-json.ts";
-import type { CollectionChanges, OpenRecords } from "../collection-changes.ts";
 import { Branch } from "./branch.ts";
 import { Leaf } from "./leaf.ts";
+
+/** Records of the engine, such as the nodes of an index, which a command changes in decoded form. */
+export interface OpenRecords {
+  /** Passes the changed records to `saveRecord`. */
+  save(): void;
+  /** Called when the command has ended. */
+  close?(isSaved: boolean): void;
+}
+
+/** Where the nodes of all indexes are stored. `CollectionChanges` describes the members. */
+export interface NodeRecords {
+  readonly indexes: Map<string, { evict(isAll: boolean): void }>;
+  heldNodes: number;
+  readonly searchesNodes: boolean;
+  readonly observer: StateObserver | undefined;
+  record(name: string): Uint8Array | undefined;
+  countRecord(bytes: number): void;
+  saveRecord(name: string, json: string | Uint8Array): number;
+  delete(name: string): void;
+  include(records: OpenRecords): void;
+}
 
 /** The metadata of an index. */
 export interface Head {
@@ -38,7 +59,7 @@ const EMPTY_HEAD: Head = { height: 0, next: 1, root: 0, size: 0 };
  * decoded node counts as the same work as a stored one, because replicas keep different nodes.
  */
 export class IndexNodes implements OpenRecords {
-  readonly #changes: CollectionChanges;
+  readonly #changes: NodeRecords;
   /** A node is stored under this prefix followed by its id, and the head under the prefix alone. */
   readonly #prefix: string;
   readonly #held = new Map<number, Held>();
@@ -46,7 +67,7 @@ export class IndexNodes implements OpenRecords {
   /** The leaves that the running command has changed. Adding and deleting them would often rebuild `#held`. */
   #leaves: Map<number, Leaf> | null = null;
 
-  constructor(changes: CollectionChanges, prefix: string) {
+  constructor(changes: NodeRecords, prefix: string) {
     this.#changes = changes;
     this.#prefix = prefix;
   }

@@ -1,7 +1,6 @@
-import type { KeyRange } from "../../interface/state-observer.ts";
-import type { CollectionChanges } from "../collection-changes.ts";
+import { seenUpTo, seenDownTo } from "../../interface/state-observer.ts";
 import { Branch } from "./branch.ts";
-import { HEAD, type Head, IndexNodes } from "./index-nodes.ts";
+import { HEAD, type Head, IndexNodes, type NodeRecords } from "./index-nodes.ts";
 import type { Leaf } from "./leaf.ts";
 
 /** Encoded size above which a node is split. */
@@ -30,14 +29,14 @@ interface LeafPath {
  * about a kilobyte. The tree's shape depends on the order of the changes, which is the same at all replicas.
  */
 export class KeyIndex {
-  readonly #changes: CollectionChanges;
+  readonly #changes: NodeRecords;
   readonly #nodes: IndexNodes;
   /** The name of the index, and of the record with its size. */
   readonly #name: string;
   /** Counts changes, so that an iterator can detect a change during the iteration. */
   #version = 0;
 
-  constructor(changes: CollectionChanges, prefix: string) {
+  constructor(changes: NodeRecords, prefix: string) {
     this.#changes = changes;
     this.#name = prefix;
     this.#nodes = (changes.indexes.get(prefix) as IndexNodes | undefined) ?? new IndexNodes(changes, prefix);
@@ -95,6 +94,11 @@ export class KeyIndex {
       root = branch.ids[0] as number;
     }
     this.#writeHead({ height, next, root, size: size - 1 });
+  }
+
+  /** Deletes what an index without keys still stores. */
+  discardEmpty(): void {
+    for (const id of [this.#nodes.head().root, HEAD]) this.#nodes.delete(id);
   }
 
   /**
@@ -171,17 +175,6 @@ export class KeyIndex {
     }
     return { id, leaf: this.#nodes.leaf(id), parent };
   }
-}
-
-/** Returns the key. A reader that stops at it does not depend on higher keys. */
-function seenUpTo(seen: KeyRange | undefined, key: string): string {
-  if (seen !== undefined) seen.to = `${key}\0`;
-  return key;
-}
-
-function seenDownTo(seen: KeyRange | undefined, key: string): string {
-  if (seen !== undefined) seen.from = key;
-  return key;
 }
 
 /** Inclusive; empty for the first leaf. */

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
-import { PagedMap } from "../../storage/paged-map.ts";
+import { CollectionChanges } from "../../collections/collection-changes.ts";
+import { CollectionMap } from "../../storage/collection-map.ts";
 import { decodeJson, encodeJson } from "../../values/canonical-json.ts";
-import { CollectionChanges } from "../collection-changes.ts";
 import { Branch } from "./branch.ts";
 import { KeyIndex } from "./key-index.ts";
 
@@ -49,7 +49,7 @@ test("branches that stay decoded save reads, and change neither the stored bytes
 const LETTERS = [...'\0\n !",[]\\aä日\ue000\uffff😀'];
 
 test.each([1, 2, 3])("an index lists any range as a sorted list does: seed %i", (seed) => {
-  const [saved, random] = [new PagedMap(), new Random(seed)];
+  const [saved, random] = [new CollectionMap(), new Random(seed)];
   const changes = new CollectionChanges(saved);
   const index = new KeyIndex(changes, "#");
   const model = new Set<string>();

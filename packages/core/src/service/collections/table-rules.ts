@@ -1,0 +1,62 @@
+// Checks the declarations of a collection that need the rule `orderedCollections`.
+import { checkOptionNames } from "../../kernel/options.ts";
+import type { KeyType } from "../interface/collection-types.ts";
+import type { TableRules } from "../storage/collection-rules.ts";
+import { COLLECTION_LIMITS } from "./limits.ts";
+
+/** What `collection()` and its methods were given. */
+export interface Declared {
+  readonly schema?: unknown;
+  readonly indexes?: object;
+  readonly keyType?: unknown;
+  readonly sums?: readonly unknown[];
+  /** A method that got an argument which it does not take. */
+  readonly misusedMethod?: string;
+}
+
+const PART_TYPES: readonly unknown[] = ["string", "number", "boolean"];
+
+/** Undefined without the rule. Throws a TypeError for a mistake. */
+export function tableRulesOf(name: string, declared: Declared, hasRule: boolean): TableRules | undefined {
+  const mistake = (message: string): Error => new TypeError(`the collection ${name}: ${message}`);
+  const { keyType = "string", sums = [], misusedMethod } = declared;
+  const withOptions = Object.entries(declared.indexes ?? {}).filter(([, index]) => hasOptions(index));
+  if (!hasRule) {
+    if (keyType === "string" && sums.length + withOptions.length === 0) return undefined;
+    throw mistake('withKey, withSums and indexes with options need rules: "0.7" in the definition');
+  }
+
+  const { nameLengthMax, sumsMax } = COLLECTION_LIMITS;
+  if (name.length > nameLengthMax) throw mistake(`a name may have ${nameLengthMax} characters`);
+  if (misusedMethod !== undefined)
+    throw mistake(
+      `${misusedMethod}() got an argument that it does not take: write collection(schema)` +
+        '.withKey(["string", "number"]).withIndexes({ byName: { key: (value) => value.name, unique: true } })',
+    );
+  if (!isKeyType(keyType))
+    throw mistake('withKey takes "string", "number", or a list of "string", "number" and "boolean"');
+  if (sums.length > sumsMax || !sums.every((field) => typeof field === "string"))
+    throw mistake(`withSums takes the names of up to ${sumsMax} fields, as in withSums("amount", "fee")`);
+  for (const [index, options] of withOptions) {
+    checkOptionNames(options, { key: true, unique: true }, (message) =>
+      mistake(`the index ${index}: ${message}`),
+    );
+    if (typeof (options.unique ?? false) !== "boolean")
+      throw mistake(`the index ${index}: unique must be a boolean`);
+  }
+  return {
+    keyType: keyType === "string" ? undefined : keyType,
+    unique: new Set(withOptions.filter(([, { unique }]) => unique).map(([index]) => index)),
+    sums: [...new Set(sums)].sort(),
+  };
+}
+
+/** Whether an index is declared as `{ key, unique }`, and not by its key function alone. */
+export function hasOptions(index: unknown): index is { readonly key?: unknown } {
+  return typeof index === "object" && index !== null && ("key" in index || "unique" in index);
+}
+
+function isKeyType(type: unknown): type is KeyType {
+  if (!Array.isArray(type)) return type === "string" || type === "number";
+  return type.length > 0 && [...type].every((part) => PART_TYPES.includes(part));
+}

@@ -1,0 +1,85 @@
+import type { IndexRecord, Layout } from "./catalog.ts";
+import type { CollectionChanges } from "./collection-changes.ts";
+import { duplicateKey, indexBuilding } from "./errors.ts";
+import { decodeIndexKey, hasNull, keyInRow, rowOf } from "./index-key.ts";
+import type { KeySet } from "./key-set.ts";
+import { firstOf, keysIn } from "./ranges.ts";
+import type { EntryWrite, StoredEntry } from "./stored-entry.ts";
+import { showKey } from "./typed-keys.ts";
+
+/** What the checks need of a `Table`. */
+interface IndexedTable {
+  readonly name: string;
+  readonly prefix: string;
+  rows(id: number): KeySet;
+  tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | Error;
+}
+
+/** Keeps two entries of a collection from having the same key in a unique index. */
+export class UniqueIndexes {
+  readonly #table: IndexedTable;
+  readonly #changes: CollectionChanges;
+
+  constructor(table: IndexedTable, changes: CollectionChanges) {
+    this.#table = table;
+    this.#changes = changes;
+  }
+
+  /**
+   * Throws if a command may not make this write. With `isDeferred`, a duplicate only counts at the command's end,
+   * because values that were changed in place are written in no particular order.
+   */
+  checkWrite(layout: Layout, write: EntryWrite, isDeferred: boolean): void {
+    for (const [index, indexKey] of newKeysOf(layout, write)) {
+      if (!index.isComplete && layout.cursor !== null) this.#checkKept(layout, write, index);
+      const check = (holdersMax: number): void => {
+        if (this.#holdersOf(index, indexKey).length > holdersMax) throw this.#refusal(index, indexKey);
+      };
+      const holders = this.#holdersOf(index, indexKey);
+      if (holders.length === 0) continue;
+      if (isDeferred) this.#changes.checkAtEnd(() => check(1));
+      else {
+        // The command may have given the other entry another key in place.
+        for (const holder of holders) this.#changes.open?.saveOne(this.#table.prefix + holder);
+        check(0);
+      }
+    }
+  }
+
+  /** Why a background step cannot make this write; undefined if it can. */
+  conflictOf(layout: Layout, write: EntryWrite): Error | undefined {
+    const taken = newKeysOf(layout, write).find((each) => this.#holdersOf(...each).length > 0);
+    return taken && this.#refusal(...taken);
+  }
+
+  /** An index that is being built lacks keys that are taken, so an entry can only keep its key. */
+  #checkKept(layout: Layout, { key, old, next }: EntryWrite, { id, name }: IndexRecord): void {
+    const before = old && this.#table.tryUpdate(layout, key, old);
+    if (!(before instanceof Error) && before?.indexKeys.get(id) === next?.indexKeys.get(id)) return;
+    throw indexBuilding(
+      { collection: layout.name, index: name },
+      `the unique index ${name} of ${layout.name} is being built, and cannot check a new key: try again later`,
+    );
+  }
+
+  #holdersOf({ id }: IndexRecord, indexKey: string): string[] {
+    return [...firstOf(keysIn(this.#table.rows(id), { prefix: rowOf(indexKey, "") }), 2)].map(keyInRow);
+  }
+
+  /** The message does not name the other entry, which the caller may have no right to know. */
+  #refusal({ name: index }: IndexRecord, indexKey: string): Error {
+    const { name: collection } = this.#table;
+    const parts = decodeIndexKey(indexKey);
+    const shown = showKey(parts.length === 1 ? parts[0] : parts);
+    const message = `another entry of ${collection} has the key ${shown} in the unique index ${index}`;
+    return duplicateKey({ collection, index }, message);
+  }
+}
+
+/** The keys in unique indexes that a write gives its entry. */
+function newKeysOf({ indexes }: Layout, { old, next }: EntryWrite): [IndexRecord, string][] {
+  return indexes.flatMap((index): [IndexRecord, string][] => {
+    const key = index.isUnique && next?.indexKeys.get(index.id);
+    return key === undefined || key === old?.indexKeys.get(index.id) || hasNull(key) ? [] : [[index, key]];
+  });
+}

@@ -1,0 +1,115 @@
+import type { OrderedRange } from "../../state-tree/entries.ts";
+import { type Total, addTo, amountsIn, NO_SUMS } from "../../state-tree/ordered/totals.ts";
+import { pooledUtf8 } from "../../wire/utf8.ts";
+import type { EntryMap } from "./entry-map.ts";
+import { SortedNames } from "./sorted-names.ts";
+
+/** A map as it would be after some writes. The map itself must not change meanwhile. */
+export class BufferedWrites<Value extends string | Uint8Array = Uint8Array> {
+  /** Null marks a deletion. */
+  readonly writes: Map<string, Value | null> = new Map();
+  #visited = 0;
+  readonly #base: Pick<EntryMap, "get" | "names" | "total">;
+  // Most commands read no range, so the following members are made when they are first needed.
+  #kept: SortedNames | undefined;
+  #all: SortedNames | undefined;
+  /** What each write adds to a total. */
+  #differences: Map<string, Total> | undefined;
+  /**
+   * By the direction and the start of a range: a later start, before which all stored names are written. A loop
+   * that deletes the first entry again and again would otherwise pass over all its earlier deletions.
+   */
+  #starts: Map<string, string> | undefined;
+
+  constructor(base: Pick<EntryMap, "get" | "names" | "total">) {
+    this.#base = base;
+  }
+
+  get(name: string, isBrief?: boolean): Uint8Array | undefined {
+    const written: string | Uint8Array | null | undefined = this.writes.get(name);
+    if (written === undefined) return this.#base.get(name, isBrief);
+    return typeof written === "string" ? pooledUtf8(written) : (written ?? undefined);
+  }
+
+  /** Keeps the value without copying it. */
+  set(name: string, value: Value | null): void {
+    this.writes.set(name, value);
+    this.#kept?.set(name, value !== null);
+    this.#all?.set(name, true);
+    this.#differences?.delete(name);
+  }
+
+  names(range: OrderedRange<string>): string[] {
+    this.#kept ??= new SortedNames([...this.writes.keys()].filter((name) => this.writes.get(name) !== null));
+    const kept = this.#kept.list(range);
+    const names = this.#unwritten(range);
+    this.#visited += kept.length;
+    if (kept.length > 0) {
+      names.push(...kept);
+      names.sort();
+      if (range.reverse) names.reverse();
+    }
+    return names.slice(0, range.limit);
+  }
+
+  total(from: string, to: string, withSums: boolean): Total {
+    this.#all ??= new SortedNames([...this.writes.keys()]);
+    const total = this.#base.total(from, to, withSums);
+    for (const name of this.#all.between(from, to)) {
+      const { count, sums } = this.#differenceOf(name);
+      addTo(total, count, sums);
+      this.#visited += 1;
+    }
+    return total;
+  }
+
+  /** How many names the reads of ranges have visited since the last call. */
+  takeVisited(): number {
+    const visited = this.#visited;
+    this.#visited = 0;
+    return visited;
+  }
+
+  /** The first stored names of a range that have no write: at least as many as its limit, or all. */
+  #unwritten({ from, to, reverse, limit }: OrderedRange<string>): string[] {
+    const origin = reverse ? `-${to}` : from;
+    const found: string[] = [];
+    let start = this.#starts?.get(origin) ?? (reverse ? to : from);
+    for (;;) {
+      const names = this.#base.names({
+        from: reverse ? from : start,
+        to: reverse ? start : to,
+        reverse,
+        limit,
+      });
+      this.#visited += names.length;
+      found.push(...names.filter((name) => !this.writes.has(name)));
+      if (names.length < limit || found.length >= limit) return found;
+      start = reverse ? (names.at(-1) as string) : `${names.at(-1)}\0`;
+      if (found.length === 0) this.#starts = (this.#starts ?? new Map()).set(origin, start);
+    }
+  }
+
+  #differenceOf(name: string): Total {
+    this.#differences ??= new Map();
+    const known = this.#differences.get(name);
+    if (known !== undefined) return known;
+    const difference = { count: 0, sums: NO_SUMS };
+    const [before, after] = [this.#base.get(name, true), this.get(name)];
+    if (before !== undefined) addTo(difference, 1, amountsIn(before), -1);
+    if (after !== undefined) addTo(difference, 1, amountsIn(after));
+    this.#differences.set(name, difference);
+    return difference;
+  }
+}
+
+/** A map whose writes stay in a buffer. */
+export function bufferedMap(buffer: BufferedWrites): EntryMap {
+  return {
+    get: (name) => buffer.get(name),
+    put: (name, value) => buffer.set(name, new Uint8Array(value)),
+    delete: (name) => buffer.set(name, null),
+    names: (range) => buffer.names(range),
+    total: (from, to, withSums) => buffer.total(from, to, withSums),
+  };
+}
