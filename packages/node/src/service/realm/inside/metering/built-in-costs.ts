@@ -143,11 +143,11 @@ export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
     return found;
   },
   join(builtIn, self, args) {
-    countLists(self, Number.POSITIVE_INFINITY, new Set());
+    countLists(self, Number.POSITIVE_INFINITY, {});
     return result(builtIn, self, args);
   },
   text(builtIn, self, args) {
-    if (Array.isArray(args[0])) countLists(args[0], Number.POSITIVE_INFINITY, new Set());
+    if (Array.isArray(args[0])) countLists(args[0], Number.POSITIVE_INFINITY, {});
     else if (typeof args[0] === "bigint") charge(20 * bigIntSteps(args[0]));
     return apply(builtIn, self, args);
   },

@@ -1,14 +1,18 @@
 // A built-in is counted where a service's code calls it. The built-ins themselves stay as they are, because Destiny
 // and Node call them too, as often as their caches and versions demand.
 import { freezeClass } from "@destiny/core/service/values/freeze-class";
-import { COSTLY_FUNCTIONS, COSTLY_METHODS } from "../../../instrumentation/costly-names.ts";
+import { COSTLY_FUNCTIONS, COSTLY_MEMBERS, COSTLY_METHODS } from "../../../instrumentation/costly-names.ts";
 import { meter } from "../../metering/meter.ts";
 import { type BuiltIn, COST_RULES, type CostRule, type CostRuleName } from "./built-in-costs.ts";
 import { checkLength, enter, leave } from "./counters.ts";
 
 type Kind = keyof typeof COSTLY_METHODS;
-/** For each costly name, a class with one method of that name, which counts a call on the wrapped receiver. */
-type Wrappers = ReadonlyMap<string, new (receiver: never) => object>;
+
+/** The rules of the costly built-ins that have one name. */
+interface Namesakes {
+  readonly byKind: Record<Kind, CostRule | undefined>;
+  readonly byOwner: ReadonlyMap<unknown, CostRule | undefined>;
+}
 
 const CALL_STEPS = 5;
 const TypedArray = Object.getPrototypeOf(Int8Array);
@@ -17,23 +21,47 @@ const TYPES: Record<Kind, { readonly prototype: object }> = {
   ...{ set: Set, bigint: BigInt, function: Function },
 };
 
-const byKind = {} as Record<Kind, Wrappers>;
-const byOwner = new Map<unknown, Wrappers>();
+const byName = new Map<string, Namesakes>();
 const countedVersions = new Map<unknown, BuiltIn>();
 let nativeEval: unknown;
+
+/** Has a method for each costly name, which counts a call on the receiver. With one class, V8 makes these fast. */
+class Wrapper {
+  readonly receiver: Record<string, BuiltIn>;
+  readonly rule: CostRule;
+
+  constructor(receiver: unknown, rule: CostRule) {
+    this.receiver = receiver as never;
+    this.rule = rule;
+  }
+}
 
 /** To be called once the realm has its final built-ins. */
 export function findCostlyBuiltIns(): void {
   nativeEval = Reflect.get(globalThis, "eval");
-  for (const [kind, rules] of Object.entries(COSTLY_METHODS))
-    byKind[kind as Kind] = wrappersOf(TYPES[kind as Kind].prototype, rules);
-  for (const [name, rules] of Object.entries(COSTLY_FUNCTIONS)) {
+  const owners = Object.entries(COSTLY_FUNCTIONS).map(([name, rules]) => {
     const owner = Reflect.get(globalThis, name);
-    byOwner.set(owner, wrappersOf(owner, rules));
+    return [owner, rulesByName(owner, rules)] as const;
+  });
+  const kinds = Object.entries(COSTLY_METHODS).map(
+    ([kind, rules]) => [kind, rulesByName(TYPES[kind as Kind].prototype, rules)] as const,
+  );
+  for (const name of COSTLY_MEMBERS)
+    Object.defineProperty(Wrapper.prototype, name, { value: countingMethod(name) });
+  // V8 compares these names by their addresses, unlike the parts of a split text.
+  for (const name of Object.getOwnPropertyNames(Wrapper.prototype)) {
+    byName.set(name, {
+      byKind: Object.fromEntries(
+        kinds.map(([kind, rules]) => [kind, rules.get(name)]),
+      ) as Namesakes["byKind"],
+      byOwner: new Map(owners.map(([owner, rules]) => [owner, rules.get(name)])),
+    });
   }
+  freezeClass(Wrapper);
 }
 
-function wrappersOf(owner: object, rules: Readonly<Record<string, string>>): Wrappers {
+/** Also makes the counted versions of the owner's built-ins. */
+function rulesByName(owner: object, rules: Readonly<Record<string, string>>): Map<string, CostRule> {
   const named = Object.entries(rules).flatMap(([rule, names]) =>
     names.split(" ").map((name) => [name, COST_RULES[rule as CostRuleName]] as const),
   );
@@ -41,23 +69,16 @@ function wrappersOf(owner: object, rules: Readonly<Record<string, string>>): Wra
     const builtIn = Reflect.getOwnPropertyDescriptor(owner, name)?.value;
     if (typeof builtIn === "function") countedVersions.set(builtIn, countedVersion(builtIn, rule));
   }
-  return new Map(named.map(([name, rule]) => [name, wrapperClass(name, rule)]));
+  return new Map(named);
 }
 
-function wrapperClass(name: string, rule: CostRule): new (receiver: never) => object {
-  class Wrapper {
-    readonly receiver: Record<string, BuiltIn>;
-
-    constructor(receiver: never) {
-      this.receiver = receiver;
-    }
-
-    [name](...args: unknown[]): unknown {
-      return run(rule, this.receiver[name] as BuiltIn, this.receiver, args);
-    }
-  }
-  freezeClass(Wrapper);
-  return Wrapper;
+function countingMethod(name: string): (this: Wrapper, ...args: unknown[]) => unknown {
+  // V8 is slow to find a member of a text by a name that varies.
+  const ofText: BuiltIn = Reflect.get(String.prototype, name);
+  return function counting(...args) {
+    const { receiver, rule } = this;
+    return run(rule, typeof receiver === "string" ? ofText : (receiver[name] as BuiltIn), receiver, args);
+  };
 }
 
 function countedVersion(builtIn: BuiltIn, rule: CostRule): BuiltIn {
@@ -90,17 +111,17 @@ export function on(receiver: unknown, name: string): unknown {
   if (name === "call" || name === "bind") return countedVersions.get(receiver) ?? receiver;
   const isApplied =
     name === "apply" && typeof receiver === "function" && receiver.apply === Function.prototype.apply;
-  const Wrapper = (isApplied ? byKind.function : wrappersFor(receiver))?.get(name);
-  if (Wrapper === undefined) return receiver;
-  return new Wrapper((isApplied ? callee(receiver) : receiver) as never);
+  if (isApplied) return new Wrapper(callee(receiver), COST_RULES.apply);
+  const rule = ruleFor(receiver, byName.get(name) as Namesakes);
+  return rule === undefined ? receiver : new Wrapper(receiver, rule);
 }
 
-function wrappersFor(receiver: unknown): Wrappers | undefined {
+function ruleFor(receiver: unknown, { byKind, byOwner }: Namesakes): CostRule | undefined {
   if (typeof receiver === "string") return byKind.text;
-  if (Array.isArray(receiver)) return byKind.list;
   if (typeof receiver === "bigint") return byKind.bigint;
-  if (receiver instanceof RegExp) return byKind.pattern;
-  if (receiver instanceof Set) return byKind.set;
+  if (byKind.list !== undefined && Array.isArray(receiver)) return byKind.list;
+  if (byKind.pattern !== undefined && receiver instanceof RegExp) return byKind.pattern;
+  if (byKind.set !== undefined && receiver instanceof Set) return byKind.set;
   return ArrayBuffer.isView(receiver) && "length" in receiver ? byKind.bytes : byOwner.get(receiver);
 }
 

@@ -11,16 +11,21 @@ const ITEM_STEPS = 8;
 const MEMBER_STEPS = 30;
 
 /** For `join` and `flat`. A list counts at each of its places. `path` is given where a cycle is skipped. */
-export function countLists(list: unknown, levelsMax: number, path?: Set<unknown>): void {
-  if (!Array.isArray(list) || path?.has(list)) return;
+export function countLists(list: unknown, levelsMax: number, path?: { lists?: Set<unknown> }): void {
+  if (!Array.isArray(list) || path?.lists?.has(list)) return;
   const depth = enter(CONTAINER_STEPS, LEVELS);
   const { length } = list;
-  path?.add(list);
   try {
     charge(length * ITEM_STEPS);
-    for (let at = 0; levelsMax >= 1 && at < length; at += 1) countLists(list[at], levelsMax - 1, path);
+    for (let at = 0; levelsMax >= 1 && at < length; at += 1) {
+      const item = list[at];
+      if (!Array.isArray(item)) continue;
+      // Most lists contain no list, and need no set.
+      if (path !== undefined) path.lists = (path.lists ?? new Set()).add(list);
+      countLists(item, levelsMax - 1, path);
+    }
   } finally {
-    path?.delete(list);
+    path?.lists?.delete(list);
     leave(depth);
   }
 }
