@@ -1,13 +1,15 @@
 import { toHex } from "../../wire/hex.ts";
-import { isWellFormed, pooledUtf8 } from "../../wire/utf8.ts";
+import { isWellFormed } from "../../wire/utf8.ts";
 import { NO_READERS, readersOf } from "../interface/event-readers.ts";
 import { cancelThrough, type Invocation } from "../interface/invocation.ts";
 import { tagOfVersion, withVersion } from "../interface/version-tag.ts";
 import type { StateRules } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
+import type { CheckedData } from "../values/checked-data.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeClass } from "../values/freeze-class.ts";
-import { copyData, dataText, encodeWrapped } from "../values/plain-data.ts";
+import { pooledJsonOf } from "../values/json-writer.ts";
+import { copyData, encodeWrapped, readData } from "../values/plain-data.ts";
 import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
 import { agreedRandom } from "./agreed-random.ts";
 import type { FunctionParts } from "./checked-function.ts";
@@ -112,7 +114,7 @@ export class CallContext implements NamedCommandContext {
       invocation.emit({
         type,
         key: NO_KEY,
-        data: pooledUtf8(eventText(events, type, data, this.#rules) + tagOfVersion(taggedVersion)),
+        data: pooledJsonOf(eventData(events, type, data, this.#rules), tagOfVersion(taggedVersion)),
         ...(readers && { readers }),
       });
     };
@@ -171,12 +173,12 @@ export class CallContext implements NamedCommandContext {
 
 freezeClass(CallContext);
 
-function eventText(
+function eventData(
   events: Declarations["events"],
   type: string,
   data: unknown,
   { undefinedMembers }: StateRules,
-): string {
+): CheckedData {
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
     throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
   }
@@ -186,11 +188,11 @@ function eventText(
   const subject = `emit ${type}`;
   const schema = events.get(type);
   return withSubjectInError(subject, () => {
-    if (schema === undefined) return dataText(data ?? null, ["data"], undefinedMembers);
+    if (schema === undefined) return readData(data ?? null, ["data"], undefinedMembers);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
     // objects may lack the inherited members that a schema uses.
     const copy = data === undefined ? data : copyData(data, ["data"], undefinedMembers);
-    return dataText(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
+    return readData(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
   });
 }
 

@@ -1,7 +1,7 @@
 import { present } from "../../kernel/invariant.ts";
 import { type Entry, hasBytesAt } from "../../state-tree/page-bytes.ts";
 import type { TreeView } from "../../state-tree/state-tree.ts";
-import { decodeUtf8, encodeUtf8, utf8Length } from "../../wire/utf8.ts";
+import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import type { Cursor, Layout } from "./catalog.ts";
 import { rowsOf } from "./key-set.ts";
@@ -83,7 +83,7 @@ export class BackgroundStep {
       if (this.#isOver) return { key };
       if (table.isDue(layout, entry)) this.#update(table, layout, key, entry);
       else this.#entries += 1;
-      this.#bytes += utf8Length(entry.json);
+      this.#bytes += entry.json.length;
     }
     return null;
   }

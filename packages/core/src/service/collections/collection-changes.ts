@@ -1,7 +1,7 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
 import type { Total } from "../../state-tree/ordered/totals.ts";
 import { Scratch } from "../../wire/scratch.ts";
-import { utf8Length } from "../../wire/utf8.ts";
+import { pooledUtf8 } from "../../wire/utf8.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
 import type { NodeRecords, OpenRecords } from "../released/hashed-index/index-nodes.ts";
 import { BufferedWrites } from "../storage/buffered-writes.ts";
@@ -34,7 +34,7 @@ export class CollectionChanges implements NodeRecords {
   observer: StateObserver | undefined = undefined;
   readonly #saved: EntryMap;
   /** The buffered writes of the running command, null outside a command. */
-  #changes: BufferedWrites<string> | null = null;
+  #changes: BufferedWrites | null = null;
   /** The checks that the running command must pass when all its values are written. */
   #checks: (() => void)[] | undefined;
   /** The sizes that the running command has read, by the name of the set of keys. */
@@ -83,14 +83,14 @@ export class CollectionChanges implements NodeRecords {
       this.open = null;
       for (const records of this.#records) records.close?.(isSaved);
       this.#records = [];
-      open?.end();
+      open?.end(isSaved);
     }
   }
 
-  readonly #apply = (value: string | null, name: string): void => {
+  readonly #apply = (value: Uint8Array | null, name: string): void => {
     this.observer?.wrote(name);
     if (value === null) this.#saved.delete(name);
-    else this.#saved.put(name, VALUE.encode(value));
+    else this.#saved.put(name, value);
   };
 
   has(name: string): boolean {
@@ -108,10 +108,11 @@ export class CollectionChanges implements NodeRecords {
     return bytes;
   }
 
-  /** Buffers a write. */
-  set(name: string, text: string): void {
-    this.checkWritable().set(name, text);
-    this.work.units += WORK.write + utf8Length(text) / WORK.decodedBytesPerUnit;
+  /** Buffers a write. Bytes are not copied. */
+  set(name: string, value: string | Uint8Array): void {
+    const bytes = typeof value === "string" ? pooledUtf8(value) : value;
+    this.checkWritable().set(name, bytes);
+    this.work.units += WORK.write + bytes.length / WORK.decodedBytesPerUnit;
   }
 
   delete(name: string): void {
@@ -187,7 +188,7 @@ export class CollectionChanges implements NodeRecords {
   }
 
   /** Throws outside a command. Returns the command's writes. */
-  checkWritable(): BufferedWrites<string> {
+  checkWritable(): BufferedWrites {
     if (this.#changes === null) throw new PlainDataError("a query does not change the state");
     return this.#changes;
   }

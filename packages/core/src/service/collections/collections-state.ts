@@ -116,7 +116,7 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   #openValues(invocation: Invocation | undefined): OpenValues {
-    if (this.rules.frozenValues === true) return new OpenValues("frozen");
+    if (this.rules.frozenValues === true) return new OpenValues("frozen", this.levelRules.boundedLookups);
     // Only in a guarded call does `structuredClone` take a watched value wherever that value is.
     const isGuarded = invocation?.withoutAgreedValues !== undefined;
     return new OpenValues(this.rules.listableValues === true && isGuarded ? "watched" : "unguarded");

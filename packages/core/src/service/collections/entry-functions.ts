@@ -1,12 +1,14 @@
 // Runs a user's conversions and key functions on one entry, and names the entry in their errors.
 import { encodeAmounts } from "../../state-tree/ordered/totals.ts";
-import { exceedsBytes, utf8Length } from "../../wire/utf8.ts";
+import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { CollectionRules, EntryFunction } from "../storage/collection-rules.ts";
 import { VALUE_BYTES_MAX } from "../storage/entries.ts";
 import { type Json, parseStored } from "../values/canonical-json.ts";
+import { type CheckedData, checkData, copyOf, dataOfParsed } from "../values/checked-data.ts";
 import { functionGuard } from "../values/function-guard.ts";
+import { pooledJsonOf } from "../values/json-writer.ts";
 import { withOriginal } from "../values/original-error.ts";
-import { dataText } from "../values/plain-data.ts";
+import { withPath } from "../values/plain-data.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import { synchronous } from "../values/synchronous.ts";
 import type { Layout } from "./catalog.ts";
@@ -16,20 +18,40 @@ import { encodeIndexKey } from "./index-key.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 import { shownKey, givenKey } from "./typed-keys.ts";
 
-/** The JSON of a value of a collection. Throws if the value is not plain data, or is too large. */
-export function valueText(collection: string, key: string, value: unknown, dropsUndefined = true): string {
-  const text = dataText(value, [collection, key], dropsUndefined);
-  if (!exceedsBytes(text, VALUE_BYTES_MAX)) return text;
+/** As `readData`, for the value of an entry. */
+export function readValue(
+  { name, rules }: { readonly name: string; readonly rules: CollectionRules },
+  key: string,
+  value: unknown,
+  dropsUndefined = true,
+): CheckedData {
+  try {
+    return checkData(value, { dropsUndefined, isCounted: true });
+  } catch (error) {
+    if (!dropsUndefined) throw error;
+    throw withPath(error, rules.table?.keyType ? [`${name}.get(${shownKey(rules, key)})`] : [name, key]);
+  }
+}
+
+/** The JSON of a value of a collection. Throws if the value is too large. */
+export function valueJson(collection: string, data: CheckedData): Uint8Array {
+  const json = pooledJsonOf(data);
+  if (json.length <= VALUE_BYTES_MAX) return json;
   throw new Error(
-    `a value in ${collection} has ${utf8Length(text)} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
+    `a value in ${collection} has ${json.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
   );
 }
 
+/** The value that stored JSON contains. */
+export function storedData(json: Uint8Array): CheckedData {
+  return dataOfParsed(parseStored(decodeUtf8(json)));
+}
+
 /** Throws if the collection has a schema, and the value does not fit. */
-export function checkValue(name: string, rules: CollectionRules, key: string, json: string): void {
+export function checkValue(name: string, rules: CollectionRules, key: string, data: CheckedData): void {
   const { schema } = rules;
   if (schema)
-    checkEntry(schema, json, `the entry ${shownKey(rules, key)} of ${name} does not fit its schema`);
+    checkEntry(schema, data, () => `the entry ${shownKey(rules, key)} of ${name} does not fit its schema`);
 }
 
 /** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
@@ -49,18 +71,19 @@ export function convertEntry(
   rules: CollectionRules,
   key: string,
   entry: StoredEntry,
-): string {
+): Uint8Array {
   let { json } = entry;
   let failure: string | null = null;
   let thrown: unknown;
   const run = (convert: EntryFunction, subject: string, schema?: StandardSchema): string | null => {
     try {
       const value = functionGuard().pure(() =>
-        synchronous(convert(parseStored(json), givenKey(rules, key)), "the function"),
+        synchronous(convert(parseStored(decodeUtf8(json)), givenKey(rules, key)), "the function"),
       );
       if (value === undefined) throw new Error("the function must return the new value");
-      const converted = valueText(layout.name, key, value);
-      if (schema) checkEntry(schema, converted, "the result does not fit the schema");
+      const data = readValue({ name: layout.name, rules }, key, value);
+      const converted = valueJson(layout.name, data);
+      if (schema) checkEntry(schema, data, () => "the result does not fit the schema");
       json = converted;
       return null;
     } catch (error) {
@@ -68,7 +91,7 @@ export function convertEntry(
       return `${subject} failed for the entry ${shownKey(rules, key)} of ${layout.name}: ${causeOf(error)}`;
     }
   };
-  const inputs = new Map<string, string>();
+  const inputs = new Map<string, Uint8Array>();
   const apply = (version: string): void => {
     const { convert, repair, schema } = rules.conversions.get(version) ?? { convert: missingConversion };
     if (failure === null && convert !== undefined) {
@@ -81,7 +104,8 @@ export function convertEntry(
   for (const { generation, version, undoes } of layout.conversions) {
     if (generation <= entry.generation) continue;
     if (undoes === undefined) apply(version);
-    else if (failure !== null && inputs.has(undoes)) [json, failure] = [inputs.get(undoes) as string, null];
+    else if (failure !== null && inputs.has(undoes))
+      [json, failure] = [inputs.get(undoes) as Uint8Array, null];
   }
   if (failure === null) return json;
   throw withOriginal(conversionFailed({ collection: layout.name }, failure), thrown);
@@ -92,11 +116,11 @@ export function indexKeysOf(
   layout: Pick<Layout, "name" | "indexes">,
   rules: CollectionRules,
   key: string,
-  json: string,
+  data: CheckedData,
 ): StoredEntry["indexKeys"] {
   const keys = new Map<number, string>();
   if (layout.indexes.length === 0) return keys;
-  const value = freeze(parseStored(json));
+  const value = freeze(copyOf(data));
   for (const { name, id } of layout.indexes) {
     try {
       const indexKey = functionGuard().pure(() =>
@@ -114,11 +138,15 @@ export function indexKeysOf(
 }
 
 /** The summed fields of a value. A field that is absent or null counts as 0. Throws {@link indexKeyFailed}. */
-export function amountsOf({ name, sums }: Layout, rules: CollectionRules, key: string, json: string): string {
+export function amountsOf(
+  { name, sums }: Layout,
+  rules: CollectionRules,
+  key: string,
+  data: CheckedData,
+): string {
   if (sums === undefined) return "";
-  const value = Object(parseStored(json));
   const amountOf = (field: string): number => {
-    const amount: unknown = Object.hasOwn(value, field) ? (value[field] ?? 0) : 0;
+    const amount = memberOf(data, field) ?? 0;
     if (typeof amount === "number" && Math.abs(amount) <= Number.MAX_SAFE_INTEGER) return amount;
     const subject = `the summed field ${field} of the entry ${shownKey(rules, key)} of ${name}`;
     throw indexKeyFailed(
@@ -127,6 +155,12 @@ export function amountsOf({ name, sums }: Layout, rules: CollectionRules, key: s
     );
   };
   return encodeAmounts(sums.fields.map(amountOf));
+}
+
+function memberOf(data: CheckedData, field: string): unknown {
+  if (typeof data === "object" && data?.keys) return data.members[data.keys.indexOf(field)];
+  const value = Object(copyOf(data));
+  return Object.hasOwn(value, field) ? value[field] : undefined;
 }
 
 /** A replica does not start with such a program, but a replay of its log may. */

@@ -1,20 +1,33 @@
-import { parseStored } from "../values/canonical-json.ts";
+import { type CheckedData, copyOf } from "../values/checked-data.ts";
 import { PlainDataError } from "../values/data-errors.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import { withPath } from "../values/plain-data.ts";
 import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
 
 /**
- * Throws unless a schema accepts the JSON of a value and gives the same value. A read runs no schema, so the
+ * Throws unless a schema accepts a value and gives the same value. A read runs no schema, so the
  * stored value must have the schema's output type. Storing the output would repeat a transformation with each
  * change in place, and would drop members silently. The error's message begins with `subject`.
  */
-export function checkEntry(schema: StandardSchema, text: string, subject: string): void {
+export function checkEntry(schema: StandardSchema, data: CheckedData, subject: () => string): void {
   // A schema may change its input, so it gets a copy.
-  const output = functionGuard().pure(() => applySchema(schema, parseStored(text), subject));
-  const difference = differenceOf(parseStored(text), output);
+  const output = functionGuard().pure(() => applySchema(schema, copyOf(data), subject));
+  const difference = isCopyOf(data, output) ? undefined : differenceOf(copyOf(data), output);
   if (difference !== undefined)
-    throw new Error(`${subject}: ${(withPath(difference, ["value"]) as Error).message}`);
+    throw new Error(`${subject()}: ${(withPath(difference, ["value"]) as Error).message}`);
+}
+
+/** True for the usual output. {@link differenceOf} also accepts instances and members that are undefined. */
+function isCopyOf(data: CheckedData, output: unknown): boolean {
+  if (typeof data !== "object" || data === null) return data === output;
+  if (typeof output !== "object" || output === null) return false;
+  const { keys, members } = data;
+  if (Object.getPrototypeOf(output) !== (keys === null ? Array.prototype : Object.prototype)) return false;
+  // For a list, this also finds members that are no items.
+  if (Object.keys(output).length !== members.length) return false;
+  return keys === null
+    ? members.every((item, at) => isCopyOf(item, (output as unknown[])[at]))
+    : keys.every((key, at) => isCopyOf(members[at] as CheckedData, (output as Record<string, unknown>)[key]));
 }
 
 /** An error with the path of the first difference; undefined if there is none. */

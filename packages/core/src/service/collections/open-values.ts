@@ -1,18 +1,12 @@
 import type { Json } from "../values/canonical-json.ts";
-import { freezeData } from "../values/freeze-data.ts";
+import { type LookedUp, Lookups, type OpenValue } from "./lookups.ts";
+import { freezeData, freezeSources } from "../values/freeze-data.ts";
 
 /**
  * How many bytes of JSON a command may read from collections and still change in place: 16 MiB. Later values
  * are frozen.
  */
 export const OPEN_BYTES_MAX: number = 16 * 1024 * 1024;
-
-/** An object that the running command got from a collection or set in a collection. */
-interface OpenValue {
-  readonly value: Json;
-  /** Writes the object to its collection if the object has changed. */
-  readonly save: () => void;
-}
 
 /**
  * The objects that the running command may change in place, by the name of their entry. They stay in memory
@@ -21,8 +15,11 @@ interface OpenValue {
  */
 export class OpenValues {
   readonly #values = new Map<string, OpenValue>();
-  /** All values that the command has held; null unless they are frozen at its end. */
-  readonly #held: Json[] | null;
+  /** The values whose entries the command has set anew or deleted; null unless values are frozen at its end. */
+  readonly #dropped: Json[] | null;
+  /** By the names of the collections in which the command has made a lookup. */
+  #lookups: Map<string, Lookups> | undefined;
+  readonly #boundedLookups: boolean;
   #bytesRead = 0;
   /** The entries whose values an earlier command has read, and this command has changed. */
   changedLate: Set<string> | undefined;
@@ -31,18 +28,27 @@ export class OpenValues {
   readonly isWatched: boolean;
 
   /** `later` says what the values are after the command. */
-  constructor(later: "frozen" | "watched" | "unguarded" = "unguarded") {
+  constructor(later: "frozen" | "watched" | "unguarded" = "unguarded", boundedLookups = false) {
+    this.#boundedLookups = boundedLookups;
     this.isWatched = later === "watched";
-    this.#held = later === "frozen" ? [] : null;
+    this.#dropped = later === "frozen" ? [] : null;
   }
 
   /** To be called when the command has returned or thrown. */
-  end(): void {
-    if (this.#held?.length) freezeData(this.#held);
+  end(isSaved: boolean): void {
+    if (this.#dropped === null) return;
+    for (const { value, data } of this.#values.values()) {
+      if (isSaved) freezeSources(data);
+      else this.#dropped.push(value);
+    }
+    if (this.#dropped.length > 0) freezeData(this.#dropped);
   }
 
-  get(name: string): Json | undefined {
-    return this.#values.get(name)?.value;
+  /** To be called before an entry is read, set or deleted. Throws as {@link Lookups.include}. */
+  use(name: string): OpenValue | undefined {
+    const open = this.#values.get(name);
+    if (open !== undefined) this.#include(open);
+    return open;
   }
 
   /** Counts a value that was read, and says whether the value is within {@link OPEN_BYTES_MAX}. */
@@ -51,26 +57,49 @@ export class OpenValues {
     return this.#bytesRead <= OPEN_BYTES_MAX;
   }
 
-  set(name: string, value: Json, save: () => void): void {
-    this.#held?.push(value);
-    if (typeof value === "object" && value !== null) this.#values.set(name, { value, save });
-    else this.#values.delete(name);
+  /** `old` is what {@link use} has given for the entry. */
+  set(open: OpenValue, old?: OpenValue): void {
+    if (typeof open.value !== "object" || open.value === null) return this.delete(old);
+    if (old !== undefined && old.value !== open.value) this.#dropped?.push(old.value);
+    this.#values.set(open.name, open);
+    this.#include(open);
   }
 
-  delete(name: string): void {
-    this.#values.delete(name);
+  delete(old: OpenValue | undefined): void {
+    if (old === undefined) return;
+    this.#dropped?.push(old.value);
+    this.#values.delete(old.name);
+    this.#lookups?.get(old.owner.name)?.remove(old);
   }
 
   /** Writes the object of one entry, if the command holds that object and has changed it. */
   saveOne(name: string): void {
-    this.#values.get(name)?.save();
+    const open = this.use(name);
+    open?.owner.save(open);
   }
 
-  /**
-   * Writes the changed objects whose entries' names begin with `prefix`. Throws if an object is no longer a
-   * valid value.
-   */
-  save(prefix = ""): void {
-    for (const [name, { save }] of this.#values) if (name.startsWith(prefix)) save();
+  /** Writes all changed objects. Throws if an object is no longer a valid value. */
+  save(): void {
+    for (const open of this.#values.values()) {
+      this.#include(open);
+      open.owner.save(open);
+    }
+  }
+
+  /** As {@link save}, for what a lookup in this collection must see. */
+  saveForLookup(collection: string, lookedUp: LookedUp): void {
+    if (this.#values.size === 0) return;
+    this.#lookups ??= new Map();
+    let lookups = this.#lookups.get(collection);
+    if (lookups === undefined) {
+      lookups = new Lookups(this.#boundedLookups);
+      this.#lookups.set(collection, lookups);
+      for (const open of this.#values.values()) if (open.owner.name === collection) lookups.include(open);
+    }
+    lookups.prepare(lookedUp);
+  }
+
+  #include(open: OpenValue): void {
+    this.#lookups?.get(open.owner.name)?.include(open);
   }
 }

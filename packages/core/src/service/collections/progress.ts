@@ -3,7 +3,7 @@ import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { CollectionProgress } from "../interface/background-work.ts";
 import { withOriginal } from "../values/original-error.ts";
 import type { Catalog, Layout } from "./catalog.ts";
-import { checkValue } from "./entry-functions.ts";
+import { checkValue, storedData } from "./entry-functions.ts";
 import { conversionFailed } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { firstOf } from "./ranges.ts";
@@ -19,7 +19,8 @@ export function reportUnfitEntry(table: Table, report: (error: unknown) => void)
   if (table.rules.schema === undefined) return;
   for (const [key, { generation, json }] of firstOf(table.entriesFrom(""), SCHEMA_SAMPLE_ENTRIES)) {
     try {
-      if (generation === (table.layout?.generation ?? 0)) checkValue(table.name, table.rules, key, json);
+      if (generation === (table.layout?.generation ?? 0))
+        checkValue(table.name, table.rules, key, storedData(json));
     } catch (error) {
       report(error);
       return;

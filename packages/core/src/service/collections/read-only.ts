@@ -8,9 +8,13 @@ const REFUSING_CHANGES: ProxyHandler<object> = { set: refuse, deleteProperty: re
  */
 export function readOnly(value: Json): Json {
   if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return new Proxy(Object.freeze(value.map(readOnly)), REFUSING_CHANGES) as Json;
   const members = value as Record<string, Json>;
-  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value))
-    members[key] = readOnly(members[key] as Json);
+  for (const key in members) {
+    const member = members[key];
+    if (typeof member === "object" && member !== null && Object.hasOwn(members, key))
+      members[key] = readOnly(member);
+  }
   return new Proxy(Object.freeze(value), REFUSING_CHANGES) as Json;
 }
 

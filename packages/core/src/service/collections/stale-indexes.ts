@@ -1,10 +1,9 @@
 // An index is stale if its key function gives some entry another key than the one that is stored with the
 // entry (docs/adr/edited-indexes.md).
 
-import { utf8Length } from "../../wire/utf8.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import type { Catalog, IndexRecord, Layout } from "./catalog.ts";
-import { indexKeysOf } from "./entry-functions.ts";
+import { indexKeysOf, storedData } from "./entry-functions.ts";
 import { indexKeyFailed } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { firstOf } from "./ranges.ts";
@@ -51,7 +50,7 @@ export function continueCheck(catalog: Catalog, table: Table, layout: Layout, en
     }
     for (const { id } of staleIn(table, layout, key, entry)) stale.add(id);
     count += 1;
-    bytes += utf8Length(entry.json) * layout.indexes.length;
+    bytes += entry.json.length * layout.indexes.length;
   }
   catalog.rebuild(layout, stale);
   catalog.save();
@@ -64,7 +63,12 @@ function staleIn(table: Table, layout: Layout, key: string, entry: StoredEntry):
     // Steps give an outdated entry its keys in the incomplete indexes, unless the entry has failed.
     if (!index.isComplete && entry.generation < layout.generation) return isMended;
     try {
-      const keys = indexKeysOf({ name: layout.name, indexes: [index] }, table.rules, key, entry.json);
+      const keys = indexKeysOf(
+        { name: layout.name, indexes: [index] },
+        table.rules,
+        key,
+        storedData(entry.json),
+      );
       return keys.get(index.id) !== entry.indexKeys.get(index.id);
     } catch (error) {
       if (indexKeyFailed.is(error)) return true;

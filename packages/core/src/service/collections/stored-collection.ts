@@ -1,3 +1,5 @@
+import type { LookedUp, OpenValue, ValueOwner } from "./lookups.ts";
+import { shownKey } from "./typed-keys.ts";
 import { present } from "../../kernel/invariant.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, Range } from "../interface/collection-types.ts";
@@ -7,11 +9,12 @@ import { watchedValue } from "../released/watched-value.ts";
 import { KEY_BYTES_MAX, quoted } from "../storage/entries.ts";
 import type { StateRules } from "../storage/held-state.ts";
 import { type Json, PlainDataError, parseStored } from "../values/canonical-json.ts";
+import { type CheckedData, dataOfParsed, isSameData } from "../values/checked-data.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { countAccess } from "../values/function-guard.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { freeze, valueText } from "./entry-functions.ts";
+import { freeze, readValue, valueJson } from "./entry-functions.ts";
 import type { OpenValues } from "./open-values.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
@@ -31,11 +34,17 @@ export class StoredCollection {
   readonly #table: Table;
   readonly #values: CollectionChanges;
   readonly #state: LevelRules;
+  readonly #owner: ValueOwner;
 
   constructor(table: Table, values: CollectionChanges, state: LevelRules) {
     this.#table = table;
     this.#values = values;
     this.#state = state;
+    this.#owner = {
+      name: table.name,
+      save: (open) => this.#save(open),
+      checkSkipped: (open, lookedUp) => this.#checkSkipped(open, lookedUp),
+    };
     Object.freeze(this);
   }
 
@@ -46,18 +55,17 @@ export class StoredCollection {
   get(key: string): Json | undefined {
     const entryName = this.#entryNameOf(key);
     const { open } = this.#values;
-    const known = open?.get(entryName);
-    if (known !== undefined) return known;
+    const known = open?.use(entryName);
+    if (known !== undefined) return known.value;
     const bytes = this.#table.read(key, entryName);
     if (bytes === undefined) return undefined;
-    const json = decodeUtf8(bytes);
-    const value = parseStored(json);
+    const value = parseStored(decodeUtf8(bytes));
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
       return this.#fixed(value);
-    const save = this.#saverOf(key, entryName, value, json);
-    if (open.isWatched) return this.#openWatched(open, entryName, value, save);
-    open.set(entryName, value, save);
-    return value;
+    const opened = this.#opened(key, entryName, value, dataOfParsed(value));
+    if (open.isWatched) this.#watch(open, opened);
+    open.set(opened);
+    return opened.value;
   }
 
   has(key: string): boolean {
@@ -68,19 +76,22 @@ export class StoredCollection {
     if (options !== undefined && this.#state.rules.checkedOptions)
       throw new Error(`${this.#table.name}.set takes no options`);
     const entryName = this.#entryNameOf(key);
-    const json = valueText(this.#table.name, key, value, this.#state.rules.undefinedMembers);
+    const data = this.#read(key, value);
+    const json = valueJson(this.#table.name, data);
+    const old = this.#values.open?.use(entryName);
     const isNew = !this.#table.has(key, entryName);
     if (isNew) this.#checkKey(key);
-    this.#table.write(key, json, isNew ? "new" : "replaced", entryName);
-    this.#values.open?.set(entryName, value, this.#saverOf(key, entryName, value, json));
+    this.#table.write(key, { json, data }, isNew ? "new" : "replaced", entryName);
+    this.#values.open?.set(this.#opened(key, entryName, value, data), old);
   }
 
   delete(key: string): boolean {
     this.#values.checkWritable();
     const entryName = this.#entryNameOf(key);
     if (!this.#table.has(key, entryName)) return false;
+    const old = this.#values.open?.use(entryName);
     this.#table.delete(key);
-    this.#values.open?.delete(entryName);
+    this.#values.open?.delete(old);
     return true;
   }
 
@@ -133,29 +144,48 @@ export class StoredCollection {
     return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
   }
 
-  #openWatched(open: OpenValues, entryName: string, value: Json, save: () => void): Json {
-    let isChanged = false;
-    const watched = watchedValue(value, () => {
-      if (this.#values.open === open) isChanged = true;
-      else this.#values.noteLateChange(entryName);
+  #opened(key: string, name: string, value: Json, data: CheckedData): OpenValue {
+    return { owner: this.#owner, key, name, value, data, mayHaveChanged: true };
+  }
+
+  #watch(open: OpenValues, opened: OpenValue): void {
+    opened.mayHaveChanged = false;
+    opened.value = watchedValue(opened.value, () => {
+      if (this.#values.open === open) opened.mayHaveChanged = true;
+      else this.#values.noteLateChange(opened.name);
     });
-    open.set(entryName, watched, () => isChanged && save());
-    return watched;
   }
 
   #rangeError(message: string): Error {
     return new Error(`a range of ${this.#table.name}: ${message}`);
   }
 
-  /** The function that writes a value if the value was changed in place since it was last written. */
-  #saverOf(key: string, entryName: string, value: Json, written: string): () => void {
-    let before = written;
-    return () => {
-      countAccess(ACCESS_STEPS.collection + before.length * ACCESS_STEPS.comparedCharacter);
-      const json = valueText(this.#table.name, key, value, this.#state.rules.undefinedMembers);
-      if (json !== before) this.#table.write(key, json, "in place", entryName);
-      before = json;
-    };
+  #read(key: string, value: Json): CheckedData {
+    return readValue(this.#table, key, value, this.#state.rules.undefinedMembers);
+  }
+
+  #save(open: OpenValue): void {
+    if (!open.mayHaveChanged) return;
+    countAccess(ACCESS_STEPS.collection);
+    const data = this.#read(open.key, open.value);
+    if (!isSameData(data, open.data))
+      this.#table.write(open.key, { json: valueJson(this.#table.name, data), data }, "in place", open.name);
+    open.data = data;
+  }
+
+  #checkSkipped({ key, value, data: before }: OpenValue, lookedUp: readonly LookedUp[]): void {
+    const table = this.#table;
+    const data = this.#read(key, value);
+    if (isSameData(data, before)) return;
+    const missed = lookedUp.find(
+      (each) => table.shownBy(each, key, data) !== table.shownBy(each, key, before),
+    );
+    if (missed === undefined) return;
+    const reader = missed === null ? "a sum" : `a lookup in the index ${missed}`;
+    throw new Error(
+      `${reader} may have missed a change in place of the entry ${shownKey(table.rules, key)} of ${table.name}: ` +
+        "in a command with this many lookups, get the entry again directly before the change",
+    );
   }
 
   /** The name of a key's entry in the map that all collections share. */

@@ -1,4 +1,6 @@
 import { amountsLength } from "../../state-tree/ordered/totals.ts";
+import { pooledBytes } from "../../wire/pooled-bytes.ts";
+import { Scratch } from "../../wire/scratch.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import { jsonText, parseStored, quote } from "../values/canonical-json.ts";
 
@@ -8,6 +10,7 @@ import { jsonText, parseStored, quote } from "../values/canonical-json.ts";
  */
 const HEADER_START = 0x40;
 const HEADER_END = 0x0a;
+const HEADER = new Scratch(512);
 
 /**
  * Why an entry could not be brought up to date, and in which pass of the background steps over its
@@ -25,7 +28,7 @@ export interface StoredEntry {
   /** The entry's encoded key in each index that lists the entry, by the id of the index. */
   readonly indexKeys: ReadonlyMap<number, string>;
   readonly failure?: Failure | undefined;
-  readonly json: string;
+  readonly json: Uint8Array;
   /** The summed fields as the ordered tree reads them, which precede the header. Each row of the entry has a copy. */
   readonly amounts?: string;
 }
@@ -39,21 +42,18 @@ export interface EntryWrite {
 
 export const NO_KEYS: StoredEntry["indexKeys"] = new Map();
 
-/** Splits the stored bytes of an entry. */
+/** Splits the stored bytes of an entry. The JSON is a copy, because a buffered write may keep it. */
 export function decodeEntry(bytes: Uint8Array): StoredEntry {
   const start = amountsLength(bytes);
-  if (start > 0)
-    return { ...decodeEntry(bytes.subarray(start)), amounts: decodeUtf8(bytes.subarray(0, start)) };
-  const text = decodeUtf8(bytes);
-  if (bytes[0] !== HEADER_START) return { generation: 0, indexKeys: NO_KEYS, failure: undefined, json: text };
-  const end = text.indexOf("\n");
-  const header = parseStored(text.slice(1, end)) as [number, Record<string, string>?, Failure?];
-  return {
-    generation: header[0],
-    indexKeys: new Map(Object.entries(header[1] ?? {}).map(([id, key]) => [Number(id), key])),
-    failure: header[2],
-    json: text.slice(end + 1),
-  };
+  const amounts = start === 0 ? "" : decodeUtf8(bytes.subarray(0, start));
+  const end = bytes[start] === HEADER_START ? bytes.indexOf(HEADER_END, start) + 1 : start;
+  const json = joined("", bytes.subarray(end));
+  if (end === start) return { generation: 0, indexKeys: NO_KEYS, failure: undefined, json, amounts };
+  const header = parseStored(decodeUtf8(bytes.subarray(start + 1, end)));
+  const [generation, keys = {}, failure] = header as [number, Record<string, string>?, Failure?];
+  const indexKeys = new Map<number, string>();
+  for (const id of Object.keys(keys)) indexKeys.set(Number(id), keys[id] as string);
+  return { generation, indexKeys, failure, json, amounts };
 }
 
 /** A view of an entry's JSON if the entry is of this generation. The rest of the header is not decoded. */
@@ -70,16 +70,28 @@ export function jsonOfGeneration(bytes: Uint8Array, generation: number): Uint8Ar
   return found === generation ? bytes.subarray(bytes.indexOf(HEADER_END) + 1) : undefined;
 }
 
-/** The text under which an entry is stored. */
-export function encodeEntry({ generation, indexKeys, failure, json, amounts = "" }: StoredEntry): string {
-  const keys = keysText(indexKeys);
-  if (failure !== undefined) return `${amounts}@[${generation},${keys},${jsonText(failure)}]\n${json}`;
-  if (keys !== "{}") return `${amounts}@[${generation},${keys}]\n${json}`;
-  return generation === 0 ? amounts + json : `${amounts}@[${generation}]\n${json}`;
+/** The bytes under which an entry is stored. */
+export function encodeEntry(entry: StoredEntry): Uint8Array {
+  const start = (entry.amounts ?? "") + headerOf(entry);
+  return start === "" ? entry.json : joined(start, entry.json);
+}
+
+function headerOf({ generation, indexKeys, failure }: StoredEntry): string {
+  if (failure !== undefined) return `@[${generation},${keysText(indexKeys)},${jsonText(failure)}]\n`;
+  if (indexKeys.size > 0) return `@[${generation},${keysText(indexKeys)}]\n`;
+  return generation === 0 ? "" : `@[${generation}]\n`;
+}
+
+function joined(text: string, json: Uint8Array): Uint8Array {
+  const start = HEADER.encode(text);
+  const bytes = pooledBytes(start.length + json.length);
+  bytes.set(start);
+  bytes.set(json, start.length);
+  return bytes;
 }
 
 function keysText(indexKeys: StoredEntry["indexKeys"]): string {
-  if (indexKeys.size === 0) return "{}";
-  const members = [...indexKeys].map(([id, key]) => `"${id}":${quote(key)}`);
+  const members: string[] = [];
+  for (const [id, key] of indexKeys) members.push(`"${id}":${quote(key)}`);
   return `{${members.length === 1 ? members[0] : members.sort().join(",")}}`;
 }

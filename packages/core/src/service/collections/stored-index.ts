@@ -89,7 +89,7 @@ freezeClass(StoredIndex);
 /** The rows of an index, with the running command's changes. Throws if the index is incomplete. */
 export function currentRows(table: Table, values: CollectionChanges, name: string): KeySet {
   // Values that the command has changed in place may have other keys by now.
-  values.open?.save(table.prefix);
+  values.open?.saveForLookup(table.name, name);
   const index = present(
     table.layout?.indexes.find((each) => each.name === name),
     "a record of each index",

@@ -58,7 +58,7 @@ abstract class Listing<Given> {
       throw new Error(`${table.name} has no summed field ${quoted(String(field))}: declare it with withSums`);
     values.observer?.read(CATALOG_NAME);
     if (!isComplete) throw incompleteError(table, "the sum", field);
-    values.open?.save(table.prefix);
+    values.open?.saveForLookup(table.name, null);
     return numberOf(this.#total(range, true).sums[at]);
   }
 

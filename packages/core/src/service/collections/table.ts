@@ -1,12 +1,14 @@
+import type { CheckedData } from "../values/checked-data.ts";
+import type { LookedUp } from "./lookups.ts";
 import { present } from "../../kernel/invariant.ts";
-import { isWellFormed, pooledUtf8, utf8Length } from "../../wire/utf8.ts";
+import { isWellFormed } from "../../wire/utf8.ts";
 import type { FailedEntry } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import type { CollectionRules } from "../storage/collection-rules.ts";
 import { jsonText } from "../values/canonical-json.ts";
 import { type Catalog, complete, type Layout } from "./catalog.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { checkValue, convertEntry, indexKeysOf, amountsOf } from "./entry-functions.ts";
+import { checkValue, convertEntry, indexKeysOf, amountsOf, storedData } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import { rowOf } from "./index-key.ts";
 import { type KeySet, keysOf, failedKeysOf, rowsOf } from "./key-set.ts";
@@ -28,6 +30,11 @@ export interface Storage {
   readonly catalog: Catalog;
   /** The invocation of the running command or query. */
   invocation: Invocation | undefined;
+}
+
+interface EncodedValue {
+  readonly data: CheckedData;
+  readonly json: Uint8Array;
 }
 
 /**
@@ -92,24 +99,22 @@ export class Table {
     const bytes = this.#changes.bytes(this.#storedName(key, name));
     const { layout } = this;
     if (bytes === undefined || layout === undefined) return bytes;
-    return (
-      jsonOfGeneration(bytes, layout.generation) ?? pooledUtf8(this.#convert(layout, key, decodeEntry(bytes)))
-    );
+    return jsonOfGeneration(bytes, layout.generation) ?? this.#convert(layout, key, decodeEntry(bytes));
   }
 
   /**
    * Stores a value. Throws the schema's error, {@link indexKeyFailed} or `duplicateKey` before it changes
    * anything. The unique keys of a value that was changed in place are checked at the command's end.
    */
-  write(key: string, json: string, how: "new" | "replaced" | "in place", name: string): void {
+  write(key: string, value: EncodedValue, how: "new" | "replaced" | "in place", name: string): void {
     const isNew = how === "new";
-    if (this.rules.schema) this.#isolated(() => checkValue(this.name, this.rules, key, json));
+    if (this.rules.schema) this.#isolated(() => checkValue(this.name, this.rules, key, value.data));
     const { layout } = this;
-    if (layout === undefined) this.#changes.set(name, json);
+    if (layout === undefined) this.#changes.set(name, value.json);
     else {
       this.#changes.checkWritable();
       const old = isNew ? undefined : this.#replacedEntry(layout, key);
-      const next = this.#upToDate(layout, key, json);
+      const next = this.#upToDate(layout, key, value);
       if (this.rules.table?.unique.size)
         this.#unique.checkWrite(layout, { key, old, next }, how === "in place");
       this.#replace(layout, { key, old, next }, name);
@@ -125,6 +130,17 @@ export class Table {
     this.keys.remove(key);
   }
 
+  /** What an index, or the sums, would store of a value. Throws {@link indexKeyFailed}. */
+  shownBy(lookedUp: LookedUp, key: string, data: CheckedData): string | undefined {
+    const layout = present(this.layout, "a layout for a collection with lookups");
+    if (lookedUp === null) return amountsOf(layout, this.rules, key, data);
+    const indexes = layout.indexes.filter(({ name }) => name === lookedUp);
+    const [indexKey] = this.#isolated(() =>
+      indexKeysOf({ ...layout, indexes }, this.rules, key, data),
+    ).values();
+    return indexKey;
+  }
+
   /** Whether the running pass has yet to bring this entry up to date. */
   isDue(layout: Layout, { generation, failure }: StoredEntry): boolean {
     return generation < layout.generation && failure?.[0] !== layout.pass;
@@ -138,7 +154,7 @@ export class Table {
     const updated = this.tryUpdate(layout, key, entry);
     if (!(updated instanceof Error)) {
       this.#replace(layout, { key, old: entry, next: updated });
-      return utf8Length(updated.json);
+      return updated.json.length;
     }
     if (entry.failure === undefined) {
       this.failedKeys.add(key);
@@ -149,13 +165,14 @@ export class Table {
       encodeEntry({ ...entry, failure: [layout.pass, updated.message] }),
     );
     onError?.(updated);
-    return utf8Length(entry.json);
+    return entry.json.length;
   }
 
   /** The entry as it would be up to date, or the reason why a user's function fails for it. */
   tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | Error {
     try {
-      const next = this.#upToDate(layout, key, this.#convert(layout, key, entry));
+      const json = this.#convert(layout, key, entry);
+      const next = this.#upToDate(layout, key, { json, data: storedData(json) });
       return this.#unique.conflictOf(layout, { key, old: entry, next }) ?? next;
     } catch (error) {
       if (conversionFailed.is(error) || indexKeyFailed.is(error)) return error;
@@ -192,21 +209,21 @@ export class Table {
       : this.entry(key);
   }
 
-  #convert(layout: Layout, key: string, entry: StoredEntry): string {
+  #convert(layout: Layout, key: string, entry: StoredEntry): Uint8Array {
     return this.#isolated(() => convertEntry(layout, this.rules, key, entry));
   }
 
-  #upToDate(layout: Layout, key: string, json: string): StoredEntry {
+  #upToDate(layout: Layout, key: string, value: EncodedValue): StoredEntry {
     const indexKeys =
       layout.indexes.length === 0
         ? NO_KEYS
-        : this.#isolated(() => indexKeysOf(layout, this.rules, key, json));
+        : this.#isolated(() => indexKeysOf(layout, this.rules, key, value.data));
     return {
       generation: layout.generation,
       indexKeys,
       failure: undefined,
-      json,
-      amounts: amountsOf(layout, this.rules, key, json),
+      json: value.json,
+      amounts: amountsOf(layout, this.rules, key, value.data),
     };
   }
 

@@ -2,7 +2,6 @@ import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
-import { encodeUtf8, pooledUtf8 } from "../../wire/utf8.ts";
 import { CallContext, type Declarations } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
 import { plainContext } from "../calling/plain-context.ts";
@@ -29,7 +28,8 @@ import type { HeldState, StateRules } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import { type InheritedMembers, MARKED_MEMBERS } from "../values/inherited-members.ts";
-import { dataText } from "../values/plain-data.ts";
+import { pooledJsonOf } from "../values/json-writer.ts";
+import { readData } from "../values/plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "../values/refusal.ts";
 import { applySchema } from "../values/standard-schema.ts";
 import { WORK } from "../values/work.ts";
@@ -160,14 +160,13 @@ export class TypedService<State> implements Service {
       const third = this.#rules.listableValues ? plainContext(context, declarations !== null) : context;
       const returned = this.#checkResult(takesContext ? run(state, checked, third) : run(state, checked));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
-      // A replica copies the result at once. A caller without an invocation may keep it.
-      const encode = invocation === undefined ? encodeUtf8 : pooledUtf8;
-      return encodeResult(
+      const bytes = encodeResult(
         convertBack(route, result),
         this.#rules,
         isTagged ? route.version : undefined,
-        encode,
       );
+      // A replica copies the result at once. A caller without an invocation may keep it.
+      return invocation === undefined ? bytes.slice() : bytes;
     } finally {
       context.end();
       // Throws `TimeNeeded` again, in case the function has caught it and then returned or thrown another
@@ -271,9 +270,8 @@ function encodeResult(
   value: unknown,
   { undefinedMembers }: StateRules,
   version: string | undefined,
-  encode: typeof encodeUtf8,
 ): Uint8Array {
-  const result = encode(dataText(value ?? null, ["result"], undefinedMembers) + tagOfVersion(version));
+  const result = pooledJsonOf(readData(value ?? null, ["result"], undefinedMembers), tagOfVersion(version));
   // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
   if (result.length >= LIMITS.resultBytesMax) {
     throw new Error(`the result has ${result.length} bytes, and may have ${LIMITS.resultBytesMax - 1}`);

@@ -1,12 +1,6 @@
 import type { StateObserver } from "../interface/state-observer.ts";
-import {
-  checkScalar,
-  counting,
-  type Json,
-  ownedCopy,
-  PlainDataError,
-  type Step,
-} from "../values/canonical-json.ts";
+import { type Json, PlainDataError, type Step } from "../values/canonical-json.ts";
+import { checkData, copyOf } from "../values/checked-data.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeData } from "../values/freeze-data.ts";
 import { countAccess } from "../values/function-guard.ts";
@@ -147,9 +141,7 @@ export class Transaction implements DraftOwner {
       // An object that was moved or removed is skipped. If it is still in the state, it is copied at its new
       // position.
       if (!draft.isInPlace()) continue;
-      counting(() => {
-        for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
-      });
+      for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
     }
     if (this.growth !== undefined) this.#reserve?.(this.growth.total(this.#changed));
     for (const [target, key, copy] of replacements) {
@@ -161,14 +153,15 @@ export class Transaction implements DraftOwner {
   #check(draft: Draft, key: Step, replacements: Replacement[]): void {
     const target = draft.target as Record<string, unknown>;
     const value = target[key];
+    const reading = { dropsUndefined: this.#dropsUndefined, isCounted: true };
     try {
       if (value === undefined && this.#dropsUndefined && !Array.isArray(target)) {
         replacements.push([target, key, undefined]);
       } else if (typeof value !== "object") {
-        checkScalar(value);
+        checkData(value, reading);
       } else if (this.#assignedObjects.has(value)) {
-        const unwrap = (each: object): object => this.unwrap(each) as object;
-        replacements.push([target, key, ownedCopy(value, draft.depth + 1, unwrap, this.#dropsUndefined)]);
+        const reveal = (each: object): object => this.unwrap(each) as object;
+        replacements.push([target, key, copyOf(checkData(value, { ...reading, reveal }, draft.depth + 1))]);
       }
     } catch (error) {
       throw this.located(PlainDataError.within(key, error), draft);

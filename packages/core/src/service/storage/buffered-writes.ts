@@ -1,13 +1,12 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
 import { type Total, addTo, amountsIn, NO_SUMS } from "../../state-tree/ordered/totals.ts";
-import { pooledUtf8 } from "../../wire/utf8.ts";
 import type { EntryMap } from "./entry-map.ts";
 import { SortedNames } from "./sorted-names.ts";
 
 /** A map as it would be after some writes. The map itself must not change meanwhile. */
-export class BufferedWrites<Value extends string | Uint8Array = Uint8Array> {
+export class BufferedWrites {
   /** Null marks a deletion. */
-  readonly writes: Map<string, Value | null> = new Map();
+  readonly writes: Map<string, Uint8Array | null> = new Map();
   #visited = 0;
   readonly #base: Pick<EntryMap, "get" | "names" | "total">;
   // Most commands read no range, so the following members are made when they are first needed.
@@ -26,13 +25,13 @@ export class BufferedWrites<Value extends string | Uint8Array = Uint8Array> {
   }
 
   get(name: string, isBrief?: boolean): Uint8Array | undefined {
-    const written: string | Uint8Array | null | undefined = this.writes.get(name);
+    const written = this.writes.get(name);
     if (written === undefined) return this.#base.get(name, isBrief);
-    return typeof written === "string" ? pooledUtf8(written) : (written ?? undefined);
+    return written ?? undefined;
   }
 
   /** Keeps the value without copying it. */
-  set(name: string, value: Value | null): void {
+  set(name: string, value: Uint8Array | null): void {
     this.writes.set(name, value);
     this.#kept?.set(name, value !== null);
     this.#all?.set(name, true);

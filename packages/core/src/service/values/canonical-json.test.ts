@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { DecodeError } from "../../wire/reader.ts";
 import { decodeJson, encodeJson, type Json, ownedCopy } from "./canonical-json.ts";
+import { checkData, dataOfParsed, isSameData } from "./checked-data.ts";
 
 fc.configureGlobal({ seed: 1 });
 
@@ -44,6 +45,58 @@ test("decoding gives back the same data, and another copy of it the same bytes",
     }),
     { numRuns: 500 },
   );
+});
+
+test("numbers and texts are spelled as the platform spells them, at any place of a large value", () => {
+  const powers = Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`));
+  const numbers = [...powers, 2 ** 31, 2 ** 53].flatMap((each) => [
+    each - 1,
+    each,
+    each + 1,
+    -each,
+    each + 0.5,
+  ]);
+  const characters = Array.from({ length: 0x1_0100 }, (_, point) => point)
+    .filter((point) => point < 0xd800 || point > 0xdfff)
+    .map((point) => `a${String.fromCodePoint(point)}`);
+  for (const value of [numbers, characters, characters.join(""), "€".repeat(30_000), Array(99).fill(numbers)])
+    expect(text(encodeJson(value)) === JSON.stringify(value)).toBe(true);
+});
+
+test("two values are the same data exactly if they have the same JSON", () => {
+  const objects = [
+    {},
+    { a: undefined },
+    { a: 0 },
+    { b: 0 },
+    { a: undefined, b: 0 },
+    { 0: 0 },
+    { 9: 0, 10: 1 },
+  ];
+  const parts = [
+    0,
+    -0,
+    "0",
+    null,
+    [],
+    [0],
+    [0, 0],
+    { a: 0, b: 1 },
+    { b: 1, a: 0 },
+    { b: 0, a: 1 },
+    ...objects,
+  ];
+  const values = parts.flatMap((part) => [part, [part], { part }]);
+  for (const one of values) {
+    const stored = text(encodeJson(one, true));
+    const same = values.filter((other) =>
+      isSameData(
+        dataOfParsed(JSON.parse(stored)),
+        checkData(other, { dropsUndefined: true, isCounted: false }),
+      ),
+    );
+    expect(same).toEqual(values.filter((other) => text(encodeJson(other, true)) === stored));
+  }
 });
 
 function reversed(value: Json): Json {

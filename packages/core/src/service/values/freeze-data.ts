@@ -1,3 +1,5 @@
+import type { CheckedData } from "./checked-data.ts";
+
 /**
  * Freezes the plain objects and lists in values that a command has held, because a later change would not be
  * saved. Leaves out the objects in `skipped`. A failed command may have left cycles and anything else.
@@ -12,6 +14,18 @@ export function freezeData(values: Iterable<unknown>, skipped?: ReadonlyMap<obje
     } catch {
       // A service's getter or proxy must not change the outcome of a command that has ended.
     }
+  }
+}
+
+/** As {@link freezeData}, for a value that has not changed since it was checked. */
+export function freezeSources(data: CheckedData): void {
+  if (typeof data !== "object" || data === null) return;
+  try {
+    if (!isData(data.source)) return;
+    Object.freeze(data.source);
+    for (const member of data.members) if (typeof member === "object") freezeSources(member);
+  } catch {
+    // As above.
   }
 }
 

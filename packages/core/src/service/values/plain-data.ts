@@ -4,16 +4,9 @@
 // of a list that is `undefined` is refused: JSON's `null` in its place would be a value that the list's type does not allow. The texts
 // of errors become part of replies, so changing one needs a new feature level.
 
-import { encodeUtf8 } from "../../wire/utf8.ts";
-import {
-  counting,
-  encodeJson,
-  type Json,
-  jsonText,
-  ownedCopy,
-  PlainDataError,
-  type Step,
-} from "./canonical-json.ts";
+import { type CheckedData, checkData, copyOf, type Json } from "./checked-data.ts";
+import { PlainDataError, type Step } from "./data-errors.ts";
+import { briefJsonOf } from "./json-writer.ts";
 
 /**
  * The name of a value in errors, and the steps below that name: `["state", "items", 3]` is `state.items[3]`.
@@ -29,13 +22,13 @@ const STEPS_SHOWN_AT_EACH_END = 6;
 
 /** Encodes a user's value as canonical JSON. `rulesOf` says whether the cluster has `undefinedMembers`. */
 export function encodeData(value: unknown, path: Path, rulesOf = true): Uint8Array {
-  return encodeUtf8(dataText(value, path, rulesOf));
+  return briefJsonOf(readData(value, path, rulesOf)).slice();
 }
 
-/** The text of {@link encodeData}. */
-export function dataText(value: unknown, path: Path, rulesOf = true): string {
+/** Reads and checks a user's value, as work of the running call. */
+export function readData(value: unknown, path: Path, rulesOf = true): CheckedData {
   try {
-    return counting(() => jsonText(value, rulesOf));
+    return checkData(value, { dropsUndefined: rulesOf, isCounted: true });
   } catch (error) {
     throw rulesOf ? withPath(error, path) : error;
   }
@@ -47,7 +40,7 @@ export function dataText(value: unknown, path: Path, rulesOf = true): string {
  */
 export function encodeWrapped(list: readonly unknown[], path: Path, rulesOf = true): Uint8Array {
   try {
-    return counting(() => encodeJson(list, rulesOf));
+    return briefJsonOf(checkData(list, { dropsUndefined: rulesOf, isCounted: true })).slice();
   } catch (error) {
     throw rulesOf ? withPath(error, path, 1) : error;
   }
@@ -55,11 +48,7 @@ export function encodeWrapped(list: readonly unknown[], path: Path, rulesOf = tr
 
 /** Like {@link encodeData}, but makes a deep copy. */
 export function copyData(value: unknown, path: Path, rulesOf = true): Json {
-  try {
-    return ownedCopy(value, 0, undefined, rulesOf);
-  } catch (error) {
-    throw rulesOf ? withPath(error, path) : error;
-  }
+  return copyOf(readData(value, path, rulesOf));
 }
 
 /**

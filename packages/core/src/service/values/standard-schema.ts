@@ -27,6 +27,9 @@ interface Convertible {
   readonly jsonSchema?: Readonly<Record<"input" | "output", (options: object) => JsonSchema>>;
 }
 
+/** What an error is about. A function makes the text only if there is an error. */
+type Subject = string | (() => string);
+
 /** A client chooses the keys in a path, so a message shows only the beginning of a long key. */
 const KEY_SHOWN_MAX = 60;
 
@@ -65,7 +68,7 @@ export function checkSchema(value: unknown, what: string): void {
 export function applySchema(
   schema: StandardSchema,
   value: unknown,
-  subject: string,
+  subject: Subject,
   Failure: new (message: string) => Error = Error,
 ): unknown {
   const verdict = schema["~standard"].validate(value);
@@ -73,13 +76,17 @@ export function applySchema(
     verdict.then(undefined, () => undefined);
     // Zod also answers with a promise when a synchronous check throws.
     throw new Error(
-      `${subject}: the schema is async, or one of its checks threw: use only synchronous checks that return`,
+      `${textOf(subject)}: the schema is async, or one of its checks threw: use only synchronous checks that return`,
     );
   }
   if (verdict.issues === undefined) return verdict.value;
   if (!verdict.issues && functionGuard().takesFalsyIssues?.() === true) return Reflect.get(verdict, "value");
   const [{ message, path = [] } = { message: "is invalid" }] = verdict.issues;
-  throw new Failure([subject, ...(path.length === 0 ? [] : [memberAt(path)]), message].join(": "));
+  throw new Failure([textOf(subject), ...(path.length === 0 ? [] : [memberAt(path)]), message].join(": "));
+}
+
+function textOf(subject: Subject): string {
+  return typeof subject === "string" ? subject : subject();
 }
 
 function memberAt(path: NonNullable<Issue["path"]>): string {

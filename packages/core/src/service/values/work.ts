@@ -43,11 +43,10 @@ export const ACCESS_STEPS = {
   collection: 50,
   /** An entry of a page or of an index. */
   listedEntry: 100,
-  /** An object or list, and a character of a long text, in a value that is encoded or copied. */
+  /** An object or list, an item or member, and a character of a long text, in a value that is checked. */
   container: 30,
+  item: 4,
   character: 0.5,
-  /** A character of a value that is encoded again to find changes in place. */
-  comparedCharacter: 2,
   /** Any operation on an object or list of a plain state. */
   member: 15,
   /** The first access of a call to such an object or list. */

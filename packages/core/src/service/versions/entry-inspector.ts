@@ -1,6 +1,12 @@
 import { Catalog } from "../collections/catalog.ts";
 import { CollectionChanges } from "../collections/collection-changes.ts";
-import { checkValue, convertEntry, indexKeysOf, amountsOf } from "../collections/entry-functions.ts";
+import {
+  checkValue,
+  convertEntry,
+  indexKeysOf,
+  amountsOf,
+  storedData,
+} from "../collections/entry-functions.ts";
 import { causeOf } from "../collections/errors.ts";
 import { decodeEntry } from "../collections/stored-entry.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
@@ -34,10 +40,11 @@ export function entryInspector(running: Side, next: Side): EntryInspector {
     if (rules === undefined || entry.failure !== undefined) return {};
     try {
       const json = layout === undefined ? entry.json : convertEntry(layout, rules, key, entry);
-      checkValue(name, rules, key, json);
+      const data = storedData(json);
+      checkValue(name, rules, key, data);
       if (layout === undefined) return {};
-      amountsOf(layout, rules, key, json);
-      const keys = indexKeysOf(layout, rules, key, json);
+      amountsOf(layout, rules, key, data);
+      const keys = indexKeysOf(layout, rules, key, data);
       const listed = layout.indexes.filter(({ id }) => keys.has(id)).map((index) => index.name);
       const lost = (before.layoutOf(name)?.indexes ?? [])
         .filter(({ id }) => entry.indexKeys.has(id))

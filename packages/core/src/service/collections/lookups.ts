@@ -1,0 +1,81 @@
+// A lookup in an index, and a sum, must see the changes that its command has made in place. Only reading a value
+// again finds those changes, so a command with n lookups and n values would read n² values.
+import type { CheckedData, Json } from "../values/checked-data.ts";
+
+/** With the rule `boundedLookups`: how many values a command's lookups in one collection read again in all. */
+export const REREAD_VALUES_MAX = 10_000;
+/** Each later lookup reads the values that were got or set since the lookup before, and this many earlier ones. */
+export const RECENT_VALUES = 8;
+
+/** The name of an index, or null for the sums. */
+export type LookedUp = string | null;
+
+/** An object that the running command got from a collection or set in a collection. */
+export interface OpenValue {
+  readonly owner: ValueOwner;
+  readonly key: string;
+  /** The name of the entry. */
+  readonly name: string;
+  value: Json;
+  /** The value as its collection has it. */
+  data: CheckedData;
+  /** False for a watched value until its first change. */
+  mayHaveChanged: boolean;
+}
+
+/** The collection of open values. */
+export interface ValueOwner {
+  readonly name: string;
+  /** Writes a value if it differs from its `data`, and renews `data`. Throws if the value is no longer valid. */
+  save(open: OpenValue): void;
+  /** Throws if the value differs from its `data` in a way that these lookups would have shown. */
+  checkSkipped(open: OpenValue, lookedUp: readonly LookedUp[]): void;
+}
+
+/** The lookups of one command in one collection. */
+export class Lookups {
+  /** The values that the next lookup reads again. If `#isBounded`, the least recently used comes first. */
+  readonly #reread = new Map<string, OpenValue>();
+  /** For each other value, the number of the last lookup that has read it. */
+  readonly #skipped = new Map<OpenValue, number>();
+  /** The number of the last lookup in each index. */
+  readonly #last = new Map<LookedUp, number>();
+  readonly #isBounded: boolean;
+  #lookups = 0;
+  #reads = 0;
+
+  constructor(isBounded: boolean) {
+    this.#isBounded = isBounded;
+  }
+
+  /** Writes the changed values, directly before a lookup. */
+  prepare(lookedUp: LookedUp): void {
+    for (const open of this.#reread.values()) open.owner.save(open);
+    this.#reads += this.#reread.size;
+    this.#lookups += 1;
+    this.#last.set(lookedUp, this.#lookups);
+    if (!this.#isBounded || this.#reads <= REREAD_VALUES_MAX) return;
+    for (const open of this.#reread.values()) {
+      if (this.#reread.size <= RECENT_VALUES) break;
+      this.#reread.delete(open.name);
+      this.#skipped.set(open, this.#lookups);
+    }
+  }
+
+  /** Has the next lookups read a value. Throws if earlier lookups may have missed a change of the value. */
+  include(open: OpenValue): void {
+    const seen = this.#skipped.get(open);
+    if (seen !== undefined) {
+      const later = [...this.#last].filter(([, number]) => number > seen).map(([lookedUp]) => lookedUp);
+      if (later.length > 0) open.owner.checkSkipped(open, later);
+      this.#skipped.delete(open);
+    }
+    if (this.#isBounded) this.#reread.delete(open.name);
+    this.#reread.set(open.name, open);
+  }
+
+  /** For a value that is included. */
+  remove({ name }: OpenValue): void {
+    this.#reread.delete(name);
+  }
+}

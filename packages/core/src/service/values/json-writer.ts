@@ -1,0 +1,139 @@
+// Writes canonical JSON directly as UTF-8. A text would be made of many pieces, joined, and then encoded.
+// Each function takes the position at which it writes, and returns the position behind what it has written.
+import { pooledBytes } from "../../wire/pooled-bytes.ts";
+import { utf8Length, writeUtf8 } from "../../wire/utf8.ts";
+import type { CheckedContainer, CheckedData } from "./checked-data.ts";
+
+const KEPT = new Uint8Array(65_536);
+/** The length of V8's longest text. Longer JSON could not be parsed. */
+const BYTES_MAX = 536_870_888;
+const INTEGER_BYTES_MAX = 17;
+/** From this length on, the platform is faster than a loop. */
+const LONG_TEXT = 512;
+const [QUOTE, COMMA, MINUS, ZERO, COLON, BACKSLASH] = [0x22, 0x2c, 0x2d, 0x30, 0x3a, 0x5c] as const;
+const [LIST_START, LIST_END, OBJECT_START, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d] as const;
+const BILLION = 1_000_000_000;
+const { charCodeAt } = String.prototype;
+
+/** In a realm, reading the length of the process's `Uint8Array` is a call. */
+const output = { bytes: KEPT, length: KEPT.length };
+
+/** The canonical JSON of checked data, and a `suffix` of ASCII, as a view that is valid until the next call. */
+export function briefJsonOf(data: CheckedData, suffix = ""): Uint8Array {
+  try {
+    const length = writeAscii(suffix, writeData(data, 0));
+    return output.bytes.subarray(0, length);
+  } finally {
+    if (output.bytes !== KEPT) use(KEPT);
+  }
+}
+
+/** As {@link briefJsonOf}, in {@link pooledBytes}. */
+export function pooledJsonOf(data: CheckedData, suffix?: string): Uint8Array {
+  const json = briefJsonOf(data, suffix);
+  const bytes = pooledBytes(json.length);
+  bytes.set(json);
+  return bytes;
+}
+
+function use(bytes: Uint8Array<ArrayBuffer>): void {
+  output.bytes = bytes;
+  output.length = bytes.length;
+}
+
+function bytesUpTo(end: number): Uint8Array {
+  if (end > output.length) grow(end);
+  return output.bytes;
+}
+
+function grow(end: number): void {
+  if (end > BYTES_MAX) throw new RangeError("Invalid string length");
+  const larger = new Uint8Array(Math.min(2 * end, BYTES_MAX));
+  larger.set(output.bytes);
+  use(larger);
+}
+
+function writeData(data: CheckedData, at: number): number {
+  if (typeof data === "string") return writeText(data, at);
+  if (typeof data === "number") return writeNumber(data, at);
+  if (typeof data === "object" && data !== null) return writeContainer(data, at);
+  return writeAscii(`${data}`, at);
+}
+
+function writeContainer({ keys, members }: CheckedContainer, start: number): number {
+  let at = start;
+  bytesUpTo(at + 1)[at++] = keys === null ? LIST_START : OBJECT_START;
+  for (let index = 0; index < members.length; index += 1) {
+    if (index > 0) bytesUpTo(at + 1)[at++] = COMMA;
+    if (keys !== null) {
+      at = writeText(keys[index] as string, at);
+      bytesUpTo(at + 1)[at++] = COLON;
+    }
+    at = writeData(members[index] as CheckedData, at);
+  }
+  bytesUpTo(at + 1)[at++] = keys === null ? LIST_END : OBJECT_END;
+  return at;
+}
+
+function writeText(text: string, start: number): number {
+  const { length } = text;
+  if (length >= LONG_TEXT) return writeVerbatim(JSON.stringify(text), start);
+  const bytes = bytesUpTo(start + 3 * length + 2);
+  let at = start;
+  bytes[at++] = QUOTE;
+  for (let index = 0; index < length; index += 1) {
+    const unit = charCodeAt.call(text, index);
+    if (unit < 0x20 || unit >= 0xd800 || unit === QUOTE || unit === BACKSLASH)
+      return writeVerbatim(JSON.stringify(text), start);
+    if (unit < 0x80) bytes[at++] = unit;
+    else at = writeWideUnit(unit, at);
+  }
+  bytes[at++] = QUOTE;
+  return at;
+}
+
+/** For a character of two or three bytes, for which there is room. */
+function writeWideUnit(unit: number, start: number): number {
+  const { bytes } = output;
+  let at = start;
+  if (unit >= 0x800) bytes[at++] = 0xe0 | (unit >> 12);
+  bytes[at++] = (unit >= 0x800 ? 0x80 : 0xc0) | ((unit >> 6) & 0x3f);
+  bytes[at++] = 0x80 | (unit & 0x3f);
+  return at;
+}
+
+function writeNumber(value: number, start: number): number {
+  if (!Number.isSafeInteger(value)) return writeAscii(`${value}`, start);
+  const bytes = bytesUpTo(start + INTEGER_BYTES_MAX);
+  let at = start;
+  if (value < 0 || Object.is(value, -0)) bytes[at++] = MINUS;
+  const amount = Math.abs(value);
+  if (amount < BILLION) return writeDigits(amount | 0, at, 1);
+  const low = amount % BILLION;
+  return writeDigits(low | 0, writeDigits(((amount - low) / BILLION) | 0, at, 1), 9);
+}
+
+/** For a whole number below a billion, for which there is room. */
+function writeDigits(value: number, start: number, digitsMin: number): number {
+  const { bytes } = output;
+  let digits = 1;
+  for (let bound = 10; bound <= value; bound *= 10) digits += 1;
+  const end = start + Math.max(digits, digitsMin);
+  for (let at = end - 1, rest = value; at >= start; at -= 1, rest = (rest / 10) | 0)
+    bytes[at] = ZERO + (rest % 10);
+  return end;
+}
+
+function writeAscii(text: string, start: number): number {
+  const { length } = text;
+  const bytes = bytesUpTo(start + length);
+  for (let index = 0; index < length; index += 1) bytes[start + index] = charCodeAt.call(text, index);
+  return start + length;
+}
+
+function writeVerbatim(text: string, start: number): number {
+  const length = writeUtf8(text, bytesUpTo(start + text.length).subarray(start));
+  return (
+    start + (length >= 0 ? length : writeUtf8(text, bytesUpTo(start + utf8Length(text)).subarray(start)))
+  );
+}
