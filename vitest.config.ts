@@ -70,6 +70,7 @@ export default defineConfig({
           // Vitest leaves one processor free, which is half of a small machine.
           maxWorkers: "100%",
           testTimeout: 60_000,
+          hookTimeout: 120_000,
           // The default of one second is too short for a disk on a busy machine.
           expect: { poll: { timeout: 30_000 } },
           ...NATIVE_MODULES,

@@ -8,11 +8,9 @@ import { type Message, MessageKind } from "@destiny/core/wire/messages";
 import { CheckpointProof, CheckpointSig } from "@destiny/core/wire/progress";
 import { FetchState, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { Cluster, commandOf } from "../cluster.ts";
 import { TESTED_PROTOCOLS } from "../test-scope.ts";
-
-vi.setConfig({ testTimeout: 60_000 });
 
 const SECOND: Micros = 1_000_000;
 const LATENCY: Micros = 10_000;
