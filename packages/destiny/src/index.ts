@@ -7,15 +7,18 @@ export type {
   NamedCaller,
   NamedCommandContext,
   QueryContext,
+  RisingId,
 } from "@destiny/core/service/calling/context";
 export { type EventKind, event } from "@destiny/core/service/calling/event-kinds";
 export {
   type CollectionDeclaration,
   type CollectionOf,
   collection,
+  type IndexDeclaration,
   type IndexedCollectionOf,
+  type IndexedDeclaration,
 } from "@destiny/core/service/collections/collection";
-export { indexBuilding } from "@destiny/core/service/collections/errors";
+export { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
 export type {
   Collection,
   CollectionIndex,
@@ -23,6 +26,7 @@ export type {
   IndexedCollection,
   IndexKey,
   IndexRange,
+  KeyType,
   Range,
 } from "@destiny/core/service/interface/collection-types";
 export type { ServiceDescription } from "@destiny/core/service/interface/service-description";

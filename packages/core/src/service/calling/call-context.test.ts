@@ -158,6 +158,12 @@ test("a context gives the caller, the id and a fixed sequence of random numbers"
   `);
 });
 
+test("only a call that reads risingId needs the time for it", () => {
+  const { run } = start({ initial: () => ({}), rules: "0.7" }, 7);
+  expect(run((_, context) => [context.id, ...Object.keys(context)])).toContain("risingId");
+  expect(() => run((_, { risingId }: Free) => risingId)).toThrow(TimeNeeded);
+});
+
 test("emit and schedule pass plain data on", () => {
   const asked: unknown[] = [];
   start({ initial: () => ({ list: [1] }), events: { list: event(), twice: doubling } }).run(

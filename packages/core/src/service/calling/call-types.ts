@@ -1,9 +1,9 @@
 import type { Refusal } from "../values/refusal.ts";
-import type { NamedCaller, NamedCommandContext, QueryContext } from "./context.ts";
+import type { NamedCaller, NamedCommandContext, QueryContext, RisingId } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
 /** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */
-export type DefinedContext<Events, Names> = TypedScheduling & NamedCommandContext<Events, Names>;
+export type DefinedContext<Events, Names> = TypedScheduling & RisingId & NamedCommandContext<Events, Names>;
 
 /** TypeScript cannot infer a command's argument while it infers the other commands, so a call names the service. */
 interface TypedScheduling {

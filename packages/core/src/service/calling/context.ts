@@ -27,6 +27,15 @@ export interface NamedCaller {
   readonly callerName: string;
 }
 
+/** A part of the third parameter of a command with `rules: "0.7"`. */
+export interface RisingId {
+  /**
+   * 42 digits and small letters that no other call of this cluster has. They sort by the agreed time, so new
+   * entries with such keys are stored side by side. Reads the time, as `now` does. Needs `rules: "0.7"`.
+   */
+  readonly risingId: string;
+}
+
 /**
  * A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build
  * objects of this type, so it gains no members.

@@ -1,8 +1,9 @@
 import { freezeClass } from "../values/freeze-class.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
-import type { NamedCommandContext } from "./context.ts";
+import type { NamedCommandContext, RisingId } from "./context.ts";
 
-type Member = keyof NamedCommandContext;
+type AnyContext = NamedCommandContext & Partial<RisingId>;
+type Member = keyof AnyContext;
 
 const OF_QUERY: readonly Member[] = ["caller", "callerName", "now"];
 const OF_COMMAND: readonly Member[] = [
@@ -14,6 +15,7 @@ const OF_COMMAND: readonly Member[] = [
   "schedule",
   "cancel",
 ];
+const WITH_RISING_ID: readonly Member[] = [...OF_COMMAND, "risingId"];
 const MEMBERS: ReadonlySet<PropertyKey> = new Set(OF_COMMAND);
 
 /** `console.log` looks at a proxy's target. A listed context shows its getters, and reads no time. */
@@ -28,30 +30,31 @@ freezeClass(Unlisted);
  * A context as a plain object with a getter for each member, so that a spread copies the members. Defining
  * getters is slow, and few calls list their context. So a proxy defines them only for those calls.
  */
-export function plainContext(context: NamedCommandContext, isCommand: boolean): object {
-  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? OF_COMMAND : OF_QUERY));
+export function plainContext(context: AnyContext, isCommand: boolean): object {
+  const ofCommand = "risingId" in context ? WITH_RISING_ID : OF_COMMAND;
+  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? ofCommand : OF_QUERY));
 }
 
 class LazyMembers implements ProxyHandler<object> {
-  readonly #context: NamedCommandContext;
+  readonly #context: AnyContext;
   readonly #listed: readonly Member[];
   #isDefined = false;
 
-  constructor(context: NamedCommandContext, listed: readonly Member[]) {
+  constructor(context: AnyContext, listed: readonly Member[]) {
     this.#context = context;
     this.#listed = listed;
   }
 
   get(target: object, key: PropertyKey, receiver: object): unknown {
-    if (MEMBERS.has(key) && !(this.#isDefined && Object.hasOwn(target, key)))
+    if (this.#isMember(key) && !(this.#isDefined && Object.hasOwn(target, key)))
       return this.#context[key as Member];
-    if (key === WHY_NOT_CLONED && this.#listed === OF_COMMAND)
+    if (key === WHY_NOT_CLONED && this.#listed !== OF_QUERY)
       return "a command's context has functions, which cannot be cloned: copy it with { ...context }";
     return Reflect.get(this.#define(target), key, receiver);
   }
 
   has(target: object, key: PropertyKey): boolean {
-    return MEMBERS.has(key) || key in this.#define(target);
+    return this.#isMember(key) || key in this.#define(target);
   }
 
   ownKeys(target: object): (string | symbol)[] {
@@ -72,6 +75,10 @@ class LazyMembers implements ProxyHandler<object> {
 
   preventExtensions(target: object): boolean {
     return Reflect.preventExtensions(this.#define(target));
+  }
+
+  #isMember(key: PropertyKey): boolean {
+    return MEMBERS.has(key) || (key === "risingId" && key in this.#context);
   }
 
   #define(target: object): object {

@@ -5,6 +5,7 @@ import { DecodeError } from "../../wire/reader.ts";
 import { CallContext, type Declarations } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
 import { plainContext } from "../calling/plain-context.ts";
+import { RisingContext } from "../calling/rising-context.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import {
   InvalidArguments,
@@ -147,7 +148,8 @@ export class TypedService<State> implements Service {
     invocation: Invocation | undefined,
     declarations: Declarations | null,
   ): Uint8Array {
-    const context = new CallContext(invocation, declarations, this.#rules);
+    const Context = this.#rules.risingIds ? RisingContext : CallContext;
+    const context = new Context(invocation, declarations, this.#rules);
     // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
     // `InvalidArguments`.
     const Failure = this.#rules.applications ? InvalidArguments : Error;

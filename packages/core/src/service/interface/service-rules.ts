@@ -52,6 +52,8 @@ const FIRST_SET = {
   boundedLookups: "0.7",
   /** Collections are stored in the ordered tree, and have typed keys, unique indexes, `insert`, counts and sums. */
   orderedCollections: "0.7",
+  /** A context has `risingId`. */
+  risingIds: "0.7",
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */

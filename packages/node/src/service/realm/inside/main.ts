@@ -3,7 +3,7 @@
 import { command, internal, query } from "@destiny/core/service/calling/checked-function";
 import { event } from "@destiny/core/service/calling/event-kinds";
 import { collection } from "@destiny/core/service/collections/collection";
-import { indexBuilding } from "@destiny/core/service/collections/errors";
+import { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
 import { type AnyDefinition, buildService } from "@destiny/core/service/defining/define-service";
 import { revertedDefinition } from "@destiny/core/service/defining/reverted-definition";
 import { freezeClass } from "@destiny/core/service/values/freeze-class";
@@ -56,7 +56,8 @@ const defineService = (definition: AnyDefinition): ServiceVersion => define(defi
 /** What a program in a realm can import from Destiny's packages. */
 export const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
   destiny: {
-    ...{ collection, command, defineService, event, indexBuilding, internal, query, refusal, serve },
+    ...{ collection, command, defineService, event, internal, query, refusal, serve },
+    ...{ duplicateKey, indexBuilding },
     ...Object.fromEntries(CLIENT_FUNCTIONS.map((name) => [name, () => refuseAction(`${name}()`)])),
     revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
       define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),
