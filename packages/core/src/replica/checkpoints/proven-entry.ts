@@ -1,5 +1,4 @@
-import { keyOfText } from "../../state-tree/ordered/text-keys.ts";
-import { decodeUtf8, isUtf8 } from "../../wire/utf8.ts";
+import { orderedKeyOf } from "../../state-tree/ordered/text-keys.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { findEntry } from "../../state-tree/page-bytes.ts";
@@ -91,8 +90,4 @@ export function openProvenEntry(
     throw new DecodeError("a proof of another checkpoint");
   const hashed = verifyProof(entry, partKey(Part.Map, key), { root, hash });
   return verifyOrderedProof(ordered, orderedKeyOf(key), { top, hash }) ?? hashed;
-}
-
-function orderedKeyOf(key: Uint8Array): Uint8Array {
-  return isUtf8(key) ? keyOfText(decodeUtf8(key)) : key;
 }

@@ -92,13 +92,18 @@ export class Catalog {
   readonly #rules: LayoutRules;
   readonly #upgrade: LayoutUpgrade | undefined;
   #record: CatalogRecord = { layouts: [], dropped: [], nextIndexId: 1 };
-  readonly #saving = { save: () => this.#changes.saveRecord(CATALOG_NAME, jsonText(this.#record)) };
+  readonly #saving = { save: () => this.#changes.saveRecord(CATALOG_NAME, this.#text()) };
   #layouts = new Map<string, Layout>();
   /** Whether the fitting has changed the record since it was last stored. */
   #isUnsaved = false;
+  /**
+   * The layouts of new collections without indexes. Each is stored with its collection's first write, so that
+   * declaring a collection changes no digest.
+   */
+  readonly #unwritten = new Set<Layout | undefined>();
   /** The layouts in which the fitting has begun a generation. */
   readonly #renewed = new Set<Layout>();
-  /** The indexes that the fitting has added to stored data, or removed from it. */
+  /** What the fitting has changed about stored data. */
   fitted: IndexChange[] = [];
   /**
    * The ids of the indexes that the fitting builds anew. Once the fitted record is stored, no index has such
@@ -152,9 +157,16 @@ export class Catalog {
     this.#layouts = new Map(this.#record.layouts.map((layout) => [layout.name, layout]));
     this.#isUnsaved = false;
     this.#renewed.clear();
+    this.#unwritten.clear();
     this.fitted = [];
     for (const [name, rules] of [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      const [wasUnsaved, isNew]: [boolean, boolean] = [this.#isUnsaved, !this.#layouts.has(name)];
       this.#fit(name, rules);
+      const layout = this.#layouts.get(name);
+      if (isNew && layout?.isOrdered && !layout.move && layout.indexes.length === 0) {
+        this.#unwritten.add(layout);
+        this.#isUnsaved = wasUnsaved;
+      }
       this.#fitReversion(name, rules);
     }
     this.#record.layouts.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -181,9 +193,16 @@ export class Catalog {
     this.#isUnsaved = false;
   }
 
-  /** Stores the record if the fitting has changed it. */
-  saveFitted(): void {
-    if (this.#isUnsaved) this.save();
+  /** Stores the record if the fitting has changed it, or has added the layout of a collection that is written. */
+  saveFitted(written?: Layout): void {
+    if (this.#unwritten.delete(written) || this.#isUnsaved) this.save();
+  }
+
+  #text(): string {
+    return jsonText({
+      ...this.#record,
+      layouts: this.#record.layouts.filter((each) => !this.#unwritten.has(each)),
+    });
   }
 
   #fit(name: string, rules: CollectionRules): void {
@@ -196,7 +215,8 @@ export class Catalog {
     this.#fitKeyType(layout, rules);
     const hasNewSums = fitSums(layout, rules, converts);
     const changes = this.#fitIndexes(layout, rules, converts);
-    if (changes.length === 0 && !hasNewSums && conversion === undefined) return;
+    if (hasNewSums) changes.push({ collection: name, index: "", kind: "summed" });
+    if (changes.length === 0 && conversion === undefined) return;
 
     this.#isUnsaved = true;
     if (converts || hasNewSums || changes.some(({ kind }) => kind === "added")) this.#beginGeneration(layout);
@@ -214,9 +234,11 @@ export class Catalog {
       ...layout.indexes.map(({ id }) => rowsOf(this.#changes, id, placement)),
     ];
     const total = sets.reduce((sum, { size }) => sum + size, 0);
-    if (total > 0) layout.move = { total, from: Object.fromEntries(sets.map(({ name }) => [name, ""])) };
     layout.isOrdered = true;
     this.#isUnsaved = true;
+    if (total === 0) return;
+    layout.move = { total, from: Object.fromEntries(sets.map(({ name }) => [name, ""])) };
+    this.fitted.push({ collection: layout.name, index: "", kind: "ordered" });
   }
 
   #fitKeyType(layout: Layout, { table }: CollectionRules): void {

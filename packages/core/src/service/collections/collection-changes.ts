@@ -5,7 +5,7 @@ import { pooledUtf8 } from "../../wire/utf8.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
 import type { NodeRecords, OpenRecords } from "../released/hashed-index/index-nodes.ts";
 import { BufferedWrites } from "../storage/buffered-writes.ts";
-import type { EntryMap } from "../storage/entry-map.ts";
+import { type EntryMap, isOrderedName } from "../storage/entry-map.ts";
 import { PlainDataError, StateOutsideCommandError } from "../values/data-errors.ts";
 import { WORK, type WorkMeter } from "../values/work.ts";
 import type { OpenValues } from "./open-values.ts";
@@ -71,7 +71,7 @@ export class CollectionChanges implements NodeRecords {
       if (open?.changedLate && [...open.changedLate].some((name) => !changes.has(name)))
         throw new StateOutsideCommandError();
       for (const check of this.#checks ?? []) check();
-      changes.forEach(this.#apply);
+      this.#applyAll(changes);
       for (const records of this.#records) records.save();
       this.#revision = this.#saved.revision;
       isSaved = true;
@@ -87,11 +87,26 @@ export class CollectionChanges implements NodeRecords {
     }
   }
 
-  readonly #apply = (value: Uint8Array | null, name: string): void => {
+  /**
+   * The shape of the ordered tree depends on the order of its writes, so they are sorted: an edit that reorders a
+   * command's lines must not change the digest. They go first, so that the quota sees a moved entry before its deletion.
+   */
+  #applyAll(changes: ReadonlyMap<string, Uint8Array | null>): void {
+    const ordered: string[] = [];
+    for (const name of changes.keys()) if (isOrderedName(name)) ordered.push(name);
+    for (const name of ordered.sort()) this.#apply(name, changes.get(name) as Uint8Array | null);
+    if (ordered.length < changes.size) changes.forEach(this.#applyHashed);
+  }
+
+  readonly #applyHashed = (value: Uint8Array | null, name: string): void => {
+    if (!isOrderedName(name)) this.#apply(name, value);
+  };
+
+  #apply(name: string, value: Uint8Array | null): void {
     this.observer?.wrote(name);
     if (value === null) this.#saved.delete(name);
     else this.#saved.put(name, value);
-  };
+  }
 
   has(name: string): boolean {
     this.observer?.read(name);

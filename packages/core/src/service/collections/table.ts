@@ -237,7 +237,7 @@ export class Table {
   }
 
   #replace(layout: Layout, { key, old, next }: EntryWrite, name?: string): void {
-    this.#storage.catalog.saveFitted();
+    this.#storage.catalog.saveFitted(layout);
     const amounts = next?.amounts ?? "";
     const hasOtherAmounts = amounts !== (old?.amounts ?? "");
     for (const { id } of layout.indexes) {

@@ -32,8 +32,9 @@ export interface CollectionProgress {
 /** A difference between a declared index and the stored one. */
 export interface IndexChange {
   readonly collection: string;
+  /** Empty if the whole collection must move into the ordered tree, or has other summed fields. */
   readonly index: string;
-  readonly kind: "added" | "removed" | "changed";
+  readonly kind: "added" | "removed" | "changed" | "ordered" | "summed";
 }
 
 /** How declared indexes are compared with the stored ones. */

@@ -1,8 +1,10 @@
 // A text as a key of the ordered tree. Each UTF-16 code unit is encoded by itself, as in CESU-8, so the bytes are
 // ordered as `<` orders the texts, and a bound may end within a surrogate pair.
 import { Scratch } from "../../wire/scratch.ts";
+import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../../wire/utf8.ts";
 
 const KEY = new Scratch(1_024);
+const SURROGATE_START = 0xed;
 const { charCodeAt } = String.prototype;
 
 /** The key for a text from its character `start` on. The result is valid until the next call. */
@@ -24,6 +26,18 @@ export function keyOfText(text: string, start = 0): Uint8Array {
     else bytes.push(0xe0 | (unit >> 12), 0x80 | ((unit >> 6) & 0x3f), 0x80 | (unit & 0x3f));
   }
   return Uint8Array.from(bytes);
+}
+
+/** The key in the ordered tree for a key of the hashed tree. The two differ in characters above U+FFFF. */
+export function orderedKeyOf(key: Uint8Array): Uint8Array {
+  return key.some((byte) => byte >= 0xf0) && isUtf8(key) ? keyOfText(decodeUtf8(key)) : key;
+}
+
+/** The reverse of {@link orderedKeyOf}. */
+export function hashedKeyOf(key: Uint8Array): Uint8Array {
+  if (!key.includes(SURROGATE_START)) return key;
+  const text = textOfKey(key);
+  return isWellFormed(text) ? encodeUtf8(text) : key;
 }
 
 /** The reverse of {@link keyOfText}. */

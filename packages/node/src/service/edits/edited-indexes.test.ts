@@ -67,6 +67,24 @@ test.each<[string, Indexes, string]>([
   expect(() => restart(rebuilt, edited, production())).not.toThrow();
 });
 
+test.each([
+  ["0.6", collection(), 'the collection all was stored under rules before "0.7"'],
+  ["0.7", collection().withSums("amount"), "the collection all has other summed fields"],
+] as const)(
+  "under the rules %s, only development takes an edit that needs background steps",
+  (rules, all, cause) => {
+    const stored = defineService({
+      ...{ name: "rows", rules, collections: { all: collection() }, commands: {} },
+      initial: (state) => state.all.set("a", { amount: 1 }),
+    }).create();
+    stored.state.setFeatureLevel?.(7);
+    const edited = defineService({ name: "rows", rules: "0.7", collections: { all }, commands: {} });
+    expect(() => restart(stored, edited, production())).toThrow(cause);
+    const rebuilt = finish(restart(stored, edited, development()));
+    expect(() => restart(rebuilt, edited, production())).not.toThrow();
+  },
+);
+
 test("a key function with another text and the same keys is neither refused nor rebuilt", () => {
   for (const check of [production(), development()])
     expect(first(restart(filled(), numbers({ by: (n) => n || -1 }), check))).toBe(0);

@@ -17,6 +17,8 @@ const PREDICATES: Readonly<Record<IndexChange["kind"], string>> = {
   added: "is new",
   removed: "is no longer declared",
   changed: "gives stored entries other keys than before",
+  ordered: 'was stored under rules before "0.7"',
+  summed: "has other summed fields than before",
 };
 
 interface EditedIndexesOptions {
@@ -69,7 +71,7 @@ export class EditedIndexes {
     if (changes.length > 0) {
       const why =
         `${textOf(changes)}, although the service's version is the same: start the replica with the ` +
-        "previous code, and change indexes in a new version. In development, destiny up rebuilds them";
+        "previous code, and change indexes in a new version, as well as sums and rules. In development, destiny up rebuilds them";
       if (refuses) throw new ConfigurationError(why);
       this.#options.log("error", "indexes do not fit the stored data", { why });
       this.#record("");
@@ -96,6 +98,9 @@ export class EditedIndexes {
 
 function textOf(changes: readonly IndexChange[]): string {
   return changes
-    .map(({ collection, index, kind }) => `the index ${index} of ${collection} ${PREDICATES[kind]}`)
+    .map(
+      ({ collection, index, kind }) =>
+        `the ${index ? `index ${index} of` : "collection"} ${collection} ${PREDICATES[kind]}`,
+    )
     .join(", and ");
 }

@@ -1,5 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { ServiceTraits } from "../../../service/interface/service-traits.ts";
+import { hashedKeyOf } from "../../../state-tree/ordered/text-keys.ts";
 import { HEAD_BYTES } from "../../../state-tree/page-bytes.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import type { Hash } from "../../../wire/value.ts";
@@ -33,10 +34,12 @@ export class Journal {
 
   /** To be called before each write. `value` is undefined for a deletion. */
   note(key: Uint8Array, value: Uint8Array | undefined, map: WrittenMap = this.#entries): void {
-    const name = this.#hash(key);
+    // An entry has the same name and size in both trees, so that a move leaves its owner's record valid.
+    const counted = map === this.#entries ? key : hashedKeyOf(key);
+    const name = this.#hash(counted);
     // A node of a hashed index may have the key of a row of the ordered tree.
     const place = map === this.#entries ? name : `${name}+`;
-    const bytesAfter = sizeOf(key, value);
+    const bytesAfter = sizeOf(counted, value);
     const known = this.#changes.get(place);
     if (known !== undefined) {
       known.bytesAfter = bytesAfter;
@@ -49,7 +52,7 @@ export class Journal {
       name,
       key: new Uint8Array(key),
       before,
-      bytesBefore: sizeOf(key, view),
+      bytesBefore: sizeOf(counted, view),
       bytesAfter,
     });
   }

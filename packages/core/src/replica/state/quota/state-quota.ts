@@ -4,6 +4,7 @@ import { present } from "../../../kernel/invariant.ts";
 import type { StateSize } from "../../../service/interface/invocation.ts";
 import type { Service } from "../../../service/interface/service.ts";
 import type { KeptHistory, Retention, ServiceTraits } from "../../../service/interface/service-traits.ts";
+import { hashedKeyOf, orderedKeyOf } from "../../../state-tree/ordered/text-keys.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import { DISK_ROUND, readingOf } from "../../../wire/clock-reading.ts";
 import { Reader } from "../../../wire/reader.ts";
@@ -324,9 +325,10 @@ export class StateQuota implements DirectPart {
   #onWrite(key: Uint8Array, value: Uint8Array | undefined, map: Entries | StateTree["ordered"]): void {
     if (this.#journal !== null) return this.#journal.note(key, value, map);
     if (value !== undefined || this.#owners === null) return;
-    // An entry that has moved into the ordered tree keeps its owner.
     const { ordered } = this.#tree;
-    if (map === ordered || ordered.get(key) === undefined) this.#owners.release(this.#options.hash(key));
+    if (map === ordered) return this.#owners.release(this.#options.hash(hashedKeyOf(key)));
+    // An entry that has moved into the ordered tree keeps its owner.
+    if (ordered.get(orderedKeyOf(key)) === undefined) this.#owners.release(this.#options.hash(key));
   }
 
   #measurePages(): number {
