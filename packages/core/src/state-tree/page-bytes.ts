@@ -205,7 +205,8 @@ export function keyAt(page: Uint8Array, at: number): Uint8Array {
   return page.subarray(at + HEAD_BYTES, at + HEAD_BYTES + keyLength(page, at));
 }
 
-function keyLength(page: Uint8Array, at: number): number {
+/** The size of the key of the entry at offset `at`. */
+export function keyLength(page: Uint8Array, at: number): number {
   return (page[at] as number) | ((page[at + 1] as number) << 8);
 }
 

@@ -3,7 +3,8 @@ import { DecodeError } from "../wire/reader.ts";
 import type { Hash } from "../wire/value.ts";
 import type { HotNodes } from "./hot-nodes.ts";
 import { Branch, type ChildSummary, cellOf, decodeBranch, encodeBranch, type Node, spanOf } from "./node.ts";
-import { childFor, ORDERED_CELL } from "./ordered/branch-bytes.ts";
+import { ORDERED_CELL } from "./ordered/branch-bytes.ts";
+import { childFor } from "./ordered/key-search.ts";
 import { checkPage, findEntry, valueAt } from "./page-bytes.ts";
 import { pathOf } from "./path.ts";
 

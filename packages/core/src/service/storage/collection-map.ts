@@ -18,7 +18,7 @@ export class CollectionMap extends PagedMap implements EntryMap {
 
   override get(name: string | Uint8Array, isBrief?: boolean): Uint8Array | undefined {
     if (this.entries === null || !isOrderedName(name)) return super.get(name, isBrief);
-    const value = this.#tree.get(keyOf(name));
+    const value = this.#tree().get(keyOf(name));
     return isBrief === true ? value : value?.slice();
   }
 
@@ -27,25 +27,25 @@ export class CollectionMap extends PagedMap implements EntryMap {
     this.#sorted?.set(name, true);
     if (this.entries === null) return super.put(name, value);
     this.onChange?.(name);
-    return this.#tree.put(keyOf(name), value);
+    return this.#tree().put(keyOf(name), value);
   }
 
   override delete(name: string | Uint8Array): boolean {
     if (!isOrderedName(name)) return super.delete(name);
     this.#sorted?.set(name, false);
-    return this.entries === null ? super.delete(name) : this.#tree.delete(keyOf(name));
+    return this.entries === null ? super.delete(name) : this.#tree().delete(keyOf(name));
   }
 
   names(range: OrderedRange<string>): string[] {
-    if (this.entries === null) return this.#inMemory.list(range);
+    if (this.entries === null) return this.#inMemory().list(range);
     const { from, to, reverse, limit } = range;
-    const keys = this.#tree.keys({ from: keyOf(from).slice(), to: keyOf(to), reverse, limit });
+    const keys = this.#tree().keys({ from: keyOf(from).slice(), to: keyOf(to), reverse, limit });
     return keys.map((key) => ORDERED_MARK + textOfKey(key));
   }
 
   total(from: string, to: string, withSums: boolean): Total {
-    if (this.entries !== null) return this.#tree.total(keyOf(from).slice(), keyOf(to));
-    const names = this.#inMemory;
+    if (this.entries !== null) return this.#tree().total(keyOf(from).slice(), keyOf(to));
+    const names = this.#inMemory();
     const total = { count: names.countBelow(to) - names.countBelow(from), sums: NO_SUMS };
     for (const name of withSums ? names.between(from, to) : [])
       addTo(total, 0, amountsIn(this.get(name) as Uint8Array));
@@ -59,7 +59,7 @@ export class CollectionMap extends PagedMap implements EntryMap {
 
   /** The shape of the ordered tree depends on the order of the writes, so the entries move in their own order. */
   override moveInto(entries: Entries): void {
-    const names = this.#inMemory.list(ALL_NAMES);
+    const names = this.#inMemory().list(ALL_NAMES);
     this.#sorted = undefined;
     for (const name of names) {
       orderedIn(entries).put(keyOf(name), super.get(name) as Uint8Array);
@@ -75,12 +75,12 @@ export class CollectionMap extends PagedMap implements EntryMap {
       yield [name, this.get(name) as Uint8Array];
   }
 
-  get #inMemory(): SortedNames {
+  #inMemory(): SortedNames {
     this.#sorted ??= new SortedNames(this.keysInMemory());
     return this.#sorted;
   }
 
-  get #tree(): OrderedEntries {
+  #tree(): OrderedEntries {
     return orderedIn(this.entries as Entries);
   }
 }

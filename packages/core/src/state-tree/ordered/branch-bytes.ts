@@ -1,4 +1,4 @@
-// How a branch of the ordered tree is encoded and searched.
+// How a branch of the ordered tree is encoded.
 import type { Digest } from "../../kernel/ids.ts";
 import { Leaf } from "../../wire/merkle.ts";
 import { DecodeError, type Reader } from "../../wire/reader.ts";
@@ -73,26 +73,6 @@ export function readOrderedBranch(input: Reader): OrderedChild[] {
 /** A key as a bound. */
 export function boundOf(key: Uint8Array): string {
   return String.fromCharCode.apply(null, key as unknown as number[]);
-}
-
-/** The index of the child to which a key belongs. */
-export function childFor(children: readonly { readonly bound: string }[], key: Uint8Array): number {
-  let low = 0;
-  for (let high = children.length; high - low > 1; ) {
-    const middle = (low + high) >> 1;
-    if (precedes(key, (children[middle] as OrderedSummary).bound)) high = middle;
-    else low = middle;
-  }
-  return low;
-}
-
-function precedes(key: Uint8Array, bound: string): boolean {
-  const common = Math.min(key.length, bound.length);
-  for (let at = 0; at < common; at += 1) {
-    const difference = (key[at] as number) - bound.charCodeAt(at);
-    if (difference !== 0) return difference < 0;
-  }
-  return key.length < bound.length;
 }
 
 function writeCharacters(out: Writer, text: string): Writer {

@@ -1,40 +1,18 @@
-// How a page of the ordered tree is searched, split and joined. The places of the cuts are part of the state's digest.
+// How a page of the ordered tree is split and joined. The places of the cuts are part of the state's digest.
 import { Leaf } from "../../wire/merkle.ts";
 import { takeBuffer } from "../page-buffers.ts";
-import { compareKey, endOf, FIRST, HEAD_BYTES, keyAt, startOfValue } from "../page-bytes.ts";
-import { fits, PAGE_BYTES_MAX } from "../page-fit.ts";
+import { endOf, FIRST, keyAt, startOfValue } from "../page-bytes.ts";
+import { fits } from "../page-fit.ts";
 import { boundOf } from "./branch-bytes.ts";
 import { addTo, amountsIn, type Total } from "./totals.ts";
 
 /** Rising keys fill a page up to this size, which leaves its values room to grow. */
 const FILLED_BYTES = 3_800;
-const OFFSETS = new Uint16Array(PAGE_BYTES_MAX / HEAD_BYTES);
 
 /** A page that a split has made, and its lower bound. */
 export interface Piece {
   readonly bound: string;
   readonly bytes: Uint8Array;
-}
-
-/** As `findEntry`, by a binary search, because the keys of one page have long common beginnings. */
-export function searchPage(page: Uint8Array, key: Uint8Array): number {
-  let count = 0;
-  for (let at = FIRST; at < page.length; at = endOf(page, at)) OFFSETS[count++] = at;
-  let low = 0;
-  for (let high = count; low < high; ) {
-    const middle = (low + high) >> 1;
-    const order = compareKey(page, OFFSETS[middle] as number, key);
-    if (order === 0) return OFFSETS[middle] as number;
-    if (order < 0) low = middle + 1;
-    else high = middle;
-  }
-  return ~(low < count ? (OFFSETS[low] as number) : page.length);
-}
-
-/** The offset of the first entry whose key is not below this key. */
-export function offsetOf(page: Uint8Array, key: Uint8Array): number {
-  const found = searchPage(page, key);
-  return found < 0 ? ~found : found;
 }
 
 /** Adds the entries before the offset `end` to a total. */

@@ -3,8 +3,8 @@ import type { OrderedRange } from "../entries.ts";
 import type { HotNodes } from "../hot-nodes.ts";
 import { Branch, type Node } from "../node.ts";
 import { endOf, keyAt } from "../page-bytes.ts";
-import { childFor } from "./branch-bytes.ts";
-import { addEntries, offsetOf } from "./ordered-page.ts";
+import { KeySearch, childFor } from "./key-search.ts";
+import { addEntries } from "./ordered-page.ts";
 import { addTo, NO_SUMS, type Total } from "./totals.ts";
 
 /** Appends the keys of a range below a node to `keys`, until the list has reached the range's limit. */
@@ -20,7 +20,11 @@ export function collectKeys(nodes: HotNodes, node: Node, range: OrderedRange, ke
   }
   const page = nodes.bytesOf(node);
   const offsets: number[] = [];
-  for (let at = offsetOf(page, from), end = offsetOf(page, to); at < end; at = endOf(page, at))
+  for (
+    let at = new KeySearch(from).offsetIn(page), end = new KeySearch(to).offsetIn(page);
+    at < end;
+    at = endOf(page, at)
+  )
     offsets.push(at);
   for (const at of reverse ? offsets.reverse() : offsets) if (keys.push(keyAt(page, at)) === limit) return;
 }
@@ -36,6 +40,6 @@ export function totalBelow(nodes: HotNodes, root: Branch, key: Uint8Array): Tota
     node = cells[cell] as Node;
   }
   const page = nodes.bytesOf(node);
-  addEntries(total, page, offsetOf(page, key));
+  addEntries(total, page, new KeySearch(key).offsetIn(page));
   return total;
 }

@@ -6,8 +6,9 @@ import { giveBuffer } from "../page-buffers.ts";
 import { changed, EMPTY_PAGE, endOf, FIRST, startOfValue, valueAt } from "../page-bytes.ts";
 import { fits, PAGE_BYTES_MAX } from "../page-fit.ts";
 import type { TreeChanges } from "../tree-changes.ts";
-import { childFor, ORDERED_DEPTH } from "./branch-bytes.ts";
-import { addEntries, type Piece, pageWith, searchPage, splitPage } from "./ordered-page.ts";
+import { ORDERED_DEPTH } from "./branch-bytes.ts";
+import { KeySearch, childFor } from "./key-search.ts";
+import { addEntries, type Piece, pageWith, splitPage } from "./ordered-page.ts";
 import { collectKeys, totalBelow } from "./ordered-ranges.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "./totals.ts";
 
@@ -48,14 +49,15 @@ export class OrderedTree implements OrderedEntries {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    const search = new KeySearch(key);
     let node: Node | undefined = this.#root.current();
     while (node instanceof Branch) {
       const cells = this.#nodes.cellsOf(node);
-      node = cells[childFor(cells, key)];
+      node = cells[search.childIn(cells)];
     }
     if (node === undefined) return undefined;
     const bytes = this.#nodes.bytesOf(node);
-    const at = searchPage(bytes, key);
+    const at = search.entryIn(bytes);
     return at < 0 ? undefined : valueAt(bytes, at);
   }
 
@@ -93,35 +95,35 @@ export class OrderedTree implements OrderedEntries {
     const root = this.#root.writable();
     const cells = root.cells as Node[];
     if (cells.length === 0) cells.push(this.#pageOf({ bound: "", bytes: EMPTY_PAGE }));
-    this.#writeBelow(cells, key, value);
+    this.#writeBelow(cells, new KeySearch(key), value);
     if (cells.length > CELLS) root.cells = this.#branchesOver(cells, key);
     else if (cells.length === 1 && cells[0] instanceof Branch) root.cells = this.#dissolve(cells[0]);
   }
 
   /** Writes below the children of a writable branch. The caller mends a branch with too many or too few. */
-  #writeBelow(cells: Node[], key: Uint8Array, value: Uint8Array | undefined): void {
-    const cell = childFor(cells, key);
+  #writeBelow(cells: Node[], search: KeySearch, value: Uint8Array | undefined): void {
+    const cell = search.childIn(cells);
     const child = cells[cell] as Node;
-    if (child instanceof Page) return this.#writePage(cells, cell, key, value);
+    if (child instanceof Page) return this.#writePage(cells, cell, search, value);
     const branch = this.#changes.writable(child);
     const children = branch.cells as Node[];
     cells[cell] = branch;
-    this.#writeBelow(children, key, value);
+    this.#writeBelow(children, search, value);
     addTo(branch, this.#added.count, this.#added.sums);
-    if (children.length > CELLS) cells.splice(cell, 1, ...this.#branchesOver(children, key));
+    if (children.length > CELLS) cells.splice(cell, 1, ...this.#branchesOver(children, search.key));
     else if (children.length < CHILDREN_MIN) {
       const first = Math.max(0, cell - 1);
       const joined = cells.slice(first, first + 2).flatMap((each) => this.#dissolve(each as Branch));
-      cells.splice(first, 2, ...this.#branchesOver(joined, key));
+      cells.splice(first, 2, ...this.#branchesOver(joined, search.key));
     }
   }
 
-  #writePage(cells: Node[], cell: number, key: Uint8Array, value: Uint8Array | undefined): void {
+  #writePage(cells: Node[], cell: number, search: KeySearch, value: Uint8Array | undefined): void {
     const page = this.#writablePage(cells[cell] as Page);
     cells[cell] = page;
     const before = page.bytes as Uint8Array;
-    const found = searchPage(before, key);
-    const bytes = this.#change(before, found, key, value);
+    const found = search.entryIn(before);
+    const bytes = this.#change(before, found, search.key, value);
     const growth = bytes.length - page.length;
     this.bytes += growth;
     this.#changes.bytes += growth;
@@ -137,7 +139,7 @@ export class OrderedTree implements OrderedEntries {
     }
   }
 
-  /** Changes the entry at the place that `searchPage` gave, and returns the page's bytes. */
+  /** Changes the entry at the place that the search gave, and returns the page's bytes. */
   #change(page: Uint8Array, found: number, key: Uint8Array, value: Uint8Array | undefined): Uint8Array {
     const added = this.#added;
     added.count = value === undefined ? 0 : 1;
