@@ -149,3 +149,16 @@ test("a member that orders but does not vouch delays only the first read", async
   expect(await sites.roundTrips(() => get(client))).toBeLessThan(10);
   for (let i = 0; i < 4; i += 1) expect(await sites.roundTrips(() => get(client))).toBeLessThanOrEqual(3);
 });
+
+test("a read that waits behind a command is not also run as a probe", async () => {
+  const { client, cluster, run, wait } = await start();
+  Object.assign(cluster.replica(2).queries.unanimous ?? {}, { receive() {} });
+  await run(() => get(client).then(() => wait(5_000)));
+  const opened = [0, 1, 2].map((id) => vi.spyOn(cluster.replica(id).reads, "open"));
+  const probes = (): number => opened.flatMap(({ mock }) => mock.calls).length;
+
+  await run(() => Promise.all([put(client, "key", "new"), get(client)]));
+  expect(probes()).toBe(0);
+  await run(() => get(client));
+  expect(probes()).toBe(1);
+});

@@ -5,6 +5,7 @@ import type { Countdown, Timing } from "@destiny/system/time/running-time";
 import { BundlePacer, returningBytesOf } from "../../session/queue/bundle-pacer.ts";
 import type { LaneName, OperationCall } from "../../session/queue/call.ts";
 import type { CallQueue } from "../../session/queue/call-queue.ts";
+import { isQuery } from "../../session/queue/result-window.ts";
 import { BUNDLE_MILLIS_MAX, type BundleSender } from "./bundle-sender.ts";
 import { fitsBundle, type Read, type ReadBundle, takeBundle } from "./read-bundle.ts";
 import { follows, type Vouched, type VouchedStates } from "./verify-vouches.ts";
@@ -47,6 +48,7 @@ export class UnanimousReader {
   #resultBytes = 0;
   /** The newest call that needed a slot for a reason of its own. */
   #lastOrdered: OperationCall | undefined;
+  #lastCommand: OperationCall | undefined;
   /** The queue's failures that an answered call has followed. The others may still execute. */
   #passedFailures = 0;
   #timer: Pick<Countdown, "stop"> | undefined;
@@ -77,6 +79,7 @@ export class UnanimousReader {
     if (!this.#isOrdered) return;
     this.#orderAll();
     this.#lastOrdered = call;
+    if (!isQuery(call)) this.#lastCommand = call;
   }
 
   /** Takes a query. */
@@ -91,7 +94,8 @@ export class UnanimousReader {
     const read: Read = { call, lane, name, dueAt: 0, index: 0 };
     this.#reads.add(read);
     if ((this.#contendedUntil.get(name) ?? 0) > now) return this.#giveUp(read);
-    if (!account.isOpen && account.takeProbe(now))
+    // A probe runs its query a second time at all members, and a read behind a command needs a slot anyway.
+    if (!account.isOpen && this.#lastCommand?.isSettled !== false && account.takeProbe(now))
       this.#sender.send([call.operation], isOfGateway(read), () => undefined);
     if (!account.isOpen || this.#queue.failures > this.#passedFailures) return this.#giveUp(read);
     if (this.#lastOrdered?.isSettled === false) return this.#orderAll();
