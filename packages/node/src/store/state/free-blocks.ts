@@ -1,5 +1,5 @@
-/** Free blocks are reused only while they make up more than 1/8 of the file; otherwise the file grows. */
-const FREE_SHARE = 8;
+/** Free blocks are reused only while they make up more than 1/32 of the file; otherwise the file grows. */
+const FREE_SHARE = 32;
 const BLOCKS_MIN = 1_024;
 /** The most runs of free blocks that a search examines before the file grows. */
 const TRIES_MAX = 64;
