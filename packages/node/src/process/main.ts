@@ -6,6 +6,7 @@ import { readEpochs } from "../configuration/chain-files.ts";
 import { rememberedProgram } from "../configuration/service-memory.ts";
 import { modulesOf } from "../service/approval/program-files.ts";
 import { loadService } from "../service/loading/load-service.ts";
+import { openTranslations } from "../service/realm/translations.ts";
 import { prepareForProgram } from "../service/running/guard-process.ts";
 import { isDiskFailure } from "./disk-failure.ts";
 import { editedReplicaProgram, replicaProgram } from "./replica-program.ts";
@@ -38,8 +39,10 @@ async function runProgram(program: string): Promise<never> {
   process.argv = [runtime, program, ...args];
   const { config, edits } = parseArgs({ args, options: OPTIONS, strict: false }).values;
   if (typeof edits === "string") return editedReplicaProgram(edits);
-  if (typeof config === "string")
+  if (typeof config === "string") {
+    openTranslations(resolve(config));
     prepareForProgram(modulesOf(program), present(readEpochs(resolve(config)).at(-1), "the genesis"));
+  }
   return replicaProgram({ service: await loadService(program) });
 }
 

@@ -18,6 +18,7 @@ import { EditedPrograms, type EditQuestion } from "../service/edits/edited-progr
 import { checkNoOpenEdit } from "../service/edits/edits-file.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { noteModules } from "../service/realm/placement.ts";
+import { openTranslations, saveTranslations } from "../service/realm/translations.ts";
 import { mayBeginOutside } from "../service/running/foreseen-places.ts";
 import { checkForFounding } from "../service/running/founding-check.ts";
 import { hardenWhenShared, shareBuiltIns, useFeatureLevel } from "../service/running/guard-process.ts";
@@ -124,7 +125,7 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
       args: process.argv.slice(2),
       stdout: (line) => void process.stdout.write(`${line}\n`),
       stderr: (line) => void process.stderr.write(`${line}\n`),
-      ready: () => tellParent({ ready: true }),
+      ready: onReady,
       reason: (reason) => tellParent({ reason }),
       told,
     },
@@ -153,6 +154,11 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
   return endProcess(code);
 }
 
+function onReady(): void {
+  saveTranslations();
+  tellParent({ ready: true });
+}
+
 function configuredDirectory(): string | undefined {
   const { config } = parseArgs({ options: { config: { type: "string" } }, strict: false }).values;
   return typeof config === "string" ? resolve(config) : undefined;
@@ -164,6 +170,7 @@ function configuredDirectory(): string | undefined {
 async function inspect(file: string, program: Program): Promise<ProgramCode | undefined> {
   const directory = configuredDirectory();
   if (directory === undefined) return undefined;
+  openTranslations(directory);
   const mayDiffer = process.argv.includes(`--${ACCEPT_CHANGED_RESULTS}`);
   const served = (): Promise<Program> => interceptReplicaProgram(program);
   return inspectProgram({ file, program, directory, mayDiffer, served });

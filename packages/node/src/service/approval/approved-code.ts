@@ -13,6 +13,8 @@ export interface ProgramCode {
   readonly sourceDigest?: string | undefined;
   /** The digest of feature level 5, or why there is none. */
   loadedDigest(): string | Error;
+  /** A digest that changes with the modules. It needs no run of the program if reading finds them all. */
+  readonly listedDigest?: (() => string | Error) | undefined;
   /** Whether the operator has chosen to run edited code, with `--accept-changed-results`. */
   readonly mayDiffer: boolean;
   /** The approved program, if the replica has started with the program for the next upgrade. */

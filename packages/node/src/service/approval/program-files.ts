@@ -1,6 +1,7 @@
 import { lstatSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { isInstance, type Program, STORE_PROGRAM, versionsOf } from "../../configuration/program.ts";
+import { withoutComments } from "../instrumentation/syntax.ts";
 import { digestOfModules } from "../loading/program-digest.ts";
 import { type ProgramModule, traceProgram } from "../loading/program-trace.ts";
 import { sourceDigestOf } from "../loading/source-digest.ts";
@@ -20,6 +21,11 @@ interface LoadedProgram {
 /** Marks of CommonJS and of imports at run time, with which only running a program shows its modules. */
 const DYNAMIC_LOADING = /\b(import|require)\s*\(|\bcreateRequire\b|\bmodule\.exports\b|\bexports[.,[]/;
 
+/** Whether a module has one of those marks outside its comments. */
+export function mayLoadAtRunTime(content: string): boolean {
+  return DYNAMIC_LOADING.test(content) && DYNAMIC_LOADING.test(withoutComments(content));
+}
+
 type Trace = { readonly modules: readonly ProgramModule[]; readonly digest: string } | Error;
 
 /** The modules of a program's file, as this process has loaded them or will load them. */
@@ -27,6 +33,7 @@ class ProgramTraces {
   readonly #file: string;
   #trace: Trace | undefined;
   #read: Trace | undefined;
+  #isReadComplete: boolean | undefined;
 
   constructor(file: string) {
     this.#file = file;
@@ -63,9 +70,9 @@ class ProgramTraces {
   #readIfComplete(): Trace | undefined {
     this.#read ??= this.#trace && !(this.#trace instanceof Error) ? this.#trace : traceOf(this.#file, "read");
     const read = this.#read;
-    return read instanceof Error || read.modules.some(({ content }) => DYNAMIC_LOADING.test(content))
-      ? undefined
-      : read;
+    if (read instanceof Error) return undefined;
+    this.#isReadComplete ??= !read.modules.some(({ content }) => mayLoadAtRunTime(content));
+    return this.#isReadComplete ? read : undefined;
   }
 }
 
@@ -90,13 +97,11 @@ export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode
   if (program !== STORE_PROGRAM) noteModules(program, modules);
   // A trace costs a process, and a program with one version needs it only if an epoch names a digest.
   if (versionsOf(program).length > 1) traced();
-  const loadedDigest = (): string | Error => {
-    const result = traced();
-    return result instanceof Error ? result : result.digest;
-  };
+  const loadedDigest = (): string | Error => digestIn(traced());
   const has = (digest: string): boolean => digest === sourceDigest || digest === loadedDigest();
   return {
     ...{ sourceDigest, loadedDigest, mayDiffer },
+    listedDigest: () => digestIn(listed()),
     copy: mayDiffer ? undefined : await loadCopy(directory, { ...loaded, has, checkRunsAgain }),
     forget: () => dropUnboundCopy(directory),
     keep(approved, service) {
@@ -106,6 +111,10 @@ export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode
       saveCopy(directory, { approved, service, modules: result.modules });
     },
   };
+}
+
+function digestIn(trace: Trace): string | Error {
+  return trace instanceof Error ? trace : trace.digest;
 }
 
 function sourceDigestIfReadable(file: string): string | undefined {

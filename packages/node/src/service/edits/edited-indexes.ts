@@ -23,7 +23,7 @@ const PREDICATES: Readonly<Record<IndexChange["kind"], string>> = {
 
 interface EditedIndexesOptions {
   readonly log: HostLog;
-  readonly code?: Pick<ProgramCode, "loadedDigest"> | undefined;
+  readonly code?: Pick<ProgramCode, "loadedDigest" | "listedDigest"> | undefined;
   readonly directory?: string | undefined;
   readonly isDevelopment?: boolean | undefined;
 }
@@ -62,9 +62,10 @@ export class EditedIndexes {
     let digest: string | Error | undefined;
     const countOf = (size: number): number => {
       if (this.#hasChecked) return SAMPLE_ENTRIES;
-      // The digest runs the program in a further process, so only a collection with indexes asks for it. An
+      // The digest may need a run of the program, so only a collection with indexes asks for it. An
       // empty one does too, because it may be large at the next start.
-      digest = this.#options.code?.loadedDigest();
+      const { code } = this.#options;
+      digest = code?.listedDigest?.() ?? code?.loadedDigest();
       return digest === this.#recorded() ? SAMPLE_ENTRIES : size;
     };
     const changes = background.checkIndexes?.({ countOf, rebuilds: false }) ?? [];

@@ -9,6 +9,24 @@ const require = createRequire(import.meta.url);
 /** Kept, because generated code is parsed during a call, where the guard refuses `require`. */
 let acorn: unknown;
 
+/** Loads the parsers now, for a process that may first need them during a call. */
+export function loadParsers(): void {
+  acorn ??= require("acorn");
+  require("eslint-scope");
+}
+
+/** An ES module with a space for each comment. Any other text stays as it is. */
+export function withoutComments(text: string): string {
+  const comments: Acorn.Comment[] = [];
+  try {
+    parseWith(text, { sourceType: "module", onComment: comments }, () => undefined);
+  } catch {
+    return text;
+  }
+  const starts = [0, ...comments.map(({ end }) => end)];
+  return starts.map((start, index) => text.slice(start, comments[index]?.start)).join(" ");
+}
+
 /** Calls `onNode` for each node, after its children. */
 export function parse(
   text: string,

@@ -2,6 +2,7 @@
 import type * as Acorn from "acorn";
 import type { ScopeManager } from "eslint-scope";
 import { analyzeScopes, parse } from "../instrumentation/syntax.ts";
+import { translated } from "./translations.ts";
 
 /** An export of another module. `name` is null for that module's namespace. */
 export interface Imported {
@@ -39,7 +40,11 @@ const [ACCESS, DEFAULT] = ["$destinyModule", "$destinyDefault"];
 
 /** Throws a `SyntaxError` if the text is no ES module. */
 export function compileEsModule(text: string): EsModule {
-  return new Compiler(text).compile();
+  const data = translated("module", text, () => {
+    const module = new Compiler(text).compile();
+    return { ...module, exports: [...module.exports] };
+  });
+  return { ...data, exports: new Map(data.exports) };
 }
 
 class Compiler {

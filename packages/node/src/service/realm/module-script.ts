@@ -1,6 +1,7 @@
 import { Script } from "node:vm";
 import { RUNNING_TEXTS } from "../instrumentation/insertions.ts";
 import { instrument } from "../instrumentation/instrument.ts";
+import { translated } from "./translations.ts";
 
 /** How the modules of an evaluation are compiled. */
 export interface Compilation {
@@ -35,7 +36,8 @@ export class ModuleScript {
 
   #compile(isStrict: boolean, isCounted: boolean, markedMembers: boolean): readonly [Script, string] {
     const filename = this.#filename;
-    const source = isCounted ? instrument(this.#source, markedMembers) : this.#source;
+    const counted = (): string => instrument(this.#source, markedMembers);
+    const source = isCounted ? translated(`counted ${markedMembers}`, this.#source, counted) : this.#source;
     try {
       return [
         new Script(isStrict ? `"use strict"; ${source}` : source, { filename, lineOffset: -1 }),

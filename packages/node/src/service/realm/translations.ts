@@ -1,0 +1,71 @@
+// Parsing a program's packages takes half of a replica's start, so the replica's folder keeps the outcome.
+import { hash } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { INHERITED_NAMES } from "@destiny/core/service/values/inherited-members";
+import { removeDraftsOf, replaceFile } from "@destiny/system/files/replace-file";
+import { readCodeFile } from "../../files/code-file.ts";
+import { loadParsers } from "../instrumentation/syntax.ts";
+import { OWN_PACKAGES } from "../loading/source-digest.ts";
+
+const FILE_NAME = "program.cache";
+const CHECKSUM_LENGTH = 64;
+
+/** The translations of a starting replica, by the digests of their kinds and sources. */
+interface Translations {
+  readonly path: string;
+  readonly saved: ReadonlyMap<string, unknown>;
+  readonly used: Map<string, unknown>;
+}
+
+let starting: Translations | undefined;
+
+/** Lets {@link translated} use the file in a replica's folder, until {@link saveTranslations} is called. */
+export function openTranslations(directory: string): void {
+  const path = join(directory, FILE_NAME);
+  starting ??= { path, saved: new Map(entriesIn(path)), used: new Map() };
+  if (starting.saved.size > 0) loadParsers();
+}
+
+/** The result of `translate`, which must be JSON data that depends only on `kind` and `source`. */
+export function translated<T>(kind: string, source: string, translate: () => T): T {
+  if (starting === undefined) return translate();
+  const key = hash("sha256", `${kind}\n${source}`);
+  const result = (starting.used.get(key) ?? starting.saved.get(key) ?? translate()) as T;
+  starting.used.set(key, result);
+  return result;
+}
+
+/** Replaces the file if this start has needed a further translation. The process must hold the folder's lock. */
+export function saveTranslations(): void {
+  if (starting === undefined) return;
+  const { path, saved, used } = starting;
+  starting = undefined;
+  if ([...used.keys()].every((key) => saved.has(key))) return;
+  try {
+    const text = JSON.stringify([...used]);
+    removeDraftsOf(path);
+    replaceFile(path, checksumOf(text) + text, 0o600);
+  } catch {
+    // A replica whose folder is read-only or full translates at each start.
+  }
+}
+
+/** Empty if the file is missing, damaged, from another build, or another user's while this process is root's. */
+function entriesIn(path: string): [string, unknown][] {
+  try {
+    const content = readCodeFile(path);
+    const text = content.slice(CHECKSUM_LENGTH);
+    return content.startsWith(checksumOf(text)) ? JSON.parse(text) : [];
+  } catch {
+    return [];
+  }
+}
+
+/** Also covers the code that translates, because the counts in a translation decide results. */
+function checksumOf(text: string): string {
+  const folder = join(OWN_PACKAGES, "node", "dist");
+  const files = readdirSync(folder).filter((name) => name.endsWith(".js"));
+  const code = files.map((name) => hash("sha256", readFileSync(join(folder, name))));
+  return hash("sha256", [process.version, ...code, ...INHERITED_NAMES, hash("sha256", text)].join());
+}
