@@ -59,7 +59,7 @@ export class ApplicationClient {
   addPayments(count: number): Promise<void> {
     return inCommands(count, (numbers) =>
       payments(this.#db).addEarlier(
-        numbers.map(() => [randomBytes(32).toString("hex"), { ...this.#transfer(), at: Date.now() }]),
+        numbers.map(() => [earlierId(), { ...this.#transfer(), at: Date.now() }]),
       ),
     );
   }
@@ -79,6 +79,11 @@ export class ApplicationClient {
   #transfer() {
     return { from: this.#account(), to: this.#account(), amount: 1 };
   }
+}
+
+/** Has the length and the order of a `risingId`. */
+function earlierId(): string {
+  return Date.now().toString(32).padStart(10, "0") + randomBytes(16).toString("hex");
 }
 
 function lazy<T>(create: () => T): () => T {

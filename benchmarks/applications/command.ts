@@ -72,7 +72,9 @@ async function run(options: Options): Promise<void> {
   for (const [caption, table] of detailTables(made)) printLine(`${caption}\n\n${formatTable(...table)}`);
 }
 
-function conditionsOf({ systems, rounds, seconds, warmup }: Options): string {
+/** The programs' versions, the machine and the durations. */
+export function conditionsOf(options: Pick<Options, "systems" | "rounds" | "seconds" | "warmup">): string {
+  const { systems, rounds, seconds, warmup } = options;
   const postgres = systems.includes("postgres") ? `, PostgreSQL ${postgresVersion()}` : "";
   const turns = rounds === 1 ? "One turn" : `Medians of ${rounds} turns`;
   return (
@@ -123,7 +125,7 @@ async function takeTurns(systems: Systems, load: LoadName, options: Options): Pr
 }
 
 /** Keeps whole numbers exact, because the size of the state identifies a comparison. */
-function jsonOf(value: unknown, indent = 0): string {
+export function jsonOf(value: unknown, indent = 0): string {
   const round = (_: string, each: unknown) =>
     typeof each === "number" && !Number.isInteger(each) ? rounded(each) : each;
   return JSON.stringify(value, round, indent);

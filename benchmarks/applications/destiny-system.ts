@@ -1,4 +1,5 @@
 import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
+import { timeCalls } from "../cluster/clients.ts";
 import { cpuMillisOf, peakMegabytesOf } from "../cluster/processes.ts";
 import { largest, median } from "../cluster/statistics.ts";
 import { ApplicationClient, programOf } from "./application-client.ts";
@@ -24,15 +25,15 @@ export async function startDestiny(
     addPayments: (count) => first.addPayments(count),
     async warmUp(load, seconds) {
       // V8 optimises the code of a slot only after many slots, which single calls give sooner.
-      await timeCalls([first], load, seconds / 2);
-      await timeCalls(callers, load, seconds / 2);
+      await timeLoad([first], load, seconds / 2);
+      await timeLoad(callers, load, seconds / 2);
     },
     async turn(load, seconds, loneSeconds) {
       const before = load === "pay" ? await first.countPayments() : undefined;
       const [start, cpuBefore] = [performance.now(), cpuMillisOf(cluster.serverPids)];
-      const times = await timeCalls(callers, load, seconds);
+      const times = await timeLoad(callers, load, seconds);
       const [millis, cpuMillis] = [performance.now() - start, cpuMillisOf(cluster.serverPids) - cpuBefore];
-      const lone = await timeCalls([first], load, loneSeconds);
+      const lone = await timeLoad([first], load, loneSeconds);
       if (before !== undefined && (await first.countPayments()) !== before + times.length + lone.length)
         throw new Error("the stored payments are not as many as the acknowledged ones");
       return {
@@ -51,21 +52,9 @@ export async function startDestiny(
   };
 }
 
-/** Each caller makes one call after the other. Returns the milliseconds of all calls. */
-async function timeCalls(
-  callers: readonly ApplicationClient[],
-  load: LoadName,
-  seconds: number,
-): Promise<number[]> {
-  const times: number[] = [];
-  const end = performance.now() + 1_000 * seconds;
-  await Promise.all(
-    callers.map(async ({ calls }) => {
-      for (let start = performance.now(); start < end; start = performance.now()) {
-        await calls[load]();
-        times.push(performance.now() - start);
-      }
-    }),
+function timeLoad(callers: readonly ApplicationClient[], load: LoadName, seconds: number): Promise<number[]> {
+  return timeCalls(
+    callers.map(({ calls }) => calls[load]),
+    seconds,
   );
-  return times;
 }

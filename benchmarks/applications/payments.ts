@@ -35,11 +35,11 @@ export default defineService({
     },
     move: command(transfer, ({ accounts }, wanted) => changeBalances(accounts, wanted)),
     // `bench:counts` finds the runs of this command by the function's name.
-    pay: command(transfer, function runPayment({ accounts, payments }, wanted, { id, now, emit }) {
+    pay: command(transfer, function runPayment({ accounts, payments }, wanted, { risingId, now, emit }) {
       changeBalances(accounts, wanted);
-      payments.set(id, { ...wanted, at: now });
+      payments.insert(risingId, { ...wanted, at: now });
       emit("paid", wanted);
-      return id;
+      return risingId;
     }),
   },
   queries: {

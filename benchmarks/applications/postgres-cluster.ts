@@ -6,6 +6,7 @@ import {
   existsSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
@@ -14,6 +15,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { planAddresses } from "@destiny/node/configuration/addresses";
+import { childrenOf } from "@destiny/node/operator/local/resource-use";
 
 const HOST = "127.0.0.1";
 const DEBIAN_FOLDER = "/usr/lib/postgresql";
@@ -58,8 +60,10 @@ export function postgresVersion(): string {
 export class PostgresCluster {
   readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-bench-postgres-"));
   readonly #options: { cwd: string; env: NodeJS.ProcessEnv; uid?: number; gid?: number };
+  readonly #port: number;
 
   private constructor(port: number) {
+    this.#port = port;
     // PostgreSQL refuses to run as root.
     const idOf = (flag: string): number => Number(execFileSync("id", [flag, "postgres"]));
     const user = process.getuid?.() === 0 ? { uid: idOf("-u"), gid: idOf("-g") } : undefined;
@@ -74,13 +78,12 @@ export class PostgresCluster {
     const [free] = await planAddresses({ hosts: [HOST], http: "off" });
     const port = free?.reached.mesh.port ?? 0;
     const cluster = new PostgresCluster(port);
-    const serve = (id: number) => cluster.run(`pg_ctl start -D ${id} -l ${id}.log -o --port=${port + id}`);
     await cluster.run("initdb -D 0 -U postgres -A md5 --pwfile password --locale C -E UTF8 --no-sync");
     appendFileSync(join(cluster.folder, "0/postgresql.conf"), SETTINGS);
-    await serve(0);
+    await cluster.#serve(0);
     for (const id of STANDBYS) {
       await cluster.run(`pg_basebackup -D ${id} --checkpoint fast --write-recovery-conf --no-sync`);
-      await serve(id);
+      await cluster.#serve(id);
     }
     await cluster.awaitStandbys();
     return cluster;
@@ -105,6 +108,31 @@ export class PostgresCluster {
       if (performance.now() > end) throw new Error("PostgreSQL's standbys do not follow the primary");
       await sleep(100);
     }
+  }
+
+  /** Has all three servers save their buffers, so that a restart repeats no earlier work. */
+  async checkpoint(): Promise<void> {
+    await this.sql("checkpoint");
+    await this.awaitStandbys();
+    for (const id of STANDBYS)
+      await this.run(`psql --no-psqlrc --port ${this.#port + id} --command checkpoint`);
+  }
+
+  /** The primary's first process, and its children. */
+  primaryPids(): number[] {
+    const pid = Number.parseInt(readFileSync(join(this.folder, "0/postmaster.pid"), "utf8"), 10);
+    return [pid, ...childrenOf(pid)];
+  }
+
+  /** Ends all servers without a checkpoint, and waits until they accept connections again. */
+  async killAndRestart(): Promise<void> {
+    await Promise.all([0, ...STANDBYS].map((id) => this.run(`pg_ctl stop -D ${id} -m immediate`)));
+    await Promise.all([0, ...STANDBYS].map((id) => this.#serve(id)));
+  }
+
+  #serve(id: number): Promise<string> {
+    const seconds = CATCH_UP_MILLIS / 1_000;
+    return this.run(`pg_ctl start -D ${id} -l ${id}.log -t ${seconds} -o --port=${this.#port + id}`);
   }
 
   readonly stop = (): void => {

@@ -1,7 +1,9 @@
 // The applications in SQL. Every call is one prepared statement, and so one round trip.
 import { type Application, type LoadName, NEW_TICKET, NOTE, TEAMS } from "./loads.ts";
 
-const RANDOM_ID = "encode(sha256(float8send(random())), 'hex')";
+/** Begins with the time, as a `risingId` does. */
+const RISING_ID =
+  "to_hex((date_part('epoch', clock_timestamp()) * 1000)::bigint) || md5(float8send(random()))";
 
 const PAYMENTS = `
 create table accounts (name text primary key, balance bigint) with (fillfactor = 90);
@@ -11,7 +13,7 @@ create table events (position bigserial primary key, type text, data jsonb);
 ${transferFunction("move", "")}
 ${transferFunction(
   "pay",
-  `id := ${RANDOM_ID};
+  `id := ${RISING_ID};
   insert into payments values (id, payer, payee, amount, now());
   insert into events values (default, 'paid', jsonb_build_object('from', payer, 'to', payee, 'amount', amount));`,
 )}`;
@@ -59,7 +61,7 @@ export function schemaOf(application: Application, accounts: number): string {
 /** Stores payments between random accounts. */
 export function earlierPayments(count: number, accounts: number): string {
   const account = `'account-' || floor(random() * ${accounts})`;
-  return `insert into payments select ${RANDOM_ID}, ${account}, ${account}, 1, clock_timestamp() from generate_series(1, ${count})`;
+  return `insert into payments select ${RISING_ID}, ${account}, ${account}, 1, clock_timestamp() from generate_series(1, ${count})`;
 }
 
 /** A load as a script of pgbench. */

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { type ClusterDescription, parseClusterDescription } from "@destiny/client/cluster-description";
 import { planAddresses } from "@destiny/node/configuration/addresses";
@@ -37,6 +38,7 @@ interface StandaloneGateway {
 const HOST = "127.0.0.1";
 /** A replica's four ports, and one for its signer. */
 const PORTS_EACH = 5;
+const RESTART_MILLIS_MAX = 600_000;
 
 /** A cluster on this machine that is made and run by the commands of the manual. It ends with this process at the latest. */
 export class BenchCluster {
@@ -78,7 +80,11 @@ export class BenchCluster {
 
   /** The URL of replica 0's gateway. */
   get gateway(): string {
-    const settings = this.#readJson(`${this.#replicaFolders[0]}/replica.json`);
+    return this.#gatewayOf(0);
+  }
+
+  #gatewayOf(id: number): string {
+    const settings = this.#readJson(`${this.#replicaFolders[id]}/replica.json`);
     return urlOf((settings as { listen: { http: HostPort } }).listen.http);
   }
 
@@ -93,6 +99,21 @@ export class BenchCluster {
     return (await (await fetch(`${this.gateway}/status`)).json()) as StatusReport;
   }
 
+  /** Kills all replicas, starts them again, and waits until each is ready. */
+  async killAndRestart(): Promise<void> {
+    const replicas = this.#servers.filter(({ pid = 0 }) => this.replicaPids.includes(pid));
+    for (const pid of this.replicaPids.flatMap(familyOf)) kill(pid);
+    await Promise.all(replicas.map((replica) => once(replica, "exit")));
+    await this.#startReplicas();
+    const end = performance.now() + RESTART_MILLIS_MAX;
+    for (const id of this.#ids) {
+      while (!(await fetch(`${this.#gatewayOf(id)}/readyz`)).ok) {
+        if (performance.now() > end) throw new Error(`replica ${id} is not ready after its restart`);
+        await sleep(50);
+      }
+    }
+  }
+
   /** Kills all servers, and deletes the folder. */
   readonly stop = (): void => {
     process.off("exit", this.stop);
@@ -101,14 +122,7 @@ export class BenchCluster {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
   };
 
-  async #start({
-    protocol,
-    replicas,
-    hasExternalSigners,
-    nodeOptions,
-    share,
-    program,
-  }: ClusterPlan): Promise<void> {
+  async #start({ protocol, replicas, hasExternalSigners, share, program }: ClusterPlan): Promise<void> {
     const limits = share === undefined ? "" : ` --share ${share}`;
     const service = program === undefined ? [] : ["--program", program];
     if (hasExternalSigners) await this.#foundWithSigners(protocol);
@@ -118,10 +132,16 @@ export class BenchCluster {
         ...service,
       );
     this.#replicaFolders = this.#ids.map((id) => `${hasExternalSigners ? "" : "cluster/"}replica-${id}`);
+    await this.#startReplicas();
+  }
+
+  async #startReplicas(): Promise<void> {
     this.replicaPids = await Promise.all(
-      this.#replicaFolders.map((folder) => this.#serve(`start --config ${folder}`, nodeOptions)),
+      this.#replicaFolders.map((folder) => this.#serve(`start --config ${folder}`, this.#nodeOptions)),
     );
-    this.serverPids = this.#servers.flatMap(({ pid }) => (pid === undefined ? [] : familyOf(pid)));
+    this.serverPids = this.#servers
+      .filter(({ signalCode }) => signalCode === null)
+      .flatMap(({ pid }) => (pid === undefined ? [] : familyOf(pid)));
   }
 
   async #startGateway(): Promise<StandaloneGateway> {

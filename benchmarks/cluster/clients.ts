@@ -81,3 +81,21 @@ async function callGateway(gateway: string, call: HttpCall, agent: Agent | false
   const { statusCode = 0 } = answer;
   if (statusCode >= 300) throw new Error(`${method} ${path} got the status ${statusCode}: ${body}`);
 }
+
+/** Each caller makes one call after the other. Returns the milliseconds of all calls. */
+export async function timeCalls(
+  callers: readonly (() => Promise<unknown>)[],
+  seconds: number,
+): Promise<number[]> {
+  const times: number[] = [];
+  const end = performance.now() + 1_000 * seconds;
+  await Promise.all(
+    callers.map(async (call) => {
+      for (let start = performance.now(); start < end; start = performance.now()) {
+        await call();
+        times.push(performance.now() - start);
+      }
+    }),
+  );
+  return times;
+}

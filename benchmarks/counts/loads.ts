@@ -2,8 +2,13 @@ import { ApplicationClient, programOf } from "../applications/application-client
 import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import { type Clients, HTTP_CALLS, type HttpCall, httpClients, signingClients } from "../cluster/clients.ts";
 import { grpcClients } from "../cluster/grpc-clients.ts";
+import { ORDERS_PROGRAM, OrdersClient } from "../orders/orders-client.ts";
+import { populationOf } from "../orders/population.ts";
+import { sizesOf } from "../orders/workload.ts";
 
 const ACCOUNTS = 2_000;
+/** About 2,400 rows, so that CI can count the same. */
+const ORDER_SIZES = sizesOf(1, 0.004);
 
 /** A closed-loop load: each client sends its next request when it has the answer. */
 export interface Load {
@@ -28,6 +33,7 @@ export function parseLoad(name: string): Load {
   const [, verified, call = "", connections] = /^(gateway-)?(.+)-([1-9]\d*)$/.exec(name) ?? [];
   const count = Number(connections);
   if (name === `pay-${count}`) return payLoad(name, count);
+  if (name === `orders-${count}`) return ordersLoad(name, count);
   if (call === "grpc-put" || call === "grpc-range") {
     const method = call === "grpc-put" ? "Put" : "Range";
     return {
@@ -39,7 +45,7 @@ export function parseLoad(name: string): Load {
   }
   if (!Object.hasOwn(HTTP_CALLS, call))
     throw new Error(
-      `${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1, grpc-put-64, pay-64`,
+      `${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1, grpc-put-64, pay-64, orders-25`,
     );
   const connect: Load["connect"] = (cluster) =>
     httpClients(cluster, count, call as HttpCall, verified !== undefined);
@@ -55,6 +61,19 @@ function payLoad(name: string, callsUnderWay: number): Load {
   };
   // The rounds are few, so that CI can count the same. The counts grow with the stored payments.
   return { name, bundle: 1, rounds: callsUnderWay < 16 ? 24 : 8, program: programOf("payments"), connect };
+}
+
+function ordersLoad(name: string, callsUnderWay: number): Load {
+  const connect: Load["connect"] = async (cluster) => {
+    const client = await OrdersClient.connect(cluster, ORDER_SIZES);
+    if ((await client.countOrdersAndPayments()) === 0) await client.fill(populationOf(ORDER_SIZES));
+    const transact = async (): Promise<void> => void (await client.transact());
+    return {
+      senders: Array.from({ length: callsUnderWay }, () => transact),
+      close: () => client.check().finally(() => client.close()),
+    };
+  };
+  return { name, bundle: 1, rounds: Math.ceil(200 / callsUnderWay), program: ORDERS_PROGRAM, connect };
 }
 
 function roundsOf(commandsPerRound: number): number {

@@ -12,7 +12,7 @@ import { type FunctionCalls, stepsTable } from "./steps.ts";
 const ABOUT = `
 A load is CLIENTSxBUNDLE, or CALL-CONNECTIONS for the gateway: 1x1, 64x1, 16x200, put-64, get-64, local-get-1. Values have 512 bytes.
 gateway-put-64, gateway-get-64, grpc-put-64 and grpc-range-64 go through destiny gateway, whose work is counted too.
-pay-1 and pay-64 call a service, with so many calls under way on one connection. A further table has the steps of one backup.
+pay-1, pay-64 and orders-25 call a service, with so many calls under way on one connection. A further table has the steps of one backup.
 Name the loads of gRPC last, because the store keeps a history from their first call on.
 The loads run one after the other on one new cluster. Counts are for one command, and for all replicas together.
 Calls are those of the replicas' main threads. Reads, writes and bytes include all threads and the signers' processes.
@@ -51,9 +51,11 @@ async function run(names: readonly string[], options: Options): Promise<void> {
   const { protocol, replicas, externalSigners: hasExternalSigners, build: checkout, share } = options;
   const [program, ...others] = new Set(loads.map((load) => load.program));
   if (others.length > 0)
-    throw new Error("pay needs a cluster with its service: count the other loads in another run");
+    throw new Error(
+      "pay and orders each need a cluster with their service: count the other loads in another run",
+    );
   if (program !== undefined && (hasExternalSigners || checkout !== undefined))
-    throw new Error("pay cannot be counted with --external-signers or --build");
+    throw new Error("pay and orders cannot be counted with --external-signers or --build");
   const cluster = await CountedCluster.start({
     protocol,
     replicas,

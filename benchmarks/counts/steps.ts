@@ -11,8 +11,8 @@ export interface FunctionCalls {
 
 /** Each pattern is for a function's file, a space, and its name. */
 const FUNCTIONS = {
-  runs: / runPayment$/,
-  treeAccesses: /\/state-tree\.ts #find$/,
+  runs: / run(Payment|NewOrder|Delivery)$/,
+  treeAccesses: /\/(state-tree\.ts #find|ordered-tree\.ts (get|put|delete|keys|total))$/,
   hashes: /\/sha256\.ts (digestOf|sha256)$/,
 };
 

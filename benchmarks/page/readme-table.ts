@@ -1,6 +1,7 @@
 import type { Comparison } from "../applications/record.ts";
 import { median, numberText } from "../cluster/statistics.ts";
 import type { Run } from "../links/record.ts";
+import type { OrdersRecord } from "../orders/record.ts";
 import type { PeersRecord, Table } from "../peers/record.ts";
 
 /** The README's table: where Destiny is faster than its peers, and where it is slower. */
@@ -8,6 +9,7 @@ export function readmeTable(
   links: readonly Run[],
   { turns }: PeersRecord,
   applications: readonly Comparison[],
+  orders: OrdersRecord["turns"],
 ): Table {
   const onLinks = (replicas: number): string[] => {
     const points = links.filter((run) => run.scenario === "throughput" && run.replicas === replicas);
@@ -23,6 +25,10 @@ export function readmeTable(
     ["one such write alone", "loopback", ...cellsOf(under("1x1"), "p50", "etcd")],
     ["payments with an index and an event", "loopback", ...cellsOf(payments, "perSecond", "PostgreSQL")],
   ];
+  if (orders.length > 0) {
+    const load = `order entry in ${numberText(median(orders.map((turn) => turn.rows)))} rows`;
+    rows.push([load, "loopback", ...cellsOf(orders, "perSecond", "PostgreSQL")]);
+  }
   return [["Load", "Links", "`dqpbft`", "`destiny`", "Compared with"], rows];
 }
 
@@ -33,6 +39,7 @@ function cellsOf<Figure extends string>(
 ): string[] {
   const textOf = (...names: string[]): string => {
     const values = turns.filter(({ system }) => names.includes(system)).map((turn) => turn[figure]);
+    if (values.length === 0) return "not measured";
     return numberText(median(values)) + (figure === "p50" ? " ms" : "/s");
   };
   return [textOf("dqpbft"), textOf("destiny", "default"), `${peer}: ${textOf("etcd", "postgres")}`];

@@ -8,6 +8,7 @@ import type { CountsRecord } from "../counts/counted-cluster.ts";
 import { stepsTable } from "../counts/steps.ts";
 import type { Run } from "../links/record.ts";
 import { conditionsOf, scenarioTexts, throughputTable } from "../links/report.ts";
+import { type OrdersRecord, ordersTable } from "../orders/record.ts";
 import { type PeersRecord, ratiosTable, speedTable, type Table } from "../peers/record.ts";
 import { type WorkloadRecord, workloadTable } from "../peers/workload-record.ts";
 import { readmeTable } from "./readme-table.ts";
@@ -23,6 +24,7 @@ export function renewedPages(): [URL, string][] {
     applications: partOf("applications", (record: Comparison[]) =>
       detailTables(record).flatMap(([caption, table]) => [caption, markdownOf(table)]),
     ),
+    orders: partOf("orders", (record: OrdersRecord) => [record.conditions, markdownOf(ordersTable(record))]),
     counts: partOf("counts", countsPart),
     "pay-counts": partOf("pay-counts", ({ loads }: CountsRecord) => [markdownOf(stepsTable(loads))]),
   };
@@ -31,6 +33,7 @@ export function renewedPages(): [URL, string][] {
       recordOf("links") ?? [],
       present(recordOf<PeersRecord>("peers"), "the record peers.json"),
       recordOf("applications") ?? [],
+      recordOf<OrdersRecord>("orders")?.turns ?? [],
     ),
   );
   return [renewed("docs/performance.md", parts), renewed("README.md", { speed })];

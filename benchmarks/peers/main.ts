@@ -8,6 +8,7 @@ import { applicationsCommand } from "../applications/command.ts";
 import type { ClusterPlan } from "../cluster/bench-cluster.ts";
 import { HTTP_CALLS } from "../cluster/clients.ts";
 import { measuredCommit } from "../cluster/commit.ts";
+import { ordersCommand } from "../orders/command.ts";
 import { startDestiny } from "./destiny-system.ts";
 import { etcdVersion } from "./etcd-cluster.ts";
 import { startEtcd } from "./etcd-system.ts";
@@ -61,6 +62,7 @@ const command: Command = new Command("bench:peers")
   .enablePositionalOptions()
   .addCommand(workloadsCommand())
   .addCommand(applicationsCommand())
+  .addCommand(ordersCommand())
   .action(run);
 // The clusters end in handlers of "exit".
 process.on("SIGINT", () => process.exit(1)).on("SIGTERM", () => process.exit(1));

@@ -1,7 +1,6 @@
-import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { cpuMillisOf } from "../cluster/processes.ts";
-import { median, rounded, sumOf } from "../cluster/statistics.ts";
+import { cpuMillisOf, cpuMillisWithEndedChildren } from "../cluster/processes.ts";
+import { median, rounded } from "../cluster/statistics.ts";
 import type { Load } from "./loads.ts";
 
 /** What one turn has measured. */
@@ -32,7 +31,6 @@ export interface Answers {
   readonly latencies: readonly number[];
 }
 
-const MILLIS_PER_TICK = 10;
 /** The time in which new clients connect and register, before a turn is measured. */
 export const LEAD_IN_MILLIS = 400;
 
@@ -42,13 +40,13 @@ export async function measure(
   servers: readonly number[],
   run: () => Promise<Answers>,
 ): Promise<Figures> {
-  const [serversBefore, clientsBefore] = [cpuMillisOf(servers), cpuMillisOfClients()];
+  const [serversBefore, clientsBefore] = [cpuMillisOf(servers), cpuMillisWithEndedChildren(process.pid)];
   const { seconds, latencies } = await run();
   const commands = latencies.length * load.bundle;
   if (commands === 0) throw new Error("no request was answered");
   return {
     cpuMillis: rounded((cpuMillisOf(servers) - serversBefore) / commands),
-    clientCpuMillis: rounded((cpuMillisOfClients() - clientsBefore) / commands),
+    clientCpuMillis: rounded((cpuMillisWithEndedChildren(process.pid) - clientsBefore) / commands),
     p50: rounded(median(latencies)),
     throughput: rounded(commands / seconds),
   };
@@ -59,11 +57,4 @@ export async function answersWithin(seconds: number, latencies: readonly number[
   const [start, first] = [performance.now(), latencies.length];
   await sleep(seconds * 1_000);
   return { seconds: (performance.now() - start) / 1_000, latencies: latencies.slice(first) };
-}
-
-/** The processor time of this process and of its ended children: fields 14 to 17 of proc(5). */
-function cpuMillisOfClients(): number {
-  const stat = readFileSync("/proc/self/stat", "utf8");
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return sumOf(fields.slice(11, 15).map(Number)) * MILLIS_PER_TICK;
 }
