@@ -189,7 +189,7 @@ interface Reversion<Old, State, Before = unknown, Own extends Signatures = Signa
   /** The version in force, which is to be taken back. */
   readonly previous: Holding<Old, Before>;
   readonly convert?: NoInfer<
-    State[keyof State] extends Pick<Collection<unknown>, "size" | "has" | "keys">
+    State[keyof State] extends Pick<Collection<unknown, never>, "size" | "has"> & { page(): unknown }
       ? ConvertCollections<Old, State>
       : ConvertState<Old, State>
   >;

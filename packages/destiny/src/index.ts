@@ -27,6 +27,8 @@ export type {
   IndexKey,
   IndexRange,
   KeyType,
+  OrderedCollection,
+  OrderedIndex,
   Range,
 } from "@destiny/core/service/interface/collection-types";
 export type { ServiceDescription } from "@destiny/core/service/interface/service-description";

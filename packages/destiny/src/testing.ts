@@ -116,8 +116,8 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   /** The collections whose conversions or indexes are unfinished, as `destiny status --json` lists them. */
   readonly conversions: CollectionProgress[];
   /**
-   * The state in the version in force: a frozen copy of a plain state, or the collections without `set` and
-   * `delete`. A state with its own `snapshot` is a restored copy.
+   * The state in the version in force: a frozen copy of a plain state, or the collections without `set`,
+   * `insert` and `delete`. A state with its own `snapshot` is a restored copy.
    */
   readonly state: ReadonlyState<State>;
   /** The agreed time, which only `advance` changes. */

@@ -12,6 +12,7 @@ Examples:
   destiny data --dir cluster                      the state, its collections, or the store's keys
   destiny data state tasks --dir cluster          a collection, or a member of a plain state
   destiny data state tasks t-17 --dir cluster     one entry in full
+  destiny data state lines '[7,2]' --dir cluster  the same for a key that is a list
   destiny data state tasks --index byOwner --prefix ada --dir cluster
   destiny data calls --failed --dir cluster       errors with their files and lines
   destiny data events --json --dir cluster/replica-1
@@ -39,7 +40,10 @@ export function dataCommand(): Command {
     .argument("[path...]", "in the state: nested members, or a collection and a key, or a key of the store")
     .addOption(new Option("--dir <folder>", "the folder of a replica or of a cluster").env("DESTINY_DIR"))
     .option("--index <name>", "order a collection by this index")
-    .option("--prefix <text>", "only keys that begin so; with --index also the JSON of a key's first parts")
+    .option(
+      "--prefix <text>",
+      "only keys that begin so; for keys that are lists, the JSON of their first parts",
+    )
     .option("--reverse", "the last key or the oldest event first")
     .option("--failed", "only calls that have failed")
     .addOption(

@@ -23,11 +23,7 @@ export function collectionRows(views: ReadonlyMap<string, CollectionView>, asked
     return { rows: [rowOf(view, key)] };
   }
   if (index !== undefined) return indexRows(view, index, asked);
-  if (view.hasTypedKeys) {
-    const range = { ...(prefix && { prefix: keyIn(view, prefix) }), after: after && keyIn(view, after) };
-    const keys = [...view.collection.keys({ ...range, reverse, limit: limit + 1 } as Range)];
-    return takeRows(keys.map(textOf), limit, (each) => rowOf(view, each));
-  }
+  if (view.hasTypedKeys) return takeRows(typedKeys(view, asked), limit, (each) => rowOf(view, each));
   // Ranges ignore `after` below feature level 4, and bounds work at every level.
   const bound = after !== undefined && (reverse ? { to: after } : { from: `${after}\0` });
   return takeRows(view.collection.keys({ prefix, reverse, ...bound }) as Iterable<string>, limit, (each) =>
@@ -35,9 +31,24 @@ export function collectionRows(views: ReadonlyMap<string, CollectionView>, asked
   );
 }
 
+/** A prefix is the first parts of a list, or its first part alone. For numbers, it selects that number. */
+function typedKeys(view: CollectionView, { prefix, reverse, after, limit }: Asked): string[] {
+  const [first] = view.collection.keys({ limit: 1 });
+  if (first === undefined) return [];
+  if (prefix && !Array.isArray(first)) return view.collection.has(keyIn(view, prefix)) ? [prefix] : [];
+  const range = {
+    ...(prefix && { prefix: [parsedIfJson(prefix)].flat() }),
+    after: after && keyIn(view, after),
+  };
+  return [...view.collection.keys({ ...range, reverse, limit: limit + 1 } as Range)].map(textOf);
+}
+
 /** An operator reads and types a key that is a number or a list as JSON. */
 function keyIn({ hasTypedKeys }: CollectionView, text: string): IndexKey {
-  return hasTypedKeys ? (parsedIfJson(text) as IndexKey) : text;
+  if (!hasTypedKeys) return text;
+  const key = parsedIfJson(text);
+  if (typeof key === "number" || Array.isArray(key)) return key as IndexKey;
+  throw new Error(`write the keys of this collection as JSON, such as 7 or ["acme", 7]`);
 }
 
 function textOf(key: IndexKey): string {

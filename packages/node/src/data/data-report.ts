@@ -22,7 +22,7 @@ export interface DataQuestion {
   /** In the state: nested members, or a collection and a key, or a key of the store. */
   readonly path?: readonly string[] | undefined;
   readonly index?: string | undefined;
-  /** The beginning of the keys. For an index, also the JSON of a key or of its first parts. */
+  /** The beginning of the keys. For an index and for typed keys, also the JSON of a key or of its first parts. */
   readonly prefix?: string | undefined;
   readonly reverse?: boolean | undefined;
   /** Selects the failed calls. */

@@ -187,3 +187,34 @@ test("the list of calls is bounded, cuts long arguments, and keeps a failure thr
     rows: [{ name: "pay", callerName: "acme", error: "told", shortened: true, ...texts }],
   });
 });
+
+test("keys that are numbers and lists are shown and taken as JSON", () => {
+  const service = defineService({
+    name: "typed",
+    rules: "0.7",
+    collections: {
+      days: collection<number>().withKey("number"),
+      lines: collection<number>()
+        .withKey(["string", "number"])
+        .withIndexes({ down: (_, [, line]) => -line }),
+    },
+    initial({ days, lines }) {
+      for (const number of [10, 0, -1, 9]) days.set(number, number);
+      for (const number of [10, 0, -1, 9]) lines.set([number < 0 ? "b" : "a", number], number);
+    },
+    commands: {},
+  });
+  const source = sourceOf(service.create());
+  expect(column(source, { path: ["days"] })).toEqual(["-1", "0", "9", "10"]);
+  expect(["9", "1"].map((prefix) => column(source, { path: ["days"], prefix }))).toEqual([["9"], []]);
+  for (const prefix of ["a", '["a"]'])
+    expect(column(source, { path: ["lines"], prefix, reverse: true })).toEqual([
+      '["a",10]',
+      '["a",9]',
+      '["a",0]',
+    ]);
+  expect(column(source, { path: ["lines", '["b", -1]'] }, "value")).toEqual([-1]);
+  expect(column(source, { path: ["lines"], index: "down", prefix: "-9" }, "indexKey")).toEqual([-9]);
+  expect(() => column(source, { path: ["lines", "[b,-1]"] })).toThrow("as JSON, such as");
+  expect(() => column(source, { path: ["lines", "[1]"] })).toThrow("is [string, number], not [number]");
+});

@@ -11,8 +11,16 @@ export function conversionRemarksOf(statuses: readonly StatusReport[]): string[]
   return sentences.map((sentence) => sentence.replaceAll(/\p{C}/gu, " "));
 }
 
-function progressOf(progress: ConversionReport): string[] {
-  const { collection, total, remaining, failed, versions, building, dropping } = progress;
+/** The work that runs on a collection, in at most one sentence. */
+export function progressOf(progress: ConversionReport): string[] {
+  const { collection, remaining, failed, versions, building, dropping, move, summing = [] } = progress;
+  if (move !== undefined) {
+    const later = building.length === 0 ? "" : ` The ${indexes(building)} will be built next.`;
+    return [
+      `Collection ${collection}: moving into key order, ${shareOf(move, "entries and index keys")} done. ` +
+        `Until the end, count and sum can be refused.${later}`,
+    ];
+  }
   if (remaining === failed)
     return dropping.length === 0
       ? []
@@ -20,16 +28,26 @@ function progressOf(progress: ConversionReport): string[] {
   const tasks = [
     ...(versions.length === 0 ? [] : [`converting to version ${versions.at(-1)}`]),
     ...(building.length === 0 ? [] : [`building the ${indexes(building)}`]),
+    ...(summing.length === 0 ? [] : [`adding up ${summing.join(", ")}`]),
   ];
-  const done = total - remaining;
-  const share = `${count(done)} of ${count(total)} entries (${Math.floor((100 * done) / total)}%)`;
-  return [`Collection ${collection}: ${tasks.join(" and ") || "updating"}, ${share} done.`];
+  return [
+    `Collection ${collection}: ${tasks.join(" and ") || "updating"}, ${shareOf(progress, "entries")} done.`,
+  ];
 }
 
-function failuresOf({ collection, failed, building }: ConversionReport): string[] {
+function shareOf({ total, remaining }: Pick<ConversionReport, "total" | "remaining">, unit: string): string {
+  // Commands can add entries to the part that has not moved yet.
+  const done = Math.max(0, total - remaining);
+  return `${count(done)} of ${count(total)} ${unit} (${Math.floor((100 * done) / total)}%)`;
+}
+
+function failuresOf({ collection, failed, building, summing = [] }: ConversionReport): string[] {
   if (failed === 0) return [];
-  const blocked =
-    building.length === 0 ? "" : ` Until then, lookups in the ${indexes(building)} are refused.`;
+  const refused = [
+    ...(building.length === 0 ? [] : [`lookups in the ${indexes(building)}`]),
+    ...(summing.length === 0 ? [] : [`sums of ${summing.join(", ")}`]),
+  ];
+  const blocked = refused.length === 0 ? "" : ` Until then, ${refused.join(" and ")} are refused.`;
   return [
     `Collection ${collection}: ${count(failed)} ${failed === 1 ? "entry has" : "entries have"} failed: see the replicas' logs. ` +
       `Let a command set or delete each, or upgrade to a version with repairEach or a corrected index (docs/upgrades.md).${blocked}`,

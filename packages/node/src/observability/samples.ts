@@ -113,7 +113,7 @@ const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ],
   [
     "conversion_running",
-    "1 while background steps convert entries of collections, or build or delete indexes",
+    "1 while background steps convert or move entries of collections, build indexes or sums, or delete indexes",
     ({ conversions = [] }) => Number(conversions.some(({ isRunning }) => isRunning)),
   ],
   [
@@ -123,8 +123,18 @@ const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ],
   [
     "conversion_remaining_entries",
-    "Entries of collections that are not converted and indexed yet, failed entries included",
+    "Entries of collections that are not converted, indexed and summed yet, failed entries included",
     ({ conversions = [] }) => conversions.reduce((sum, { remaining }) => sum + remaining, 0),
+  ],
+  [
+    "conversion_unmoved_entries",
+    "Entries and index keys of collections that have yet to move into key order",
+    ({ conversions = [] }) => conversions.reduce((sum, { move }) => sum + (move?.remaining ?? 0), 0),
+  ],
+  [
+    "conversion_unfinished_sums",
+    "Summed fields of collections whose sums are being built, and are refused",
+    ({ conversions = [] }) => conversions.reduce((sum, { summing = [] }) => sum + summing.length, 0),
   ],
   [
     "conversion_failed_entries",

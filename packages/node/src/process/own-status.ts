@@ -11,6 +11,7 @@ import type { NodeStatus } from "../observability/node-status.ts";
 import { ProgressWatch } from "../observability/progress-watch.ts";
 import { type QueryReport, queryRemarksOf } from "../observability/query-report.ts";
 import { type NodeAddresses, type StatusReport, statusReport } from "../observability/status-report.ts";
+import { ConversionLog } from "./conversion-log.ts";
 
 const UNREADY_REASONS_BY_ROLE: Record<Exclude<Role, "member">, string> = {
   joining: "it joins the cluster, and the change that names it is not in force yet",
@@ -32,14 +33,14 @@ export interface OwnStatusParts {
 export class OwnStatus implements StatusBackend {
   readonly #parts: OwnStatusParts;
   readonly #progress = new ProgressWatch(runningMillis);
-  /** The errors of the failed entries in the last sample. */
-  #failures: readonly string[] = [];
+  readonly #conversions: ConversionLog;
   #queryRemarks: readonly string[] = [];
   #replica: RunningReplica | null = null;
   #ports: { readonly http?: number | undefined; readonly status?: number | undefined } = {};
 
   constructor(parts: OwnStatusParts) {
     this.#parts = parts;
+    this.#conversions = new ConversionLog(parts.log);
   }
 
   /** Records that the replica has started. */
@@ -70,16 +71,9 @@ export class OwnStatus implements StatusBackend {
   sample(replica: RunningReplica): NodeStatus {
     const status = replica.status();
     this.#progress.observe(status);
-    this.#logNewFailures(status);
+    this.#conversions.observe(status.core.conversions ?? []);
     this.#logNewQueryRemarks();
     return status;
-  }
-
-  #logNewFailures({ core: { conversions = [] } }: NodeStatus): void {
-    const errors = conversions.flatMap(({ failures }) => failures.map(({ error }) => error));
-    for (const error of errors)
-      if (!this.#failures.includes(error)) this.#parts.log("warn", "an entry has failed", { error });
-    this.#failures = errors;
   }
 
   #logNewQueryRemarks(): void {

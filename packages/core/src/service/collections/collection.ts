@@ -1,10 +1,4 @@
-import type {
-  Collection,
-  IndexedCollection,
-  KeyFunction,
-  KeyType,
-  KeyOfType,
-} from "../interface/collection-types.ts";
+import type { KeyFunction, KeyType, KeyOfType, OrderedCollection } from "../interface/collection-types.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
 import type { Declared } from "./table-rules.ts";
 
@@ -117,8 +111,8 @@ export type CollectionKinds = Readonly<Record<string, CollectionOf<unknown>>>;
 /** The first argument of a service's functions: the collections by name. */
 export type Collections<Kinds extends CollectionKinds> = {
   readonly [Name in keyof Kinds]: Kinds[Name] extends IndexedCollectionOf<infer Value, infer Keys>
-    ? IndexedCollection<Value, Keys, TypesOf<Kinds[Name]>[0], TypesOf<Kinds[Name]>[1]>
-    : Collection<
+    ? OrderedCollection<Value, TypesOf<Kinds[Name]>[0], TypesOf<Kinds[Name]>[1], Keys>
+    : OrderedCollection<
         Kinds[Name] extends CollectionOf<infer Value> ? Value : never,
         TypesOf<Kinds[Name]>[0],
         TypesOf<Kinds[Name]>[1]

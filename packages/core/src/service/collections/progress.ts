@@ -70,7 +70,7 @@ function namesIn({
   indexes = [],
 }: Partial<Layout>): Pick<CollectionProgress, "versions" | "building" | "summing"> {
   return {
-    ...(sums?.isComplete === false && { summing: sums.fields }),
+    ...(sums?.isComplete === false && sums.fields.length > 0 && { summing: sums.fields }),
     versions: [...new Set(conversions.map(({ version }) => version))],
     building: indexes.filter(({ isComplete }) => !isComplete).map(({ name }) => name),
   };

@@ -9,6 +9,8 @@ export interface Declared {
   readonly schema?: unknown;
   readonly indexes?: object;
   readonly keyType?: unknown;
+  /** In a collection that `revertTo` only keeps: the type of the stored keys, which holds under all rules. */
+  readonly keptKeyType?: KeyType;
   readonly sums?: readonly unknown[];
   /** A method that got an argument which it does not take. */
   readonly misusedMethod?: string;
@@ -18,6 +20,7 @@ const PART_TYPES: readonly unknown[] = ["string", "number", "boolean"];
 
 /** Undefined without the rule. Throws a TypeError for a mistake. */
 export function tableRulesOf(name: string, declared: Declared, hasRule: boolean): TableRules | undefined {
+  if (declared.keptKeyType) return { keyType: declared.keptKeyType, unique: new Set(), sums: [] };
   const mistake = (message: string): Error => new TypeError(`the collection ${name}: ${message}`);
   const { keyType = "string", sums = [], misusedMethod } = declared;
   const withOptions = Object.entries(declared.indexes ?? {}).filter(([, index]) => hasOptions(index));

@@ -1,3 +1,4 @@
+import type { CollectionRules } from "../storage/collection-rules.ts";
 import type { IndexRecord, Layout } from "./catalog.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { duplicateKey, indexBuilding } from "./errors.ts";
@@ -5,12 +6,13 @@ import { decodeIndexKey, hasNull, keyInRow, rowOf } from "./index-key.ts";
 import type { KeySet } from "./key-set.ts";
 import { firstOf, keysIn } from "./ranges.ts";
 import type { EntryWrite, StoredEntry } from "./stored-entry.ts";
-import { showKey } from "./typed-keys.ts";
+import { showKey, shownKey } from "./typed-keys.ts";
 
 /** What the checks need of a `Table`. */
 interface IndexedTable {
   readonly name: string;
   readonly prefix: string;
+  readonly rules: CollectionRules;
   rows(id: number): KeySet;
   tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | Error;
 }
@@ -49,7 +51,9 @@ export class UniqueIndexes {
   /** Why a background step cannot make this write; undefined if it can. */
   conflictOf(layout: Layout, write: EntryWrite): Error | undefined {
     const taken = newKeysOf(layout, write).find((each) => this.#holdersOf(...each).length > 0);
-    return taken && this.#refusal(...taken);
+    if (taken === undefined) return undefined;
+    const subject = `the entry ${shownKey(this.#table.rules, write.key)} cannot be indexed: `;
+    return this.#refusal(...taken, subject);
   }
 
   /** An index that is being built lacks keys that are taken, so an entry can only keep its key. */
@@ -67,12 +71,12 @@ export class UniqueIndexes {
   }
 
   /** The message does not name the other entry, which the caller may have no right to know. */
-  #refusal({ name: index }: IndexRecord, indexKey: string): Error {
+  #refusal({ name: index }: IndexRecord, indexKey: string, subject = ""): Error {
     const { name: collection } = this.#table;
     const parts = decodeIndexKey(indexKey);
     const shown = showKey(parts.length === 1 ? parts[0] : parts);
     const message = `another entry of ${collection} has the key ${shown} in the unique index ${index}`;
-    return duplicateKey({ collection, index }, message);
+    return duplicateKey({ collection, index }, subject + message);
   }
 }
 

@@ -1,3 +1,4 @@
+import { rulesIn } from "../versions/conversion.ts";
 import type { AnyDefinition } from "./define-service.ts";
 
 /** The definition of the version that `revertTo` makes from an earlier one. Throws a TypeError. */
@@ -10,7 +11,10 @@ export function revertedDefinition(
   if (version === undefined || previous === undefined)
     throw new TypeError('revertTo needs version and previous, such as { version: "3", previous: v2 }');
   const form = previous.succession?.form;
-  const kept = form?.kind === "collections" ? form.names.map((name) => [name, {}]) : [];
+  const kept =
+    form?.kind === "collections"
+      ? form.names.map((name) => [name, { keptKeyType: rulesIn(form).get(name)?.table?.keyType }])
+      : [];
   const collections = "collections" in definition && {
     collections: { ...Object.fromEntries(kept), ...definition.collections },
   };

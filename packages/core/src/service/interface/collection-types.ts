@@ -22,15 +22,13 @@ export interface Range<Key = string> {
  * change a value in place after `get` or `set`, as with a `Map`. Values are frozen in queries, after a
  * command has read 16 MiB of values, and in clusters below feature level 3.
  */
-export interface Collection<Value, Key = string, Summed = never> {
+export interface Collection<Value, Key = string> {
   /** How many keys there are. */
   readonly size: number;
   get(key: Readonly<Key>): Value | undefined;
   has(key: Readonly<Key>): boolean;
   /** Throws if the key has more than 1,024 bytes of UTF-8, or the value more than 262,080 bytes of JSON. */
   set(key: Readonly<Key>, value: Readonly<Value>): void;
-  /** Like {@link set}, but refuses with `DUPLICATE_KEY` if the key exists. Needs `rules: "0.7"`. */
-  insert(key: Readonly<Key>, value: Readonly<Value>): void;
   /** Removes a key, and returns whether the key existed. */
   delete(key: Readonly<Key>): boolean;
   /**
@@ -42,10 +40,6 @@ export interface Collection<Value, Key = string, Summed = never> {
   keys(range?: Range<Key>): IterableIterator<Key>;
   /** The first entries of a range, and where the next page begins. From feature level 4. */
   page(range?: Range<Key>): CollectionPage<Value, Key>;
-  /** The number of entries in a range. Reads no entries. Needs `rules: "0.7"`. */
-  count(range?: Bounds<Range<Key>>): number;
-  /** The sum over a range of a field that `withSums` has declared. Reads no entries. Needs `rules: "0.7"`. */
-  sum(field: Summed, range?: Bounds<Range<Key>>): number;
 }
 
 /** A range without the members for paging. */
@@ -109,21 +103,40 @@ export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "lim
  * the changes that its command has made before, and yields each entry once. It throws while the index is
  * being built.
  */
-export interface CollectionIndex<Value, Key = IndexKey, Own = string, Summed = never> {
+export interface CollectionIndex<Value, Key = IndexKey, Own = string> {
   /** Iterates over the entries' own keys and their values. */
   entries(range?: IndexRange<Key>): IterableIterator<[Own, Value]>;
   /** Like {@link entries}, but yields only the entries' own keys. */
   keys(range?: IndexRange<Key>): IterableIterator<Own>;
   /** The first entries of a range, and where the next page begins. */
   page(range?: IndexRange<Key>): CollectionPage<Value, Own, string>;
+}
+
+/** A collection with indexes. `Keys` maps the name of each index to the type of its keys. */
+export interface IndexedCollection<Value, Keys, Own = string> extends Collection<Value, Own> {
+  index<Name extends keyof Keys & string>(name: Name): CollectionIndex<Value, Keys[Name], Own>;
+}
+
+/**
+ * A collection with the methods that `rules: "0.7"` adds. It is a type of its own, because tests build objects
+ * of the other types. `Summed` are the names of the summed fields.
+ */
+export interface OrderedCollection<Value, Key = string, Summed = never, Keys = unknown>
+  extends IndexedCollection<Value, Keys, Key> {
+  /** Like `set`, but refuses with `DUPLICATE_KEY` if the key exists. Needs `rules: "0.7"`. */
+  insert(key: Readonly<Key>, value: Readonly<Value>): void;
+  /** The number of entries in a range. Reads no entries. Needs `rules: "0.7"`. */
+  count(range?: Bounds<Range<Key>>): number;
+  /** The sum over a range of a field that `withSums` has declared. Reads no entries. Needs `rules: "0.7"`. */
+  sum(field: Summed, range?: Bounds<Range<Key>>): number;
+  index<Name extends keyof Keys & string>(name: Name): OrderedIndex<Value, Keys[Name], Key, Summed>;
+}
+
+/** An index with the methods that `rules: "0.7"` adds. */
+export interface OrderedIndex<Value, Key = IndexKey, Own = string, Summed = never>
+  extends CollectionIndex<Value, Key, Own> {
   /** The number of entries in a range. Reads no entries. Needs `rules: "0.7"`. */
   count(range?: Bounds<IndexRange<Key>>): number;
   /** The sum over a range of a field that `withSums` has declared. Reads no entries. Needs `rules: "0.7"`. */
   sum(field: Summed, range?: Bounds<IndexRange<Key>>): number;
-}
-
-/** A collection with indexes. `Keys` maps the name of each index to the type of its keys. */
-export interface IndexedCollection<Value, Keys, Own = string, Summed = never>
-  extends Collection<Value, Own, Summed> {
-  index<Name extends keyof Keys & string>(name: Name): CollectionIndex<Value, Keys[Name], Own, Summed>;
 }

@@ -1,9 +1,9 @@
 import type { Json } from "../values/canonical-json.ts";
-import type { IndexedCollection, IndexKey } from "./collection-types.ts";
+import type { IndexKey, OrderedCollection } from "./collection-types.ts";
 
 /** A collection as a query gets it, with the key function of each index. */
 export interface CollectionView {
-  readonly collection: IndexedCollection<Json, Record<string, IndexKey>, IndexKey, string>;
+  readonly collection: OrderedCollection<Json, IndexKey, string, Record<string, IndexKey>>;
   /** Whether the keys are numbers or lists. */
   readonly hasTypedKeys?: boolean;
   readonly indexes: ReadonlyMap<string, (value: Json, key: IndexKey) => unknown>;
