@@ -42,6 +42,7 @@ const MANUAL = [
     Errors: "/reference/errors",
     Metrics: "/reference/metrics",
     "Details of services": "/reference/service-details",
+    "Details of collections": "/reference/collection-details",
     "Built-ins of a service": "/reference/built-ins",
     "Details of clients": "/reference/client-details",
     Performance: "/performance",
