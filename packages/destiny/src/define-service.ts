@@ -101,10 +101,11 @@ export function defineService<
     Founding,
     Old,
     Before,
-    Schedulable<Names, Rules>
+    Schedulable<Names, Rules>,
+    Rules
   > &
     Naming<Names, Rules>,
-): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
+): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds, Rules>>;
 export function defineService<
   State extends object,
   Commands extends object,

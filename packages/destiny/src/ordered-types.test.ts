@@ -126,5 +126,6 @@ test("the types that released programs name have gained no members, and fit as b
   type State = { plain: Collection<number>; indexed: IndexedCollection<number, { up: number }> };
   const count = (state: State): number => state.plain.size + [...state.indexed.index("up").keys()].length;
   const released = defineService({ name: "released", collections: { plain, indexed }, commands: { count } });
+  expectTypeOf(testService(released).state.plain).not.toHaveProperty("count");
   expect(await testService(released).client("alice").count()).toBe(0);
 });

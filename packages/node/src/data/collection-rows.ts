@@ -37,10 +37,10 @@ function typedKeys(view: CollectionView, { prefix, reverse, after, limit }: Aske
   if (first === undefined) return [];
   if (prefix && !Array.isArray(first)) return view.collection.has(keyIn(view, prefix)) ? [prefix] : [];
   const range = {
-    ...(prefix && { prefix: [parsedIfJson(prefix)].flat() }),
+    ...(prefix && { prefix: [parsedIfJson(prefix)].flat() as unknown }),
     after: after && keyIn(view, after),
   };
-  return [...view.collection.keys({ ...range, reverse, limit: limit + 1 } as Range)].map(textOf);
+  return [...view.collection.keys({ ...range, reverse, limit: limit + 1 } as Range<IndexKey>)].map(textOf);
 }
 
 /** An operator reads and types a key that is a number or a list as JSON. */

@@ -1,4 +1,11 @@
-import type { KeyFunction, KeyType, KeyOfType, OrderedCollection } from "../interface/collection-types.ts";
+import type {
+  Collection,
+  IndexedCollection,
+  KeyFunction,
+  KeyType,
+  KeyOfType,
+  OrderedCollection,
+} from "../interface/collection-types.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
 import type { Declared } from "./table-rules.ts";
 
@@ -108,16 +115,19 @@ type TypesOf<Kind> = 0 extends 1 & Kind
     : [string, never];
 
 export type CollectionKinds = Readonly<Record<string, CollectionOf<unknown>>>;
-/** The first argument of a service's functions: the collections by name. */
-export type Collections<Kinds extends CollectionKinds> = {
-  readonly [Name in keyof Kinds]: Kinds[Name] extends IndexedCollectionOf<infer Value, infer Keys>
-    ? OrderedCollection<Value, TypesOf<Kinds[Name]>[0], TypesOf<Kinds[Name]>[1], Keys>
-    : OrderedCollection<
-        Kinds[Name] extends CollectionOf<infer Value> ? Value : never,
-        TypesOf<Kinds[Name]>[0],
-        TypesOf<Kinds[Name]>[1]
-      >;
+/** The first argument of a service's functions: the collections by name, as these rules have them. */
+export type Collections<Kinds extends CollectionKinds, Rules = "0.7"> = {
+  readonly [Name in keyof Kinds]: "0.7" extends Rules
+    ? Ordered<Kinds[Name]>
+    : Kinds[Name] extends IndexedCollectionOf<infer Value, infer Keys>
+      ? IndexedCollection<Value, Keys>
+      : Collection<ValueOf<Kinds[Name]>>;
 };
+
+type ValueOf<Kind> = Kind extends CollectionOf<infer Value> ? Value : never;
+type Ordered<Kind> = [Kind] extends [IndexedCollectionOf<infer Value, infer Keys>]
+  ? OrderedCollection<Value, TypesOf<Kind>[0], TypesOf<Kind>[1], Keys>
+  : OrderedCollection<ValueOf<Kind>, TypesOf<Kind>[0], TypesOf<Kind>[1]>;
 
 type KeyIn<Held> = Held extends { keys(): Iterable<infer Key> } ? Key : string;
 type ValueIn<Held> = Held extends { get(key: never): infer Value } ? Exclude<Value, undefined> : never;

@@ -132,7 +132,7 @@ export type ConvertState<Old, State> = (state: Old & Partial<Omit<State, keyof O
 export type ConvertCollections<Old, State> = (state: State & Omit<Old, keyof State>, before: Old) => void;
 
 /**
- * A service whose state is in collections: maps from text to plain data, which may be larger than memory. The
+ * A service whose state is in collections: maps from keys to plain data, which may be larger than memory. The
  * cost of a checkpoint depends only on the changes. For everything else see {@link ServiceDefinition}.
  */
 export interface CollectionsDefinition<
@@ -144,27 +144,37 @@ export interface CollectionsDefinition<
   Old = unknown,
   Before = unknown,
   Names = string,
-> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding, Old, Before, Names> {
+  Rules = "0.7",
+> extends CommonDefinition<
+    Collections<Kinds, Rules>,
+    Commands,
+    Queries,
+    Events,
+    Founding,
+    Old,
+    Before,
+    Names
+  > {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */
-  readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
+  readonly initial?: (collections: Collections<Kinds, Rules>, founding: Founding) => void;
   /**
    * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of
    * both versions, and one that this version lacks must be empty afterwards. `before` shows the data as it
    * was before the conversion. For large data, use `convertEach`.
    */
-  readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds>>>;
+  readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds, Rules>>>;
   /**
    * Converts collections of any size while the cluster serves:
    * `{ prices: (euros) => ({ cents: euros * 100 }) }`. A function runs when an entry is read, and in the
    * background. Its result must depend only on its arguments. From feature level 4.
    */
-  readonly convertEach?: NoInfer<ConvertEach<Old, Collections<Kinds>>>;
+  readonly convertEach?: NoInfer<ConvertEach<Old, Collections<Kinds, Rules>>>;
   /**
    * Gives this version's value to each entry for which `convertEach` of this or an earlier version has
    * failed.
    */
-  readonly repairEach?: NoInfer<RepairEach<Collections<Kinds>>>;
+  readonly repairEach?: NoInfer<RepairEach<Collections<Kinds, Rules>>>;
 }
 
 /** Either form of definition, with the type parameters erased. */
@@ -217,9 +227,20 @@ export function defineService<
   Founding = unknown,
   Old = unknown,
   Before = unknown,
+  Rules extends RulesName | undefined = undefined,
 >(
-  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old, Before>,
-): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
+  definition: CollectionsDefinition<
+    Kinds,
+    Commands,
+    Queries,
+    Events,
+    Founding,
+    Old,
+    Before,
+    string,
+    Rules
+  > & { readonly rules?: Rules },
+): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds, Rules>>;
 /**
  * Makes a service of functions over one state. Throws a TypeError for a definition that contradicts itself.
  * @deprecated Use `defineService` of `destiny`, whose result clients can also call.
