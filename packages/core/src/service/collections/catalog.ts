@@ -160,7 +160,8 @@ export class Catalog {
     this.#unwritten.clear();
     this.fitted = [];
     for (const [name, rules] of [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      const [wasUnsaved, isNew]: [boolean, boolean] = [this.#isUnsaved, !this.#layouts.has(name)];
+      const wasUnsaved: boolean = this.#isUnsaved;
+      const isNew = !this.#layouts.has(name);
       this.#fit(name, rules);
       const layout = this.#layouts.get(name);
       if (isNew && layout?.isOrdered && !layout.move && layout.indexes.length === 0) {
