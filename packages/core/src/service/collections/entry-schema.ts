@@ -25,9 +25,20 @@ function isCopyOf(data: CheckedData, output: unknown): boolean {
   if (Object.getPrototypeOf(output) !== (keys === null ? Array.prototype : Object.prototype)) return false;
   // For a list, this also finds members that are no items.
   if (Object.keys(output).length !== members.length) return false;
-  return keys === null
-    ? members.every((item, at) => isCopyOf(item, (output as unknown[])[at]))
-    : keys.every((key, at) => isCopyOf(members[at] as CheckedData, (output as Record<string, unknown>)[key]));
+  return keys === null ? hasItems(output as unknown[], members) : hasMembers(output, keys, members);
+}
+
+function hasItems(list: readonly unknown[], items: readonly CheckedData[]): boolean {
+  for (let at = 0; at < items.length; at += 1) if (!isCopyOf(items[at] as CheckedData, list[at])) return false;
+  return true;
+}
+
+function hasMembers(object: object, keys: readonly string[], members: readonly CheckedData[]): boolean {
+  for (let at = 0; at < keys.length; at += 1) {
+    const member = (object as Record<string, unknown>)[keys[at] as string];
+    if (member !== members[at] && !isCopyOf(members[at] as CheckedData, member)) return false;
+  }
+  return true;
 }
 
 /** An error with the path of the first difference; undefined if there is none. */

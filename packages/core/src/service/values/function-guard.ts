@@ -35,10 +35,10 @@ const NO_GUARD: FunctionGuard = { call: (run) => run(), pure: (run) => run() };
 
 /** The guard of this process. */
 export function functionGuard(): FunctionGuard {
-  return (Reflect.get(Reflect, FUNCTION_GUARD) as FunctionGuard | undefined) ?? NO_GUARD;
+  return (Reflect as unknown as Record<symbol, FunctionGuard | undefined>)[FUNCTION_GUARD] ?? NO_GUARD;
 }
 
 /** As `count` of this process's guard. To be called only where an error leaves the state consistent. */
 export function countAccess(steps: number): void {
-  (Reflect as unknown as Record<symbol, FunctionGuard | undefined>)[FUNCTION_GUARD]?.count?.(steps);
+  functionGuard().count?.(steps);
 }

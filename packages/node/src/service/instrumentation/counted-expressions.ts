@@ -1,5 +1,5 @@
 import type * as Acorn from "acorn";
-import { COSTLY_GLOBALS, COSTLY_MEMBERS } from "./costly-names.ts";
+import { COSTLY_GLOBALS, COSTLY_MEMBERS, METHOD_NAMES } from "./costly-names.ts";
 import { labelledCall, RUNTIME } from "./insertions.ts";
 import { nameOf } from "./node-steps.ts";
 import type { Wraps } from "./wraps.ts";
@@ -82,7 +82,7 @@ export class CountedExpressions {
     } else if (type === "NewExpression") {
       if (member || this.#isAlias(callee))
         this.#wraps.add(callee, `(${labelledCall("callee", callee)}`, "))");
-    } else if (member) this.#wraps.passReceiver(callee as Acorn.MemberExpression, "on", member);
+    } else if (member) this.#wraps.passReceiver(callee as Acorn.MemberExpression, countingOf(member), member);
     else if (this.#isAlias(callee)) this.#wraps.add(callee, labelledCall("callee", callee), ")");
   }
 
@@ -106,6 +106,10 @@ export class CountedExpressions {
 function costlyMemberOf(node: Node): string | undefined {
   const name = node.type === "MemberExpression" && !node.computed ? nameOf(node.property) : "";
   return COSTLY_MEMBERS.has(name) ? name : undefined;
+}
+
+function countingOf(member: string): string {
+  return METHOD_NAMES.has(member) ? "on" : "onOwner";
 }
 
 function isSpread(node: Node | null): node is Acorn.SpreadElement {

@@ -23,6 +23,7 @@ const TYPES: Record<Kind, { readonly prototype: object }> = {
 
 const byName = new Map<string, Namesakes>();
 const countedVersions = new Map<unknown, BuiltIn>();
+const globalOwners: unknown[] = [];
 let nativeEval: unknown;
 
 /** Has a method for each costly name, which counts a call on the receiver. With one class, V8 makes these fast. */
@@ -41,6 +42,7 @@ export function findCostlyBuiltIns(): void {
   nativeEval = Reflect.get(globalThis, "eval");
   const owners = Object.entries(COSTLY_FUNCTIONS).map(([name, rules]) => {
     const owner = Reflect.get(globalThis, name);
+    globalOwners.push(owner);
     return [owner, rulesByName(owner, rules)] as const;
   });
   const kinds = Object.entries(COSTLY_METHODS).map(
@@ -114,6 +116,11 @@ export function on(receiver: unknown, name: string): unknown {
   if (isApplied) return new Wrapper(callee(receiver), COST_RULES.apply);
   const rule = ruleFor(receiver, byName.get(name) as Namesakes);
   return rule === undefined ? receiver : new Wrapper(receiver, rule);
+}
+
+/** As {@link on}, for a name such as `parse`, which is costly only on a global object and frequent on others. */
+export function onOwner(receiver: unknown, name: string): unknown {
+  return globalOwners.includes(receiver) ? on(receiver, name) : receiver;
 }
 
 function ruleFor(receiver: unknown, { byKind, byOwner }: Namesakes): CostRule | undefined {

@@ -4,7 +4,7 @@ import { markObject } from "@destiny/core/service/values/inherited-members";
 import { RUNTIME } from "../../../instrumentation/insertions.ts";
 import { noteThrown } from "../../metering/meter.ts";
 import { bigIntSteps, ENTRY_STEPS } from "./built-in-costs.ts";
-import { callee, isEval, on } from "./counted-built-ins.ts";
+import { callee, isEval, on, onOwner } from "./counted-built-ins.ts";
 import { charge, checkLength, countArguments, enter, Frame, leave, levelsOf, step } from "./counters.ts";
 import { countedSource } from "./generated-functions.ts";
 
@@ -16,7 +16,7 @@ let isChainCut = false;
 
 /** What instrumented code calls. A function that takes the value of an expression returns that value. */
 export const METERING_RUNTIME: object = {
-  ...{ step, enter, leave, levelsOf, on, callee, checkLength },
+  ...{ step, enter, leave, levelsOf, on, onOwner, callee, checkLength },
   mark: (value: unknown) => markObject(value),
   frame: (steps: number, levels: number) => new Frame(steps, levels),
   source: (given: unknown, source: unknown) => (isEval(given) ? countedSource(source) : source),
