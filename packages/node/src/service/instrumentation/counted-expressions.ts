@@ -52,7 +52,7 @@ export class CountedExpressions {
         for (const each of node.elements.filter(isSpread)) this.#wraps.pass(each.argument, "checkLength");
         break;
       case "ObjectExpression":
-        if (node.properties.some(isSpread)) this.#wraps.pass(node, "object");
+        this.#planObject(node);
         break;
       case "BinaryExpression":
         this.#planArithmetic(node);
@@ -71,6 +71,15 @@ export class CountedExpressions {
         break;
       default:
     }
+  }
+
+  #planObject(node: Acorn.ObjectExpression): void {
+    if (!node.properties.some(isSpread)) return;
+    this.#wraps.pass(node, "object");
+    // V8 clones the first spread, and then makes a hidden class for each object that gets a further member.
+    // That slows all code that meets such objects.
+    const [first = null, ...others] = node.properties;
+    if (isSpread(first) && others.length > 0 && hasFixedOrder(others)) this.#wraps.add(first, "...null,", "");
   }
 
   #planCall({ type, callee, arguments: given }: Acorn.CallExpression | Acorn.NewExpression): void {
@@ -106,6 +115,13 @@ export class CountedExpressions {
 function costlyMemberOf(node: Node): string | undefined {
   const name = node.type === "MemberExpression" && !node.computed ? nameOf(node.property) : "";
   return COSTLY_MEMBERS.has(name) ? name : undefined;
+}
+
+/** After a clone, V8 gives accessors and repeated names other places among the keys than otherwise. */
+function hasFixedOrder(properties: Acorn.ObjectExpression["properties"]): boolean {
+  const members = properties.filter((each) => each.type === "Property");
+  const names = members.map(({ key }) => (key.type === "Literal" ? String(key.value) : nameOf(key)));
+  return members.every(({ kind }) => kind === "init") && new Set(names).size === names.length;
 }
 
 function countingOf(member: string): string {

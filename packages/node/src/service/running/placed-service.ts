@@ -1,3 +1,4 @@
+import { setFlagsFromString } from "node:v8";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
@@ -19,6 +20,8 @@ const GIVEN_INSTANCE = "the program gives an instance: pass the definition itsel
 /** The service of a version for an epoch: in the realm if it can run there, and otherwise in the process. Throws its {@link flawOfPlace}. */
 export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Service {
   if (version === STORE_PROGRAM || version instanceof KeyValue) return newestOf(version);
+  // After a few large commands, V8 may allocate the values of all later commands in its old generation.
+  setFlagsFromString("--no-allocation-site-pretenuring");
   useFeatureLevel(parametersOf(epoch), version.rules);
   const flaw = isInstance(version) ? null : flawOfPlace(version, epoch);
   if (flaw !== null) throw new ConfigurationError(flaw);

@@ -81,6 +81,14 @@ test.each(ORDINARY)("counting changes no result: %s", (body) => {
   expect(counted().run(body)).toEqual(uncounted().run(body));
 });
 
+test("an object that begins with a spread keeps its members and their order", () => {
+  const body = `const a = { z: 1, 1: 2, get y() { return ++n } }, make = () => [
+    { ...a, x: 1, w: 2, x: 3, z: 4 }, { ...a, get b() { return 1 }, c: 2 }, { ...a, __proto__: a, constructor: 1 },
+    { ...[1].map(String), ...a, m() {} }, { ...JSON.parse('{"__proto__":1}'), a }];
+    return [String(make), JSON.stringify(make())]`;
+  expect(serviceOf([body]).run(body)).toEqual(serviceOf([body], "version: 1", false).run(body));
+});
+
 const ENDLESS = lines(`
 for (;;);
 for (;;) try { for (;;); } catch {}
