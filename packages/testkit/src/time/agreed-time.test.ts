@@ -91,8 +91,11 @@ describe("wrong clocks", () => {
     },
   );
 
-  test("the time does not go back when all clocks do", () => {
-    const cluster = start("destiny");
+  test.each([
+    ["round", { featureLevel: 3 }],
+    ["batch", {}],
+  ])("the time of a %s does not go back when all clocks do", (_, parameters) => {
+    const cluster = start("destiny", { parameters });
     const [first] = textsOf(readTime(cluster, 0).results);
     for (const self of [0, 1, 2]) cluster.world.setClockOffset(self, -HOUR_MILLIS);
     const second = cluster.addClient(0).submit(diaryCommands("now b"));

@@ -1,8 +1,10 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const test = [
   "packages/testkit/src/collections/collections-campaign.test.ts",
-  "collections agree with their model",
+  // One of the 60 runs, which together take minutes.
+  `level ${NEWEST_FEATURE_LEVEL}, seed 3`,
 ] as const;
 const QUOTA = {
   source: "docs/adr/quota.md",

@@ -34,7 +34,15 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: AGREED_TIME,
     find: "this.#now = Math.max(this.#now, agreed.clock);",
     replace: "this.#now = agreed.clock;",
-    test: [CLUSTERS, "the time does not go back"],
+    test: [CLUSTERS, "the time of a round does not go back"],
+  },
+  "time-goes-back-in-batch": {
+    title: "lets the time follow a batch whose clocks were set back",
+    source: SOURCE,
+    file: AGREED_TIME,
+    find: "this.#now = Math.max(this.#now, clock);",
+    replace: "this.#now = clock;",
+    test: [CLUSTERS, "the time of a batch does not go back"],
   },
   "time-of-running-round": {
     title: "gives a request the time of a round whose readings may be older than the request",
