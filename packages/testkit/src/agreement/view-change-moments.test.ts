@@ -2,6 +2,7 @@ import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { PbftViewChange, viewChangeContent } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
+import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -99,6 +100,20 @@ test("a primary that was cut off proposes above a checkpoint that it learns of",
   cluster.act(0, (agreement) =>
     assert.equal(agreement.propose(Value.of(encodeUtf8("late"), digestOf), []), 9),
   );
+});
+
+test.each([
+  ["pbft", pbft({ authentication: "mac" }), FaultModel.byzantine(4)],
+  ["sbft", sbft, FaultModel.byzantine(4)],
+  ["linear-hybster", linearHybster, FaultModel.hybrid(3)],
+])("%s: after a jump to a checkpoint, the decided slots that follow it count", (_, protocol, faults) => {
+  const cluster = new AgreementCluster(protocol, { faults, window: 16 });
+  cluster.drop(({ to, message }) => to === 2 && "seq" in message && message.seq === 8);
+  for (let slot = 1; slot <= 10; slot += 1) propose(cluster, 0, `value ${slot}`);
+  cluster.run(5 * SECOND);
+  assert.deepEqual([cluster.agreement(2).decided, cluster.agreement(2).hasDecided(10)], [7, true]);
+  cluster.jump(2, cluster.anchor(8));
+  assert.equal(cluster.agreement(2).decided, 10);
 });
 
 /**

@@ -156,4 +156,9 @@ export class Instance<Slot extends UntrustedSlot> {
     this.anchor = anchor;
     this.covered = covered;
   }
+
+  /** Moves `decided` over the delivered slots that follow without a gap. */
+  extendDecided(): void {
+    while (this.slots.find(this.decided + 1)?.delivered === true) this.decided += 1;
+  }
 }

@@ -274,9 +274,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     if (slot.logged !== body.digest) this.#instance.context.port.note(slot.seq, body);
     slot.logged = body.digest;
     this.#instance.context.superior.committed(slot.seq, body.value);
-    while (this.#instance.slots.find(this.#instance.decided + 1)?.delivered === true) {
-      this.#instance.decided += 1;
-    }
+    this.#instance.extendDecided();
     this.#listener.delivered();
   }
 }

@@ -173,6 +173,7 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
     const { high } = this.#instance.slots;
     this.#instance.slots.advance(low);
     this.#instance.decided = Math.max(this.#instance.decided, low);
+    this.#instance.extendDecided();
     this.#instance.known = Math.max(this.#instance.known, low);
     this.#instance.proposed = Math.max(this.#instance.proposed, low);
     const present = this.#hub.changer?.present ?? null;
