@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { programOf } from "../benchmarks/applications/application-client.ts";
 import { rounded, sumOf } from "../benchmarks/cluster/statistics.ts";
 import { CountedCluster } from "../benchmarks/counts/counted-cluster.ts";
 import { parseLoad } from "../benchmarks/counts/loads.ts";
@@ -29,6 +28,14 @@ const GATEWAY_BUDGETS = [
 const PAY_BUDGETS = [
   { load: "pay-1", slots: 2, runs: 1.5, treeAccesses: 15, hashes: 50, calls: 27_000, bytesWritten: 17_000 },
   { load: "pay-64", slots: 0.2, runs: 1.2, treeAccesses: 14, hashes: 26, calls: 9_000, bytesWritten: 2_000 },
+];
+
+// The same for one transaction of order entry. Hashes and bytes have no budget, because they depend on whether a checkpoint falls into the count.
+const ORDER_BUDGETS = [{ load: "orders-25", slots: 0.3, runs: 1.1, treeAccesses: 75, calls: 92_000 }];
+
+const SERVICES = [
+  { name: "a payment", budgets: PAY_BUDGETS },
+  ...(IS_FULL_RUN ? [{ name: "order entry", budgets: ORDER_BUDGETS }] : []),
 ];
 
 describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
@@ -64,20 +71,23 @@ describe.runIf(process.platform === "linux")("a cluster with the defaults of des
   );
 });
 
-test.runIf(process.platform === "linux")("a payment stays within its budgets", async ({ annotate }) => {
-  const program = programOf("payments");
-  const cluster = await CountedCluster.start({ protocol: "destiny", replicas: 3, program });
-  onTestFinished(() => cluster.stop());
-  for (const { load, ...budget } of PAY_BUDGETS) {
-    const { steps, withoutIdle } = await cluster.count(parseLoad(load));
-    const counts: Record<string, number> = { ...steps, ...withoutIdle };
-    await annotate(JSON.stringify({ load, ...counts }));
-    for (const [name, most] of Object.entries(budget)) {
-      expect.soft(counts[name], `${load}: benchmarks/counts/steps.ts finds ${name}`).toBeGreaterThan(0);
-      expect.soft(counts[name], `${load}: ${name}`).toBeLessThanOrEqual(most);
+test.runIf(process.platform === "linux").for(SERVICES)(
+  "$name stays within its budgets",
+  async ({ budgets }, { annotate }) => {
+    const { program } = parseLoad(budgets[0]?.load ?? "");
+    const cluster = await CountedCluster.start({ protocol: "destiny", replicas: 3, program });
+    onTestFinished(() => cluster.stop());
+    for (const { load, ...budget } of budgets) {
+      const { steps, withoutIdle } = await cluster.count(parseLoad(load));
+      const counts: Record<string, number> = { ...steps, ...withoutIdle };
+      await annotate(JSON.stringify({ load, ...counts }));
+      for (const [name, most] of Object.entries(budget)) {
+        expect.soft(counts[name], `${load}: benchmarks/counts/steps.ts finds ${name}`).toBeGreaterThan(0);
+        expect.soft(counts[name], `${load}: ${name}`).toBeLessThanOrEqual(most);
+      }
     }
-  }
-});
+  },
+);
 
 test("the page on speed shows the recorded runs: npm run results:performance writes it anew", () => {
   for (const [file, text] of renewedPages()) expect(readFileSync(file, "utf8")).toBe(text);

@@ -1,5 +1,5 @@
 import { freeze } from "@destiny/core/service/collections/entry-functions";
-import type { Range, CollectionPage } from "@destiny/core/service/interface/collection-types";
+import type { CollectionPage, Range } from "@destiny/core/service/interface/collection-types";
 import type { CollectionView, StateView } from "@destiny/core/service/interface/state-view";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";

@@ -1,4 +1,4 @@
-import type { IndexRange, IndexKey, Range } from "@destiny/core/service/interface/collection-types";
+import type { IndexKey, IndexRange, Range } from "@destiny/core/service/interface/collection-types";
 import type { CollectionView } from "@destiny/core/service/interface/state-view";
 import type { Json } from "@destiny/core/service/values/canonical-json";
 import { functionGuard } from "@destiny/core/service/values/function-guard";

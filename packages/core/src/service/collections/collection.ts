@@ -2,8 +2,8 @@ import type {
   Collection,
   IndexedCollection,
   KeyFunction,
-  KeyType,
   KeyOfType,
+  KeyType,
   OrderedCollection,
 } from "../interface/collection-types.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
