@@ -26,8 +26,8 @@ const GATEWAY_BUDGETS = [
 // The most for one payment. Calls and bytes are counted as above, and the others at one backup.
 // `npm run bench:counts -- pay-1 pay-64` prints the counts.
 const PAY_BUDGETS = [
-  { load: "pay-1", slots: 2, runs: 1.5, treeAccesses: 15, hashes: 50, calls: 27_000, bytesWritten: 17_000 },
-  { load: "pay-64", slots: 0.2, runs: 1.2, treeAccesses: 14, hashes: 26, calls: 9_000, bytesWritten: 2_000 },
+  { load: "pay-1", slots: 2, runs: 1.5, treeAccesses: 10, hashes: 50, calls: 27_000, bytesWritten: 17_000 },
+  { load: "pay-64", slots: 0.2, runs: 1.2, treeAccesses: 10, hashes: 26, calls: 9_000, bytesWritten: 2_000 },
 ];
 
 // The same for one transaction of order entry. Hashes and bytes have no budget, because they depend on whether a checkpoint falls into the count.

@@ -5,7 +5,7 @@ import { Refusal } from "../values/refusal.ts";
 import { applySchema, checkSchema, isSchema, type StandardSchema } from "../values/standard-schema.ts";
 import { synchronous } from "../values/synchronous.ts";
 import type { DefinedContext } from "./call-types.ts";
-import type { CommandContext, Context, NamedCaller, QueryContext } from "./context.ts";
+import type { CommandContext, Context, NamedCaller, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
 /** A command or query with the types erased. */
@@ -43,7 +43,11 @@ const PARTS = Symbol.for("destiny.function-parts");
  * A test may call a command with a `Context`. TypeScript infers a service's events only from the first member
  * of this union.
  */
-type PassedContext<Events, Names> = DefinedContext<Events, Names> | CommandContext<Events> | Context<Events>;
+type PassedContext<Events, Names> =
+  | DefinedContext<Events, Names>
+  | NamedCommandContext<Events>
+  | CommandContext<Events>
+  | Context<Events>;
 
 /**
  * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's

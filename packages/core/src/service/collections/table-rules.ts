@@ -24,10 +24,9 @@ export function tableRulesOf(name: string, declared: Declared, hasRule: boolean)
   const mistake = (message: string): Error => new TypeError(`the collection ${name}: ${message}`);
   const { keyType = "string", sums = [], misusedMethod } = declared;
   const withOptions = Object.entries(declared.indexes ?? {}).filter(([, index]) => hasOptions(index));
-  if (!hasRule) {
-    if (keyType === "string" && sums.length + withOptions.length === 0) return undefined;
+  if (!hasRule && keyType === "string" && sums.length + withOptions.length === 0) return undefined;
+  if (!hasRule)
     throw mistake('withKey, withSums and indexes with options need rules: "0.7" in the definition');
-  }
 
   const { nameLengthMax, sumsMax } = COLLECTION_LIMITS;
   if (name.length > nameLengthMax) throw mistake(`a name may have ${nameLengthMax} characters`);
@@ -40,13 +39,8 @@ export function tableRulesOf(name: string, declared: Declared, hasRule: boolean)
     throw mistake('withKey takes "string", "number", or a list of "string", "number" and "boolean"');
   if (sums.length > sumsMax || !sums.every((field) => typeof field === "string"))
     throw mistake(`withSums takes the names of up to ${sumsMax} fields, as in withSums("amount", "fee")`);
-  for (const [index, options] of withOptions) {
-    checkOptionNames(options, { key: true, unique: true }, (message) =>
-      mistake(`the index ${index}: ${message}`),
-    );
-    if (typeof (options.unique ?? false) !== "boolean")
-      throw mistake(`the index ${index}: unique must be a boolean`);
-  }
+  for (const [index, options] of withOptions)
+    checkIndexOptions(options, (message) => mistake(`the index ${index}: ${message}`));
   return {
     keyType: keyType === "string" ? undefined : keyType,
     unique: new Set(withOptions.filter(([, { unique }]) => unique).map(([index]) => index)),
@@ -57,6 +51,14 @@ export function tableRulesOf(name: string, declared: Declared, hasRule: boolean)
 /** Whether an index is declared as `{ key, unique }`, and not by its key function alone. */
 export function hasOptions(index: unknown): index is { readonly key?: unknown } {
   return typeof index === "object" && index !== null && ("key" in index || "unique" in index);
+}
+
+function checkIndexOptions(
+  options: { key?: unknown; unique?: unknown },
+  mistake: (message: string) => Error,
+): void {
+  checkOptionNames(options, { key: true, unique: true }, mistake);
+  if (typeof (options.unique ?? false) !== "boolean") throw mistake("unique must be a boolean");
 }
 
 function isKeyType(type: unknown): type is KeyType {
