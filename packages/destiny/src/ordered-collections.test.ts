@@ -56,6 +56,7 @@ describe("declarations", () => {
     ["withIndexes() got an argument", any().withIndexes({}, { unique: true })],
     ["withSums takes the names of up to 8", any().withSums(["cents"])],
     ["withSums takes the names of up to 8", any().withSums(..."abcdefghi")],
+    ["no paths with dots", any().withSums("total.cents")],
     ["uniqe", any().withIndexes({ byMail: { key: byMail.key, uniqe: true } })],
     ["unique must be a boolean", any().withIndexes({ byMail: { ...byMail, unique: "yes" } })],
     ["byMail must be a function", any().withIndexes({ byMail: { unique: true } })],
@@ -101,11 +102,23 @@ describe("calls", () => {
       'field cents of the entry ["b", 1] of lines must be',
       ({ lines }) => lines.set(["b", 1], { cents: "1" }),
     ],
+    ["the summed field cents", ({ lines }) => lines.set(["b", 1], 5)],
     ["between -2^53 and 2^53", ({ lines }) => lines.set(["b", 1], { cents: 2 ** 53 })],
     ['lines.get(["b", 1])', ({ lines }) => lines.set(["b", 1], { at: new Map() })],
     ["and not null", ({ lines }) => lines.index("byTag").count({ equals: null })],
   ])("a mistake is named: %s", async (text, mistake) => {
     await expect(run(start(shop), mistake)).rejects.toThrow(text);
+  });
+
+  test("initial can change a value in place", () => {
+    const initial: Body = ({ all }) => [all.set("a", { n: 1 }), Object.assign(all.get("a"), { n: 2 })];
+    expect(start(define({ all: any() }, { initial })).state.all.get("a")).toEqual({ n: 2 });
+  });
+
+  test("a named member of a stored list is frozen with the list", async () => {
+    const list = Object.assign([1], { groups: {} });
+    await run(start(define({ all: any() }, { rules: "0.6" })), ({ all }) => all.set("a", list));
+    expect(Object.isFrozen(list.groups)).toBe(true);
   });
 
   test("keys are ordered and selected by their parts", () => {
@@ -207,7 +220,8 @@ describe("upgrades", () => {
       'the entry "u2" cannot be indexed: another entry of users has the key "a" in the unique index byMail';
     expect(tested.conversions).toMatchObject([{ isRunning: false, failures: [{ key: "u2", error }] }]);
     expect(() => tested.state.users.index("byMail").count()).toThrow(error);
-    await expect(set("new", "a")).rejects.toSatisfy(duplicateKey.is);
+    await expect(set("new", "d")).rejects.toThrow("until all failed entries are repaired");
+    await expect(set("u2", "b")).rejects.toSatisfy(duplicateKey.is);
     await run(tested, ({ users }) => Object.assign(users.get("u2"), { mail: "c" }));
     expect([tested.conversions, tested.state.users.index("byMail").count()]).toEqual([[], 3]);
   });
@@ -223,6 +237,11 @@ describe("upgrades", () => {
     await expect(run(tested, ({ users }) => users.sum("age"))).rejects.toSatisfy(indexBuilding.is);
     tested.runSteps();
     expect(tested.state.users.index("byMail").sum("age", { equals: "a" })).toBe(14);
+  });
+
+  test("convert is not advised to try again later", () => {
+    const v2 = after(released, { users: any() }, { convert: ({ users }: Free) => users.count() });
+    expect(() => start(released).upgrade(v2)).toThrow("that work begins only after convert");
   });
 
   test("a sum of a field that is no number stops the upgrade", () => {

@@ -37,7 +37,7 @@ export interface OrderedRange<Key = Uint8Array> {
 export interface OrderedEntries extends Pick<Entries, "get" | "put" | "delete"> {
   keys(range: OrderedRange): Uint8Array[];
   /** The total from `from` up to, but not including, `to`, which must not be lower. Reads two pages. */
-  total(from: Uint8Array, to: Uint8Array): Total;
+  total(from: Uint8Array, to: Uint8Array, withSums?: boolean): Total;
 }
 
 /** The operations on one part of a state tree in addition to those of a map. */

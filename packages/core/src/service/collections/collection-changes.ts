@@ -110,6 +110,7 @@ export class CollectionChanges implements NodeRecords {
 
   has(name: string): boolean {
     this.observer?.read(name);
+    this.#countKey(name);
     this.work.units += WORK.read;
     const changed = this.#changes?.writes.get(name);
     return changed === undefined ? this.#saved.get(name, true) !== undefined : changed !== null;
@@ -118,6 +119,7 @@ export class CollectionChanges implements NodeRecords {
   /** The encoded value, as a view that must not be changed, written or kept beyond the call. */
   bytes(name: string): Uint8Array | undefined {
     this.observer?.read(name);
+    this.#countKey(name);
     const bytes = this.#find(name);
     this.work.units += WORK.read + (bytes?.length ?? 0) / WORK.decodedBytesPerUnit;
     return bytes;
@@ -139,7 +141,7 @@ export class CollectionChanges implements NodeRecords {
   names(range: OrderedRange<string>): string[] {
     const names = (this.#changes ?? this.#saved).names(range);
     this.work.units += WORK.read + WORK.key * (this.#changes?.takeVisited() ?? names.length);
-    for (const { length } of names) this.work.units += length / WORK.scannedBytesPerUnit;
+    for (const name of [range.from, range.to, ...names]) this.#countKey(name);
     return names;
   }
 
@@ -147,6 +149,7 @@ export class CollectionChanges implements NodeRecords {
   total(from: string, to: string, withSums = false): Total {
     const total = (this.#changes ?? this.#saved).total(from, to, withSums);
     this.work.units += WORK.total + WORK.key * (this.#changes?.takeVisited() ?? 0);
+    for (const name of [from, to]) this.#countKey(name);
     return total;
   }
 
@@ -210,6 +213,11 @@ export class CollectionChanges implements NodeRecords {
 
   get #recordBytesPerUnit(): number {
     return this.searchesNodes ? WORK.readBytesPerUnit : WORK.decodedBytesPerUnit;
+  }
+
+  /** A key that is only looked up, and a bound, can be as long as a request. */
+  #countKey(name: string): void {
+    if (isOrderedName(name)) this.work.units += name.length / WORK.keyCharactersPerUnit;
   }
 
   #find(name: string): Uint8Array | undefined {

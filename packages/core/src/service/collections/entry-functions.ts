@@ -157,10 +157,9 @@ export function amountsOf(
   return encodeAmounts(sums.fields.map(amountOf));
 }
 
+/** NaN for a value that is no object, and so has no fields. */
 function memberOf(data: CheckedData, field: string): unknown {
-  if (typeof data === "object" && data?.keys) return data.members[data.keys.indexOf(field)];
-  const value = Object(copyOf(data));
-  return Object.hasOwn(value, field) ? value[field] : undefined;
+  return typeof data === "object" && data?.keys ? data.members[data.keys.indexOf(field)] : Number.NaN;
 }
 
 /** A replica does not start with such a program, but a replay of its log may. */

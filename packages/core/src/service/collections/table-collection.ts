@@ -6,6 +6,7 @@ import type { CollectionPage, IndexKey, IndexRange, Range } from "../interface/c
 import { quoted } from "../storage/entries.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { PlainDataError } from "../values/data-errors.ts";
+import { WORK } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { duplicateKey, indexBuilding } from "./errors.ts";
 import { CATALOG_NAME, type KeySet } from "./key-set.ts";
@@ -59,6 +60,7 @@ abstract class Listing<Given> {
     values.observer?.read(CATALOG_NAME);
     if (!isComplete) throw incompleteError(table, "the sum", field);
     values.open?.saveForLookup(table.name, null);
+    values.work.units += WORK.summedField * fields.length;
     return numberOf(this.#total(range, true).sums[at]);
   }
 

@@ -158,3 +158,12 @@ test("emptying a table from its front takes work in proportion to its size", () 
   });
   expect(large).toBeLessThan(11 * small);
 });
+
+test.each(["get", "has", "count", "page"] as const)("a long key or bound of %s counts as work", (method) => {
+  const read = ({ notes }: { notes: Record<typeof method, (given: unknown) => unknown> }) => {
+    const long = "é".repeat(320_000);
+    return notes[method](method === "get" || method === "has" ? long : { to: long });
+  };
+  const notes = { name: "notes", rules: "0.7", collections: { notes: collection() }, commands: { read } };
+  expect(call(buildService(notes as never).create(), "read").units).toBeGreaterThan(5_000);
+});

@@ -28,7 +28,7 @@ export function tableRulesOf(name: string, declared: Declared, hasRule: boolean)
   if (!hasRule)
     throw mistake('withKey, withSums and indexes with options need rules: "0.7" in the definition');
 
-  const { nameLengthMax, sumsMax } = COLLECTION_LIMITS;
+  const { nameLengthMax } = COLLECTION_LIMITS;
   if (name.length > nameLengthMax) throw mistake(`a name may have ${nameLengthMax} characters`);
   if (misusedMethod !== undefined)
     throw mistake(
@@ -37,14 +37,12 @@ export function tableRulesOf(name: string, declared: Declared, hasRule: boolean)
     );
   if (!isKeyType(keyType))
     throw mistake('withKey takes "string", "number", or a list of "string", "number" and "boolean"');
-  if (sums.length > sumsMax || !sums.every((field) => typeof field === "string"))
-    throw mistake(`withSums takes the names of up to ${sumsMax} fields, as in withSums("amount", "fee")`);
   for (const [index, options] of withOptions)
     checkIndexOptions(options, (message) => mistake(`the index ${index}: ${message}`));
   return {
     keyType: keyType === "string" ? undefined : keyType,
     unique: new Set(withOptions.filter(([, { unique }]) => unique).map(([index]) => index)),
-    sums: [...new Set(sums)].sort(),
+    sums: summedFields(sums, mistake),
   };
 }
 
@@ -59,6 +57,15 @@ function checkIndexOptions(
 ): void {
   checkOptionNames(options, { key: true, unique: true }, mistake);
   if (typeof (options.unique ?? false) !== "boolean") throw mistake("unique must be a boolean");
+}
+
+function summedFields(sums: readonly unknown[], mistake: (message: string) => Error): string[] {
+  const { sumsMax } = COLLECTION_LIMITS;
+  if (sums.length > sumsMax || !sums.every((field) => typeof field === "string"))
+    throw mistake(`withSums takes the names of up to ${sumsMax} fields, as in withSums("amount", "fee")`);
+  if (sums.some((field) => field.includes(".")))
+    throw mistake("withSums takes fields of the value itself, and no paths with dots");
+  return [...new Set(sums)].sort();
 }
 
 function isKeyType(type: unknown): type is KeyType {

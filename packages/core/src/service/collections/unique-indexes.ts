@@ -1,7 +1,7 @@
 import type { CollectionRules } from "../storage/collection-rules.ts";
 import type { IndexRecord, Layout } from "./catalog.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { duplicateKey, indexBuilding } from "./errors.ts";
+import { duplicateKey, indexBuilding, indexIncomplete } from "./errors.ts";
 import { decodeIndexKey, hasNull, keyInRow, rowOf } from "./index-key.ts";
 import type { KeySet } from "./key-set.ts";
 import { firstOf, keysIn } from "./ranges.ts";
@@ -33,7 +33,7 @@ export class UniqueIndexes {
    */
   checkWrite(layout: Layout, write: EntryWrite, isDeferred: boolean): void {
     for (const [index, indexKey] of newKeysOf(layout, write)) {
-      if (!index.isComplete && layout.cursor !== null) this.#checkKept(layout, write, index);
+      if (!index.isComplete) this.#checkKept(layout, write, index);
       const check = (holdersMax: number): void => {
         if (this.#holdersOf(index, indexKey).length > holdersMax) throw this.#refusal(index, indexKey);
       };
@@ -56,8 +56,14 @@ export class UniqueIndexes {
     return this.#refusal(...taken, subject);
   }
 
-  /** An index that is being built lacks keys that are taken, so an entry can only keep its key. */
+  /** An incomplete index lacks keys that are taken, so only a failed entry can get a new key. */
   #checkKept(layout: Layout, { key, old, next }: EntryWrite, { id, name }: IndexRecord): void {
+    if (old?.failure !== undefined && layout.cursor === null) return;
+    if (layout.cursor === null)
+      throw indexIncomplete(
+        { collection: layout.name, index: name },
+        `the unique index ${name} of ${layout.name} cannot check a new key until all failed entries are repaired`,
+      );
     const before = old && this.#table.tryUpdate(layout, key, old);
     if (!(before instanceof Error) && before?.indexKeys.get(id) === next?.indexKeys.get(id)) return;
     throw indexBuilding(

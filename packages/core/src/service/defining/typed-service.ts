@@ -193,9 +193,11 @@ export class TypedService<State> implements Service {
    */
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
+    // No older cluster runs a service with ordered collections.
+    const isNew = this.#rules.orderedCollections;
     try {
       if (schema === undefined)
-        return hold({ plainReferences: false, checkedOptions: false, undefinedMembers: true }, undefined);
+        return hold({ plainReferences: isNew, checkedOptions: isNew, undefinedMembers: true }, undefined);
     } catch (error) {
       if (parameter === "none") throw error;
     }

@@ -12,6 +12,8 @@ export class BufferedWrites {
   // Most commands read no range, so the following members are made when they are first needed.
   #kept: SortedNames | undefined;
   #all: SortedNames | undefined;
+  /** The names that were written since the last read of a range. */
+  readonly #unsorted: string[] = [];
   /** What each write adds to a total. */
   #differences: Map<string, Total> | undefined;
   /**
@@ -33,12 +35,12 @@ export class BufferedWrites {
   /** Keeps the value without copying it. */
   set(name: string, value: Uint8Array | null): void {
     this.writes.set(name, value);
-    this.#kept?.set(name, value !== null);
-    this.#all?.set(name, true);
+    if (this.#kept ?? this.#all) this.#unsorted.push(name);
     this.#differences?.delete(name);
   }
 
   names(range: OrderedRange<string>): string[] {
+    this.#sortWritten();
     this.#kept ??= new SortedNames([...this.writes.keys()].filter((name) => this.writes.get(name) !== null));
     const kept = this.#kept.list(range);
     const names = this.#unwritten(range);
@@ -52,6 +54,7 @@ export class BufferedWrites {
   }
 
   total(from: string, to: string, withSums: boolean): Total {
+    this.#sortWritten();
     this.#all ??= new SortedNames([...this.writes.keys()]);
     const total = this.#base.total(from, to, withSums);
     for (const name of this.#all.between(from, to)) {
@@ -62,11 +65,20 @@ export class BufferedWrites {
     return total;
   }
 
-  /** How many names the reads of ranges have visited since the last call. */
+  /** How many names the reads of ranges have visited since the last call. Long bounds count as several. */
   takeVisited(): number {
     const visited = this.#visited;
     this.#visited = 0;
     return visited;
+  }
+
+  #sortWritten(): void {
+    for (const name of this.#unsorted.splice(0)) {
+      this.#kept?.set(name, this.writes.get(name) !== null);
+      this.#all?.set(name, true);
+      // An insertion moves the later names.
+      this.#visited += this.writes.size >> 9;
+    }
   }
 
   /** The first stored names of a range that have no write: at least as many as its limit, or all. */
@@ -81,7 +93,7 @@ export class BufferedWrites {
         reverse,
         limit,
       });
-      this.#visited += names.length;
+      this.#visited += names.length + ((from.length + to.length) >> 6);
       found.push(...names.filter((name) => !this.writes.has(name)));
       if (names.length < limit || found.length >= limit) return found;
       start = reverse ? (names.at(-1) as string) : `${names.at(-1)}\0`;

@@ -44,7 +44,7 @@ export class CollectionMap extends PagedMap implements EntryMap {
   }
 
   total(from: string, to: string, withSums: boolean): Total {
-    if (this.entries !== null) return this.#tree().total(keyOf(from).slice(), keyOf(to));
+    if (this.entries !== null) return this.#tree().total(keyOf(from).slice(), keyOf(to), withSums);
     const names = this.#inMemory();
     const total = { count: names.countBelow(to) - names.countBelow(from), sums: NO_SUMS };
     for (const name of withSums ? names.between(from, to) : [])

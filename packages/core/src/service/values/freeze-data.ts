@@ -22,6 +22,9 @@ export function freezeSources(data: CheckedData): void {
   if (typeof data !== "object" || data === null) return;
   try {
     if (!isData(data.source)) return;
+    // A list may have named members, such as the groups of a match, which the check has not read.
+    if (data.keys === null && Object.values(data.source).length !== data.members.length)
+      return freezeData([data.source]);
     Object.freeze(data.source);
     for (const member of data.members) if (typeof member === "object") freezeSources(member);
   } catch {

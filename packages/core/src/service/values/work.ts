@@ -24,6 +24,10 @@ export const WORK = {
   key: 0.25,
   /** A count or sum in the ordered tree. */
   total: 8,
+  /** In addition for a sum: each summed field of its collection. */
+  summedField: 32,
+  /** For the keys and bounds that the ordered tree gets or returns. */
+  keyCharactersPerUnit: 64,
   /** An event or a scheduled command. */
   event: 8,
   /** A call of a service that `defineService` made. */

@@ -1,6 +1,7 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
 import type { Total } from "../../state-tree/ordered/totals.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
+import { indexBuilding } from "../collections/errors.ts";
 import { PLAIN_RULES, withoutIndexes } from "../collections/layout-rules.ts";
 import type { Collection } from "../interface/collection-types.ts";
 import type { RulesName } from "../interface/service-rules.ts";
@@ -9,6 +10,7 @@ import type { LayoutRules } from "../storage/collection-rules.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
 import { type Snapshots, type StateRules, setupRulesAt } from "../storage/held-state.ts";
 import { decodeJson, PlainDataError } from "../values/canonical-json.ts";
+import { withOriginal } from "../values/original-error.ts";
 import { encodeData } from "../values/plain-data.ts";
 import { synchronous } from "../values/synchronous.ts";
 
@@ -28,6 +30,8 @@ const CONVERSION_LIMITS = {
   bytesMax: 16_777_216,
 };
 
+const UNBUILT_ADVICE =
+  "that work begins only after convert, so use size, keys or convertEach, or leave this convert to the next version";
 const LARGE_DATA_ADVICE =
   "keep large data in collections, and convert it with convertEach, which has no such limit";
 
@@ -107,7 +111,12 @@ export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrad
   const after = new CollectionsState<Named>(both, rules, { entries, upgrade });
   for (const each of [before, after]) each.setFeatureLevel(featureLevel);
   after.upgrade((state) => {
-    before.read((unconverted) => synchronous(convert?.(state as never, unconverted as never), "convert"));
+    try {
+      before.read((unconverted) => synchronous(convert?.(state as never, unconverted as never), "convert"));
+    } catch (error) {
+      if (!(after.levelRules.orderedCollections && indexBuilding.is(error))) throw error;
+      throw withOriginal(new Error(error.message.replace("try again later", UNBUILT_ADVICE)), error);
+    }
     const lost = [...from.keys()].find((name) => !to.has(name) && state[name]?.size !== 0);
     if (lost === undefined) return;
     throw new Error(

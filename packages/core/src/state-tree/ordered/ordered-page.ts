@@ -4,7 +4,7 @@ import { takeBuffer } from "../page-buffers.ts";
 import { endOf, FIRST, keyAt, startOfValue } from "../page-bytes.ts";
 import { fits } from "../page-fit.ts";
 import { boundOf } from "./branch-bytes.ts";
-import { addTo, amountsIn, type Total } from "./totals.ts";
+import { addTo, amountsIn, type Total, NO_SUMS } from "./totals.ts";
 
 /** Rising keys fill a page up to this size, which leaves its values room to grow. */
 const FILLED_BYTES = 3_800;
@@ -16,9 +16,9 @@ export interface Piece {
 }
 
 /** Adds the entries before the offset `end` to a total. */
-export function addEntries(total: Total, page: Uint8Array, end: number = page.length): void {
+export function addEntries(total: Total, page: Uint8Array, end: number = page.length, withSums = true): void {
   for (let at = FIRST; at < end; at = endOf(page, at))
-    addTo(total, 1, amountsIn(page, startOfValue(page, at), endOf(page, at)));
+    addTo(total, 1, withSums ? amountsIn(page, startOfValue(page, at), endOf(page, at)) : NO_SUMS);
 }
 
 /** Copies a page that is too large into pages that fit. `added` is the offset of its new entry, if it has one. */

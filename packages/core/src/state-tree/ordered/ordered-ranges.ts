@@ -30,16 +30,16 @@ export function collectKeys(nodes: HotNodes, node: Node, range: OrderedRange, ke
 }
 
 /** The total of all entries whose keys are below this key. Reads one page. */
-export function totalBelow(nodes: HotNodes, root: Branch, key: Uint8Array): Total {
+export function totalBelow(nodes: HotNodes, root: Branch, key: Uint8Array, withSums: boolean): Total {
   const total = { count: 0, sums: NO_SUMS };
   let node: Node = root;
   while (node instanceof Branch) {
     const cells = nodes.cellsOf(node);
     const cell = childFor(cells, key);
-    for (const { count, sums } of cells.slice(0, cell)) addTo(total, count, sums);
+    for (const { count, sums } of cells.slice(0, cell)) addTo(total, count, withSums ? sums : NO_SUMS);
     node = cells[cell] as Node;
   }
   const page = nodes.bytesOf(node);
-  addEntries(total, page, new KeySearch(key).offsetIn(page));
+  addEntries(total, page, new KeySearch(key).offsetIn(page), withSums);
   return total;
 }

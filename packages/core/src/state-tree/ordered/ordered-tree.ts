@@ -81,11 +81,11 @@ export class OrderedTree implements OrderedEntries {
     return keys;
   }
 
-  total(from: Uint8Array, to: Uint8Array): Total {
+  total(from: Uint8Array, to: Uint8Array, withSums = true): Total {
     const root = this.#root.current();
     if (root === undefined) return { count: 0, sums: NO_SUMS };
-    const total = totalBelow(this.#nodes, root, to);
-    const { count, sums } = totalBelow(this.#nodes, root, from);
+    const total = totalBelow(this.#nodes, root, to, withSums);
+    const { count, sums } = totalBelow(this.#nodes, root, from, withSums);
     addTo(total, count, sums, -1);
     return total;
   }

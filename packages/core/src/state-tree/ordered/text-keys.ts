@@ -17,15 +17,20 @@ export function keyOfText(text: string, start = 0): Uint8Array {
     ascii[at - start] = unit;
     all |= unit;
   }
-  if (all < 0x80) return ascii;
-  const bytes: number[] = [];
+  return all < 0x80 ? ascii : encodeUnits(text, start);
+}
+
+function encodeUnits(text: string, start: number): Uint8Array {
+  const { length } = text;
+  const bytes = KEY.view(3 * (length - start));
+  let size = 0;
   for (let at = start; at < length; at += 1) {
     const unit = charCodeAt.call(text, at);
-    if (unit < 0x80) bytes.push(unit);
-    else if (unit < 0x800) bytes.push(0xc0 | (unit >> 6), 0x80 | (unit & 0x3f));
-    else bytes.push(0xe0 | (unit >> 12), 0x80 | ((unit >> 6) & 0x3f), 0x80 | (unit & 0x3f));
+    if (unit >= 0x800) bytes[size++] = 0xe0 | (unit >> 12);
+    if (unit >= 0x80) bytes[size++] = (unit < 0x800 ? 0xc0 : 0x80) | ((unit >> 6) & 0x3f);
+    bytes[size++] = unit < 0x80 ? unit : 0x80 | (unit & 0x3f);
   }
-  return Uint8Array.from(bytes);
+  return bytes.subarray(0, size);
 }
 
 /** The key in the ordered tree for a key of the hashed tree. The two differ in characters above U+FFFF. */

@@ -106,7 +106,7 @@ export class StateChecksums {
       ...this.#observeWrites(entries),
       ordered: ordered && {
         keys: (range) => ordered.keys(range),
-        total: (from, to) => ordered.total(from, to),
+        total: (...given) => ordered.total(...given),
         ...this.#observeWrites(ordered),
       },
     };

@@ -152,7 +152,7 @@ function unguardedEntries(entries: Entries): Entries {
       put: (key, value) => inScope("replica", () => ordered.put(key, value)),
       delete: (key) => inScope("replica", () => ordered.delete(key)),
       keys: (range) => inScope("replica", () => ordered.keys(range)),
-      total: (from, to) => inScope("replica", () => ordered.total(from, to)),
+      total: (...given) => inScope("replica", () => ordered.total(...given)),
     },
     tree: tree && {
       generation: tree.generation,

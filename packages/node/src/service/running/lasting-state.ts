@@ -48,7 +48,7 @@ class SwitchedEntries implements Entries {
     put: (key, value) => this.#ordered().put(key, value),
     delete: (key) => this.#ordered().delete(key),
     keys: (range) => this.#ordered().keys(range),
-    total: (from, to) => this.#ordered().total(from, to),
+    total: (...given) => this.#ordered().total(...given),
   };
   #target!: Entries;
   /**

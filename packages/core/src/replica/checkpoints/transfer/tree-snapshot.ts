@@ -55,6 +55,8 @@ export class TreeSnapshot implements Snapshot {
       if (first > 0) yield;
       const nodes = this.#find(places.slice(first, first + SLICE_NODES));
       if (nodes === null) return false;
+      const pages = nodes.slice(0, -1).filter((node) => !(node instanceof Branch));
+      if (pages.reduce((sum, { length }) => sum + length, bytes) > NODES_BYTES_MAX) return false;
       this.#nodes.prefetch(nodes);
       for (const node of nodes) {
         // The last node does not count towards the limit of an answer.

@@ -18,6 +18,8 @@ function run(forgets: boolean) {
     ...(!forgets && { revision: 0 }),
     put: (name, value) => saved.set(name, value.slice()),
     delete: (name) => saved.delete(name),
+    names: () => expect.unreachable(),
+    total: () => expect.unreachable(),
   });
   const index = new KeyIndex(changes, "#");
   const toggle = (): void => {
