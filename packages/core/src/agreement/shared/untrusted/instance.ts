@@ -156,9 +156,9 @@ export class Instance<Slot extends UntrustedSlot> {
     this.anchor = anchor;
     this.covered = covered;
   }
+}
 
-  /** Moves `decided` over the delivered slots that follow without a gap. */
-  extendDecided(): void {
-    while (this.slots.find(this.decided + 1)?.delivered === true) this.decided += 1;
-  }
+/** Moves `decided` over the delivered slots that follow without a gap. */
+export function extendDecided<Slot extends UntrustedSlot>(instance: Instance<Slot>): void {
+  while (instance.slots.find(instance.decided + 1)?.delivered === true) instance.decided += 1;
 }

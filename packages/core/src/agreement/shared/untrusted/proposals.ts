@@ -7,7 +7,7 @@ import type { Value } from "../../../wire/value.ts";
 import { Verdict } from "../../agreement.ts";
 import type { Change } from "./changes.ts";
 import { headerClaim } from "./claims.ts";
-import type { Instance } from "./instance.ts";
+import { extendDecided, type Instance } from "./instance.ts";
 import type { Selection } from "./messages.ts";
 import type { Around, Phase } from "./phase.ts";
 import type { Decided, UntrustedSlot } from "./slot.ts";
@@ -274,7 +274,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     if (slot.logged !== body.digest) this.#instance.context.port.note(slot.seq, body);
     slot.logged = body.digest;
     this.#instance.context.superior.committed(slot.seq, body.value);
-    this.#instance.extendDecided();
+    extendDecided(this.#instance);
     this.#listener.delivered();
   }
 }

@@ -17,7 +17,7 @@ import type { Agreement, Standing } from "../../agreement.ts";
 import { Bodies } from "../bodies.ts";
 import type { Change, Forward } from "./changes.ts";
 import { Hub, type UntrustedOptions } from "./hub.ts";
-import type { Instance } from "./instance.ts";
+import { extendDecided, type Instance } from "./instance.ts";
 import type { PbftNewView, PbftStatus, PbftViewChangeAck } from "./messages.ts";
 import { Restart } from "./restart.ts";
 import type { UntrustedSlot } from "./slot.ts";
@@ -173,7 +173,7 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
     const { high } = this.#instance.slots;
     this.#instance.slots.advance(low);
     this.#instance.decided = Math.max(this.#instance.decided, low);
-    this.#instance.extendDecided();
+    extendDecided(this.#instance);
     this.#instance.known = Math.max(this.#instance.known, low);
     this.#instance.proposed = Math.max(this.#instance.proposed, low);
     const present = this.#hub.changer?.present ?? null;
