@@ -107,6 +107,12 @@ test("the project's test passes, its versions are exact, and it is never overwri
   await expect(shell("node_modules/.bin/destiny create .")).rejects.toThrow("not an empty folder");
 });
 
+test("the project's README links to the installed manual", () => {
+  const [, path = ""] = /^\[manual\]: (.+)$/m.exec(read("README.md")) ?? [];
+  expect(read(path)).toContain("# The Destiny manual");
+  expect(read(join(path, "../reference/commands.md"))).toContain("## destiny create");
+});
+
 /** The gateways do nothing with their own keys, except for the cluster's page with its key. */
 async function checkOnlyRelays(output: string): Promise<void> {
   const { gateways } = (await (await fetch(`${SITE}/@destiny/dev`)).json()) as { gateways: string[] };

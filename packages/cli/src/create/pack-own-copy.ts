@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { UsageError } from "../output/failure.ts";
@@ -45,8 +45,10 @@ function copyPackage(stage: string): void {
   for (const field of ["scripts", "workspaces", "devDependencies"]) delete manifest[field];
   manifest.files = manifest.files.filter((pattern: string) => !pattern.startsWith("tools/"));
   writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
+  // In a checkout, docs/ may have the packages that build the manual's site.
+  const options = { recursive: true, filter: (source: string) => basename(source) !== "node_modules" };
   for (const pattern of [...manifest.files, "LICENSE", "README.md"]) {
     const [path] = pattern.split("/*");
-    if (existsSync(join(ROOT, path))) cpSync(join(ROOT, path), join(stage, path), { recursive: true });
+    if (existsSync(join(ROOT, path))) cpSync(join(ROOT, path), join(stage, path), options);
   }
 }
