@@ -24,7 +24,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test("commands are named as the user's shell finds them: installed, in a project, by npx, and by their file", () => {
+test("commands are named as the user's shell finds them: installed, in a project, and by their file", () => {
   const script = join(project, "dist/main.js");
   const npmPath = `${join(project, "node_modules/.bin")}:/nonexistent`;
   const named = (directory: string, env: Record<string, string>): string =>
@@ -32,7 +32,7 @@ test("commands are named as the user's shell finds them: installed, in a project
   expect(named(project, { PATH: `/nonexistent:${installed}` })).toBe("destiny");
   expect(named(project, { PATH: npmPath })).toBe("npx destiny");
   expect(named(join(project, "sub"), { PATH: "" })).toBe("npx destiny");
-  expect(named(folder, { PATH: npmPath, npm_command: "exec" })).toBe("npx destiny");
+  expect(named(folder, { PATH: npmPath, npm_command: "exec" })).toBe("node project/dist/main.js");
   expect(named(folder, { PATH: npmPath })).toBe("node project/dist/main.js");
   expect(named(installed, {})).toBe(`node ${script}`);
 });

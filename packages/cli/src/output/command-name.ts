@@ -82,7 +82,8 @@ export function asTyped(text: string): string {
 export function commandNameOf({ env, directory, script }: Caller): string {
   const folders = (env["PATH"] ?? "").split(delimiter).filter((folder) => !folder.endsWith(PROJECT_COMMANDS));
   if (folders.some((folder) => folder !== "" && isCommand(join(folder, NAME)))) return NAME;
-  if (env["npm_command"] === "exec" || isInProject(directory)) return `npx ${NAME}`;
+  // Outside a project, npx would fetch the registry's unrelated package of this name.
+  if (isInProject(directory)) return `npx ${NAME}`;
   const near = relative(directory, script);
   return `node ${shellWord(near.startsWith("..") ? script : near)}`;
 }
