@@ -27,7 +27,7 @@ export interface Parameters {
   readonly checkpointPeriod: number;
   /**
    * A checkpoint comes before the end of the period once batches of this total size have executed since the
-   * last checkpoint. A command counts as at least 512 bytes, and a background step as 4 MiB. From level 6, a
+   * last checkpoint. A command counts as at least 512 bytes, and a background step as 4 MiB. A
    * checkpoint also comes after an eighth as many [units of work](limits.md#work). If absent, only slots count.
    */
   readonly checkpointBytes?: number | undefined;
@@ -106,8 +106,7 @@ export interface Parameters {
   /** Size of the newest events that are kept; 1 GiB if absent. Up to an eighth more is stored. */
   readonly eventBytesKept?: number | undefined;
   /**
-   * The size beyond which no command may grow the service's state; unlimited if absent. Needs feature level
-   * 5, as shares do.
+   * The size beyond which no command may grow the service's state; unlimited if absent.
    */
   readonly quotaBytes?: number | undefined;
   /**
@@ -117,7 +116,7 @@ export interface Parameters {
   readonly historyBytesKept?: number | undefined;
   /**
    * The most bytes that are kept of `events` (in place of `eventBytesKept`), `compacted` history, `replies`,
-   * `idempotency` records, the `log` for peers and the `audit` log. Needs feature level 6.
+   * `idempotency` records, the `log` for peers and the `audit` log.
    */
   readonly retention?: Retentions | undefined;
   /**
@@ -133,8 +132,7 @@ export interface Parameters {
    */
   readonly clockTolerance?: Micros | undefined;
   /**
-   * The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0
-   * wrote no level.
+   * The feature level, which says which changes to results, digests and messages apply. It is 1 if absent.
    */
   readonly featureLevel?: number | undefined;
   /**

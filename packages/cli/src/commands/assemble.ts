@@ -68,7 +68,7 @@ export function assembleCommand(): Command {
     .addOption(clientsOption("the gateways"))
     .addOption(namedOption())
     .addOption(accessOption())
-    .addOption(historyOption())
+    .addOption(historyOption("--history", "auditors with cards of keys --organisation, else clients"))
     .addOption(auditorOption())
     .addOption(slowOption())
     .addOption(repliesOption())

@@ -29,7 +29,7 @@ interface DevOptions {
 export function devCommand(): Command {
   return new Command("dev")
     .description("run a project's cluster and its Vite page until Ctrl-C")
-    .addOption(programOption().makeOptionMandatory())
+    .addOption(programOption("").makeOptionMandatory())
     .requiredOption("--names <names...>", "the organisations; each gets a key with that name")
     .option("--dir <folder>", "the folder for the keys and the cluster", ".destiny")
     .addOption(withOption())

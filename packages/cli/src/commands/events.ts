@@ -11,7 +11,7 @@ Examples:
   destiny events --dir cluster
   destiny events --after CURSOR --count 100 --dir cluster
 
-Each event is one line of JSON with type, data, cursor and, from feature level 4, the version of the service. The events are verified, and
+Each event is one line of JSON with type, data, cursor and the version of the service. The events are verified, and
 come in order with no gap and none twice. The command waits for further events until Ctrl-C.`;
 
 interface EventsOptions extends ClientOptions {

@@ -35,7 +35,7 @@ Examples:
   destiny gateway --connect client.json --key org.key --etcd 127.0.0.1:2379
   destiny gateway --connect client.json --key org.key --cert-file tls.crt --key-file tls.key --trusted-ca-file ca.crt
 
-Whoever may use the gateway acts with its key. From feature level 5, gateways may share a key. The gateway waits while the cluster
+Whoever may use the gateway acts with its key. Gateways may share a key. The gateway waits while the cluster
 is down, and updates client.json when the members change. GET / lists the routes, and GET /openapi.json describes them.`;
 
 const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };

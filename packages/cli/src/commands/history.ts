@@ -20,7 +20,7 @@ Examples:
   destiny history --remove-auditor auditor.id --dir cluster
 
 The history has all commands with their arguments. The setting applies to earlier commands too. An auditor can follow the history and
-export the state, and needs no admission as a client for that. A change needs feature level 6 and the administrators' approvals.`;
+export the state, and needs no admission as a client for that. A change needs the administrators' approvals.`;
 
 interface HistoryChangeOptions extends AuditorOptions {
   readonly readers?: HistorySetting["readers"];

@@ -28,7 +28,7 @@ Stop etcd's clients first. etcd is only read. The keys' leases keep their ids, a
 and a revision above all of etcd's, and older revisions count as compacted. Users, roles and leases without keys are not copied.
 
 The command reads and checks all keys before it changes the store. From then until its end, the store refuses all other calls, also
-after an interruption (feature level 6).`;
+after an interruption.`;
 
 /** OpenSSL's mark of trust for servers. With it, an intermediate authority ends a chain, as for etcdctl. */
 const TRUSTED_FOR_SERVERS = Buffer.from("300c300a06082b06010505070301", "hex");

@@ -99,10 +99,10 @@ export function portOption(flags: string, description: string): Option {
 }
 
 /** `--program`: the module or program with the service to replicate. */
-export function programOption(): Option {
+export function programOption(remark = " (default: a key-value store)"): Option {
   return new Option(
     "--program <file>",
-    "module that exports a service of defineService, or program that calls replicaProgram (default: a key-value store)",
+    `module that exports a service of defineService, or program that calls replicaProgram${remark}`,
   );
 }
 

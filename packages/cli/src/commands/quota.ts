@@ -30,7 +30,7 @@ A change needs the administrators' approvals, and the cluster serves meanwhile. 
 By default, the store compacts etcd's history to 1 GiB, or to half of the room that the data leave. With --history SIZE it compacts
 only above that size, so the history can fill the quota until a client compacts it.
 
-The options from --compacted to --audit need feature level 6, and take a size or the word default. Nearly full disks lower every
+The options from --compacted to --audit take a size or the word default. Nearly full disks lower every
 retention. --log and --audit cannot exceed replica.json. A lower --idempotency deletes the records that would expire first,
 and a call that is repeated with the key of a deleted record executes again.
 

@@ -16,9 +16,7 @@ export function startCommand(): Command {
   return new Command("start")
     .description("run one replica in the foreground, until Ctrl-C")
     .requiredOption("--config <folder>", "the replica's folder, as destiny init made it")
-    .addOption(
-      programOption().default(undefined, "the one that the folder remembers, else a key-value store"),
-    )
+    .addOption(programOption(" (default: the one that the folder remembers, else a key-value store)"))
     .option(
       "--protocol <file>",
       "the file of the cluster's own protocol (default: the path recorded in the replica's folder)",

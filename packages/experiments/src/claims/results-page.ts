@@ -141,7 +141,7 @@ export function uncertaintyText(results: readonly HeadlineResult[]): string {
   const count = results.filter(({ isUncertain }) => isUncertain).length;
   return count === 0
     ? ""
-    : ` Longer timers or other costs of the machines change ${count} of these verdicts.`;
+    : ` Of these verdicts, ${count} would change with longer timeouts or another model of the machines.`;
 }
 
 /** Two sentences: the results that hold, and all others. */

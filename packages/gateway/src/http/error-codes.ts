@@ -40,7 +40,7 @@ export type GatewayErrorCode =
   | "aborted"
   /**
    * The request has a condition that is invalid, or that its route does not obey, and nothing was executed.
-   * Only `/kv/KEY` from feature level 3 obeys `If-Match` and `If-None-Match`. A cache's `If-Modified-Since`
+   * Only `/kv/KEY` obeys `If-Match` and `If-None-Match`. A cache's `If-Modified-Since`
    * on a read is no error, and gets the full value.
    */
   | "unsupported-condition"
