@@ -82,10 +82,10 @@ export class MixedCluster {
     this.#replicas.set(id, new Program(this.folder, command));
   }
 
-  async stopReplica(id: number): Promise<void> {
+  async stopReplica(id: number, signal?: NodeJS.Signals): Promise<void> {
     const replica = this.#replicas.get(id);
     this.#replicas.delete(id);
-    if (replica !== undefined) await stop(replica);
+    if (replica !== undefined) await stop(replica, signal);
   }
 
   startWriter(name: string, checkout: string, options: object = {}): void {
@@ -125,12 +125,12 @@ export class MixedCluster {
   /** Returns the keys whose writes were acknowledged. */
   async stopWriters(): Promise<string[]> {
     const writers = this.#writers.splice(0);
-    await Promise.all(writers.map(stop));
+    await Promise.all(writers.map((each) => stop(each)));
     return writers.flatMap(keysOf);
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#writers, ...this.#replicas.values()].map(stop));
+    await Promise.all([...this.#writers, ...this.#replicas.values()].map((each) => stop(each)));
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 }
@@ -143,8 +143,8 @@ function hasEnded({ child }: Program): boolean {
   return child.exitCode !== null || child.signalCode !== null;
 }
 
-async function stop(program: Program): Promise<void> {
+async function stop(program: Program, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
   if (hasEnded(program)) return;
-  program.child.kill("SIGTERM");
+  program.child.kill(signal);
   await once(program.child, "exit");
 }

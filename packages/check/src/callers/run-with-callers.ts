@@ -17,6 +17,7 @@ import { DirectedWorkload } from "./directed/directed-workload.ts";
 import { lieToReaders } from "./read-lies.ts";
 import { Stage } from "./stage.ts";
 import { storeWorkload } from "./store/store-workload.ts";
+import { TablesWorkload } from "./tables/tables-workload.ts";
 import type { Workload } from "./workload.ts";
 
 /** The seeds run these in turn. */
@@ -33,10 +34,7 @@ export async function runWithCallers({
   plan,
   protocol,
 }: Pick<RunOptions, "plan" | "protocol">): Promise<RunResult> {
-  const workload =
-    plan.isDirected === true
-      ? new DirectedWorkload()
-      : present(WORKLOADS[plan.seed % WORKLOADS.length], "a workload")();
+  const workload = workloadOf(plan);
   const tally = new Tally();
   const cluster = new EpochCluster(plan, protocol, tally, workload);
   const stage = new Stage(cluster);
@@ -50,6 +48,12 @@ export async function runWithCallers({
   tally.add("events", cluster.engine.happened);
   tally.add("runs with callers");
   return { finding, sighting: null, tally, traceHash };
+}
+
+function workloadOf(plan: RunOptions["plan"]): Workload {
+  if (plan.isDirected === true) return new DirectedWorkload();
+  if (plan.tables !== undefined) return new TablesWorkload(plan);
+  return present(WORKLOADS[plan.seed % WORKLOADS.length], "a workload")();
 }
 
 async function play(cluster: EpochCluster, stage: Stage, workload: Workload): Promise<void> {

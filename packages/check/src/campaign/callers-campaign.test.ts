@@ -20,6 +20,16 @@ test("callers are told only the truth under faults, lies and changes, and a seed
   expect(missingInCallers(hybrid.tally)).toEqual([]);
 }, 180_000);
 
+test("collections move into the ordered tree under faults and lies, and a replica fetches that tree", async () => {
+  const all = new Tally();
+  for (let seed = 4; seed <= FULL_SEEDS && all.get("state transfers") === 0; seed += 7) {
+    const { finding, tally } = await playCallers(DQPBFT, seed);
+    expect(finding, `seed ${seed}`).toBeNull();
+    all.merge(tally);
+  }
+  expect(["moved tables", "state transfers"].filter((count) => all.get(count) === 0)).toEqual([]);
+}, 180_000);
+
 test.runIf(IS_FULL_RUN).each([DESTINY, DQPBFT])(
   "$protocol.name: a campaign with callers shows no violation",
   async (subject) => {

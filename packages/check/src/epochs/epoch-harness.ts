@@ -68,6 +68,7 @@ export class EpochHarness extends Harness {
     this.epoch = epoch;
     this.description = description;
     this.firstState = firstState;
+    this.isUpgraded = previous?.isUpgraded === true || description.conversion === "succeeds";
     this.leavers = this.#seat(previous?.description);
     this.model = this.#createModel();
     const bootEpochs = description.members.map(({ bootEpoch }) => bootEpoch);
@@ -148,7 +149,7 @@ export class EpochHarness extends Harness {
       leavers: this.leavers,
       keptBytesMax: this.plan.keptBytesMax,
       memory: this.#starts.get(self)?.memory,
-      convert: (change) => this.#convert(change, (body) => void service.apply(body)),
+      convert: (change) => this.#convert(change, (body) => void service.apply(body), service),
     };
   }
 
@@ -208,13 +209,14 @@ export class EpochHarness extends Harness {
   }
 
   /**
-   * A conversion changes a key that clients read. With applications or callers it changes nothing, as the
-   * model would count an event.
+   * A conversion changes a key that clients read. With applications it changes nothing, as the model would
+   * count an event. A played service has its own conversion.
    */
-  #convert(change: Change, run: (body: Uint8Array) => void): boolean {
+  #convert(change: Change, run: (body: Uint8Array) => void, service?: Service): boolean {
     const { conversion } = descriptionOf(change);
     if (conversion === "succeeds" && this.plan.applications !== true && this.played === undefined)
       run(encodePut("version", Uint8Array.of(change.epoch)));
+    if (conversion === "succeeds" && !this.isUpgraded) this.played?.upgrade?.(service, this);
     return conversion !== "fails";
   }
 

@@ -75,6 +75,7 @@ export class Harness extends ReplicaCluster<Service> {
   /** By address: the callers of a workload. */
   readonly callers: Map<number, Pick<SessionClient, "key" | "onReplicaChanged">> = new Map();
   readonly played: PlayedService | undefined;
+  isUpgraded = false;
   /** Copies of trusted subsystems that Byzantine hosts have made. */
   readonly clones: Map<ReplicaId, ThreshSign> = new Map();
   /**
@@ -215,7 +216,7 @@ export class Harness extends ReplicaCluster<Service> {
 
   /** By replica: the keys that sign readings of clocks; none unless the plan has applications. */
   get clockKeys(): readonly Digest[] {
-    return this.plan.applications === true ? this.allHostKeys : [];
+    return this.plan.applications === true || this.played?.hasBackgroundWork ? this.allHostKeys : [];
   }
 
   get allHostKeys(): readonly Digest[] {
@@ -304,7 +305,7 @@ export class Harness extends ReplicaCluster<Service> {
       if (this.faulty.has(self) || this.censors.has(self))
         censorBatches(orderer, (batch) => this.censors.get(self)?.(batch) ?? batch);
     });
-    const service = this.played?.createService() ?? new WatchedStore({ pageCount: PAGES });
+    const service = this.played?.createService(this) ?? new WatchedStore({ pageCount: PAGES });
     const noted = service instanceof WatchedStore ? service.noted : [];
     const replica = this.createMember({ ...this.#partsOf(self, outbox, identities, service), ordering });
     const inner = this.#tellingRestore(self, replica);
@@ -325,7 +326,7 @@ export class Harness extends ReplicaCluster<Service> {
   twin(self: ReplicaId, subsystem: ThreshSign, tap: HostTap): ReplicaHost {
     const { engine } = this.world;
     const create: CreateDriven = (_self, outbox, identities) => {
-      const service = this.played?.createService() ?? new KeyValue({ pageCount: PAGES });
+      const service = this.played?.createService(this) ?? new KeyValue({ pageCount: PAGES });
       const inner = this.createReplica(this.#partsOf(self, outbox, identities, service));
       const nothing = (): void => {};
       const threw = (): void => engine.after(0, () => (twin.alive ? twin.crash() : undefined));

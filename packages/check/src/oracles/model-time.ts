@@ -69,6 +69,8 @@ export interface ModelTimeOptions {
   readonly hostKeys: readonly Digest[];
   /** The epoch that readings for batches must name; absent below feature level 6. */
   readonly batchEpoch?: number | undefined;
+  /** Whether replicas also run rounds for work that the model does not know. */
+  readonly hasOtherRounds?: boolean | undefined;
   /** f + 1. */
   readonly readingsNeeded: number;
   /** How many requests of one client may wait; any number if absent. */
@@ -165,7 +167,7 @@ export class ModelTime {
     const [round, clock] = [u48(viewOf(operation), 1), u48(viewOf(operation), 7)];
     const replica = this.#options.hostKeys.indexOf(client);
     demand(
-      round <= this.round || faulty.has(replica),
+      round <= this.round || faulty.has(replica) || this.#options.hasOtherRounds === true,
       "L11 schedule",
       () =>
         `replica ${replica} is in round ${round}, not ${this.round}: requests have discarded its readings again`,

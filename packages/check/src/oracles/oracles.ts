@@ -151,6 +151,7 @@ function modelOf(
     previous: context?.previous?.model,
     time: {
       hostKeys: harness.clockKeys,
+      hasOtherRounds: harness.played?.hasBackgroundWork,
       readingsNeeded: majorities.faulty + 1,
       batchEpoch: rulesOf(parameters).batchTime ? (context?.epoch.number ?? 0) : undefined,
       pipeline: parameters.pipeline,

@@ -16,6 +16,8 @@ export const DIRECTED_SEEDS = {
   replacementMicros: 24_000_000,
   troubleMicros: 30_000_000,
 } as const;
+/** The seeds with ordered collections. In every third of them, the cluster is founded with these. */
+const TABLE_SEEDS = { period: 7, first: 4 };
 const SHORT_LATENCY = { min: 500, max: 3_000 };
 const OF_CLIENTS: readonly Decision["kind"][] = ["command", "rogue", "client-sleep"];
 
@@ -34,9 +36,33 @@ export function withCallers(drawn: Plan, maxFaulty: number): Plan {
     return withForger({ ...plan, parameters: { ...kept, replies: "proven" } }, maxFaulty, random);
   if (drawn.seed % DIRECTED_SEEDS.period === DIRECTED_SEEDS.first && maxFaulty > 0)
     return withDirectedFaults({ ...plan, parameters: { ...kept, replies: "proven" } });
+  if (drawn.seed % TABLE_SEEDS.period === TABLE_SEEDS.first)
+    return withTables({ ...plan, parameters: { ...kept, replies: "proven" } }, maxFaulty, random);
   const omitted = random.chance(0.5) ? OF_CLIENTS : [...OF_CLIENTS, "change"];
   const faults = plan.decisions.filter(({ kind }) => !omitted.includes(kind));
   return { ...plan, homes: [], decisions: [...faults, ...drawLiars(random, plan, maxFaulty)] };
+}
+
+/** The drawn faults and lies, with an upgrade as the first change. One replica is cut off around that change. */
+function withTables(plan: Plan, maxFaulty: number, random: Random): Plan {
+  const at = Math.floor(plan.troubleMicros / 4);
+  const first = plan.decisions.find((each) => each.kind === "change");
+  const faults = plan.decisions
+    .filter(({ kind }) => !OF_CLIENTS.includes(kind))
+    .map((each): Decision => (each === first ? { ...first, type: "upgrade", at } : each));
+  const absence = isolation(plan, random.below(plan.n), at + random.below(at), 3 * at);
+  const decisions = [...faults, absence, ...drawLiars(random, plan, maxFaulty)];
+  // With a short history, the absent replica needs a state transfer.
+  const common = { ...plan, homes: [], decisions, historySlots: Math.min(plan.historySlots, 4) };
+  if (plan.seed % 3 === 0) return { ...common, tables: "founded" };
+  const parameters = { ...plan.parameters, ...(random.chance(0.5) && { featureLevel: 6 }) };
+  return { ...common, parameters, tables: "moved" };
+}
+
+function isolation({ n }: Plan, replica: number, from: number, until: number): Decision {
+  const others = Array.from({ length: n }, (_, other) => other).filter((other) => other !== replica);
+  const blocked = others.flatMap((other) => [[replica, other] as const, [other, replica] as const]);
+  return { kind: "partition", shape: "isolated", blocked, flapMicros: 0, from, until };
 }
 
 /** The last replicas lie, and a correct one is cut off for a while, so that it has an old state to vouch for. */
@@ -44,12 +70,7 @@ function withForger(plan: Plan, maxFaulty: number, random: Random): Plan {
   const { troubleMicros } = FORGING_SEEDS;
   const replicas = Array.from({ length: plan.n }, (_, replica) => replica);
   const lagging = plan.n - maxFaulty - 1;
-  const others = replicas.filter((other) => other !== lagging);
-  const blocked = others.flatMap((other) => [[lagging, other] as const, [other, lagging] as const]);
-  const [from, until] = [troubleMicros / 2, (2 * troubleMicros) / 3];
-  const decisions: Decision[] = [
-    { kind: "partition", shape: "isolated", blocked, flapMicros: 0, from, until },
-  ];
+  const decisions = [isolation(plan, lagging, troubleMicros / 2, (2 * troubleMicros) / 3)];
   for (const replica of replicas.slice(-maxFaulty))
     decisions.push({ kind: "lying-server", replica, seed: random.next() });
   return { ...plan, homes: [], decisions, troubleMicros, latency: SHORT_LATENCY, forgesVouches: true };

@@ -161,6 +161,8 @@ test("entries keep their owner through the move, and a refused command is undone
   for (const _ of replica.steps()) {
     expect(usage()).toBe(owned);
     const before = readAll(replica);
+    // These rows lie on both sides of the first key that has not moved.
+    expect(replica.write(ROWS.slice(980), "bob")).toBe("null");
     expect(
       replica.write([...ROWS.slice(980).map(([key]): Write => [`${key}+`, 1]), ["0000", null], ["📦", null]]),
     ).toContain("exceed its share");

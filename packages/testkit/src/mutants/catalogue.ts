@@ -16,6 +16,7 @@ import { LIVE_QUERY_BUGS } from "./bugs/live-queries.ts";
 import { LOG_BUGS } from "./bugs/log.ts";
 import { MIRBFT_BUGS } from "./bugs/mirbft.ts";
 import { ONCE_FOUND_BUGS } from "./bugs/once-found.ts";
+import { ORDERED_BUGS } from "./bugs/ordered-collections.ts";
 import { ORDERING_BUGS } from "./bugs/ordering.ts";
 import { PBFT_BUGS } from "./bugs/pbft.ts";
 import { PRIME_BUGS } from "./bugs/prime.ts";
@@ -61,6 +62,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
   ...COLLECTION_BUGS,
+  ...ORDERED_BUGS,
   ...STATE_TRANSFER_BUGS,
   ...EPOCH_BUGS,
   ...CLIENT_CHANGE_BUGS,

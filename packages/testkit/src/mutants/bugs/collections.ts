@@ -18,8 +18,8 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "keeps an entry's old row in an index when its index key changes",
     source: "docs/collections.md",
     file: "packages/core/src/service/collections/table.ts",
-    find: "if (from !== undefined) this.rows(id)",
-    replace: "if (from !== undefined && to === undefined) this.rows(id)",
+    find: "if (from !== undefined) rows.remove",
+    replace: "if (from !== undefined && to === undefined) rows.remove",
     test,
   },
   "collections-refused-writes-stay": {

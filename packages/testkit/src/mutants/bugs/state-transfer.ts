@@ -56,7 +56,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "writes into pages of the state's tree that a checkpoint is being taken of",
     source: "dqbft.md 5, a checkpoint is of the state after its slot",
     file: TREE,
-    find: "if (page.owner !== this.#owner) return pageBytes.hasBytesAt(bytes, start, value);",
+    find: "if (page.owner !== this.#changes.owner) return pageBytes.hasBytesAt(bytes, start, value);",
     test: [
       "packages/core/src/replica/checkpoints/forms/tree-form.test.ts",
       "a checkpoint has the state of its start",

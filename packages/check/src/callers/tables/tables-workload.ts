@@ -1,0 +1,99 @@
+import { OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { Convertible } from "@destiny/core/service/versions/convertible";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import type { PlayedEpoch } from "../../harness/played-service.ts";
+import { oneOf, type Plan } from "../../plan/plan.ts";
+import { Connection } from "../connection.ts";
+import { connectSubscriber } from "../live/subscriber.ts";
+import type { Stage } from "../stage.ts";
+import type { Workload } from "../workload.ts";
+import { TablesModel } from "./model.ts";
+import { type Batch, GROUPS, HASHED, ORDERED, ROWS } from "./service.ts";
+
+const CONNECTIONS = 2;
+/** A long batch fills or empties several pages. */
+const BATCH_ROWS_MAX = [3, 3, 120];
+const KINDS = ["set", "set", "add", "delete"] as const;
+
+/** Ordered collections with counts, sums and a unique index, and programs that write, read and subscribe. */
+export class TablesWorkload implements Workload {
+  readonly hasBackgroundWork = true;
+  readonly #beginsOrdered: boolean;
+  readonly #model: TablesModel;
+  #lastAmount = 1;
+
+  constructor({ tables }: Plan) {
+    this.#beginsOrdered = tables === "founded";
+    this.#model = new TablesModel(this.#beginsOrdered);
+  }
+
+  createService({ isUpgraded, parameters }: PlayedEpoch): Service {
+    const service = (isUpgraded || this.#beginsOrdered ? ORDERED : HASHED).create();
+    tellLevels(service.state, parameters, { continues: isUpgraded });
+    return service;
+  }
+
+  upgrade(service: Service | undefined, { parameters }: PlayedEpoch): void {
+    if (service === undefined) this.#model.hasSeats = true;
+    else if (!this.#beginsOrdered)
+      new Convertible(service, [HASHED, ORDERED], parameters.featureLevel).prepare(ORDERED.version)();
+  }
+
+  onExecuted(operation: Uint8Array): void {
+    if (operation[0] === OperationKind.Command)
+      this.#model.run((decodeJson(operation.subarray(1)) as [string, Batch])[1]);
+  }
+
+  async run(stage: Stage): Promise<void> {
+    const { random } = stage;
+    const runs = Array.from({ length: CONNECTIONS }, async () => {
+      const connection = new Connection(stage);
+      const call = (): Promise<void> =>
+        random.chance(0.7) ? this.#write(stage, connection) : this.#read(stage, connection);
+      await stage.repeat(() => connection.burst(call));
+      await stage.repeat(() => isOrdered(connection));
+    });
+    const group = oneOf(GROUPS, random);
+    connectSubscriber(stage, [{ call: ["totals", group], results: () => this.#model.totalsOf(group) }]);
+    await Promise.all(runs);
+    stage.tally.add(this.#beginsOrdered ? "founded tables" : "moved tables");
+  }
+
+  async #write({ told, random }: Stage, connection: Connection): Promise<void> {
+    const [amount, from] = [++this.#lastAmount, random.below(ROWS)];
+    const to = from + 1 + random.below(oneOf(BATCH_ROWS_MAX, random));
+    const batch: Batch = { kind: oneOf(KINDS, random), group: oneOf(GROUPS, random), from, to, amount };
+    const tell = told.begin(`the batch ${JSON.stringify(batch)}`, connection);
+    const versionsWith = (text?: string): number[] => {
+      const own = this.#model.executed.get(amount);
+      return own !== undefined && (text ?? own.text) === own.text ? [own.version] : [];
+    };
+    const result = await connection
+      .execute(OperationKind.Command, encodeJson(["run", batch]))
+      .catch((error) => {
+        tell({ text: "an error", isWrite: true, hasFailed: true, versions: versionsWith });
+        throw error;
+      });
+    const text = decodeUtf8(result);
+    tell({ text, isWrite: true, versions: () => versionsWith(text) });
+  }
+
+  async #read({ told, random }: Stage, connection: Connection): Promise<void> {
+    const group = oneOf(GROUPS, random);
+    const tell = told.begin(`the query of the totals of ${group}`, connection);
+    const text = decodeUtf8(await connection.execute(OperationKind.Query, encodeJson(["totals", group])));
+    tell({
+      text,
+      versions: () => this.#model.totalsOf(group).flatMap((each, version) => (each === text ? version : [])),
+    });
+  }
+}
+
+/** Whether the background steps have ended, and the stored totals are those of the entries. */
+async function isOrdered(connection: Connection): Promise<boolean> {
+  const asked = connection.execute(OperationKind.Query, encodeJson(["isOrdered"]));
+  return (await connection.isAnswered(asked.then(() => undefined))) && decodeJson(await asked) === true;
+}
