@@ -1,6 +1,6 @@
-import { orderedKeyOf } from "../../state-tree/ordered/text-keys.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
+import { orderedKeyOf } from "../../state-tree/ordered/text-keys.ts";
 import { findEntry } from "../../state-tree/page-bytes.ts";
 import { type EntryProof, verifyOrderedProof, verifyProof } from "../../state-tree/proof.ts";
 import { type Anchor, pageLeaf } from "../../wire/anchor.ts";

@@ -5,7 +5,7 @@ import type { IndexChange } from "../interface/background-work.ts";
 import type { CollectionRules, LayoutRules } from "../storage/collection-rules.ts";
 import { jsonText, parseStored } from "../values/canonical-json.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { CATALOG_NAME, keysOf, failedKeysOf, rowsOf, type Placement } from "./key-set.ts";
+import { CATALOG_NAME, failedKeysOf, keysOf, type Placement, rowsOf } from "./key-set.ts";
 import { describeKeyType } from "./typed-keys.ts";
 
 /** An index as the catalog lists it. An index that is built anew gets a new id. */

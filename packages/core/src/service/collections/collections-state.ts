@@ -2,10 +2,10 @@ import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { present } from "../../kernel/invariant.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
-import { type ServiceRules, serviceRulesOf } from "../interface/service-rules.ts";
 import type { PagedState } from "../interface/service.ts";
+import { type ServiceRules, serviceRulesOf } from "../interface/service-rules.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
-import type { StateView, CollectionView } from "../interface/state-view.ts";
+import type { CollectionView, StateView } from "../interface/state-view.ts";
 import { CollectionMap } from "../storage/collection-map.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
@@ -18,8 +18,8 @@ import { OpenValues } from "./open-values.ts";
 import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
-import { TableCollection } from "./table-collection.ts";
 import { type Storage, Table } from "./table.ts";
+import { TableCollection } from "./table-collection.ts";
 
 export interface CollectionsOptions<State> {
   /** Fills the collections. */

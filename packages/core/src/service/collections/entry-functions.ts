@@ -16,7 +16,7 @@ import { checkEntry } from "./entry-schema.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
 import { encodeIndexKey } from "./index-key.ts";
 import type { StoredEntry } from "./stored-entry.ts";
-import { shownKey, givenKey } from "./typed-keys.ts";
+import { givenKey, shownKey } from "./typed-keys.ts";
 
 /** As `readData`, for the value of an entry. */
 export function readValue(

@@ -29,7 +29,8 @@ function isCopyOf(data: CheckedData, output: unknown): boolean {
 }
 
 function hasItems(list: readonly unknown[], items: readonly CheckedData[]): boolean {
-  for (let at = 0; at < items.length; at += 1) if (!isCopyOf(items[at] as CheckedData, list[at])) return false;
+  for (let at = 0; at < items.length; at += 1)
+    if (!isCopyOf(items[at] as CheckedData, list[at])) return false;
   return true;
 }
 

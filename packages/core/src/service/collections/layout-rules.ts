@@ -1,10 +1,10 @@
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
-import { type RulesName, serviceRulesOf, checkRulesName } from "../interface/service-rules.ts";
+import { checkRulesName, type RulesName, serviceRulesOf } from "../interface/service-rules.ts";
 import type { CollectionRules, EntryFunction, LayoutRules } from "../storage/collection-rules.ts";
 import { isSchema } from "../values/standard-schema.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import { tableRulesOf, hasOptions } from "./table-rules.ts";
+import { hasOptions, tableRulesOf } from "./table-rules.ts";
 
 /** The rules of a collection without indexes and conversions. */
 export const PLAIN_RULES: CollectionRules = { indexes: new Map(), conversions: new Map() };

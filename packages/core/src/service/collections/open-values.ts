@@ -1,6 +1,6 @@
 import type { Json } from "../values/canonical-json.ts";
-import { type LookedUp, Lookups, type OpenValue } from "./lookups.ts";
 import { freezeData, freezeSources } from "../values/freeze-data.ts";
+import { type LookedUp, Lookups, type OpenValue } from "./lookups.ts";
 
 /**
  * How many bytes of JSON a command may read from collections and still change in place: 16 MiB. Later values

@@ -1,5 +1,3 @@
-import type { LookedUp, OpenValue, ValueOwner } from "./lookups.ts";
-import { shownKey } from "./typed-keys.ts";
 import { present } from "../../kernel/invariant.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, Range } from "../interface/collection-types.ts";
@@ -15,12 +13,14 @@ import { countAccess } from "../values/function-guard.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { freeze, readValue, valueJson } from "./entry-functions.ts";
+import type { LookedUp, OpenValue, ValueOwner } from "./lookups.ts";
 import type { OpenValues } from "./open-values.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";
 import { StoredIndex } from "./stored-index.ts";
 import type { Table } from "./table.ts";
+import { shownKey } from "./typed-keys.ts";
 
 /** The rules of a collection that depend on the feature level. */
 export interface LevelRules {

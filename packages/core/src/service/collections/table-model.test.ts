@@ -10,7 +10,7 @@ import { agreedRandom } from "../calling/agreed-random.ts";
 import { buildService } from "../defining/define-service.ts";
 import type { Service } from "../interface/service.ts";
 import { decodeJson, encodeJson } from "../values/canonical-json.ts";
-import { collection, type Collections } from "./collection.ts";
+import { type Collections, collection } from "./collection.ts";
 import { duplicateKey } from "./errors.ts";
 
 type Key = [string, number];

@@ -1,25 +1,25 @@
-import type { CheckedData } from "../values/checked-data.ts";
-import type { LookedUp } from "./lookups.ts";
 import { present } from "../../kernel/invariant.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
 import type { FailedEntry } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import type { CollectionRules } from "../storage/collection-rules.ts";
 import { jsonText } from "../values/canonical-json.ts";
+import type { CheckedData } from "../values/checked-data.ts";
 import { type Catalog, complete, type Layout } from "./catalog.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { checkValue, convertEntry, indexKeysOf, amountsOf, storedData } from "./entry-functions.ts";
+import { amountsOf, checkValue, convertEntry, indexKeysOf, storedData } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import { rowOf } from "./index-key.ts";
-import { type KeySet, keysOf, failedKeysOf, rowsOf } from "./key-set.ts";
+import { failedKeysOf, type KeySet, keysOf, rowsOf } from "./key-set.ts";
+import type { LookedUp } from "./lookups.ts";
 import { firstOf } from "./ranges.ts";
 import {
   decodeEntry,
+  type EntryWrite,
   encodeEntry,
   jsonOfGeneration,
-  type StoredEntry,
-  type EntryWrite,
   NO_KEYS,
+  type StoredEntry,
 } from "./stored-entry.ts";
 import { givenKey } from "./typed-keys.ts";
 import { UniqueIndexes } from "./unique-indexes.ts";

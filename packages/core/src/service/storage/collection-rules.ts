@@ -1,4 +1,4 @@
-import type { KeyType, IndexKey } from "../interface/collection-types.ts";
+import type { IndexKey, KeyType } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 

@@ -1,10 +1,10 @@
 import { Catalog } from "../collections/catalog.ts";
 import { CollectionChanges } from "../collections/collection-changes.ts";
 import {
+  amountsOf,
   checkValue,
   convertEntry,
   indexKeysOf,
-  amountsOf,
   storedData,
 } from "../collections/entry-functions.ts";
 import { causeOf } from "../collections/errors.ts";

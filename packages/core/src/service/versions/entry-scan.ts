@@ -1,11 +1,11 @@
 import { decodeUtf8, isUtf8 } from "../../wire/utf8.ts";
 import { Catalog, type Layout } from "../collections/catalog.ts";
 import { CollectionChanges } from "../collections/collection-changes.ts";
-import { keysOf, type KeySet } from "../collections/key-set.ts";
+import { type KeySet, keysOf } from "../collections/key-set.ts";
 import { COLLECTION_LIMITS } from "../collections/limits.ts";
 import { firstOf } from "../collections/ranges.ts";
 import type { CollectionMap } from "../storage/collection-map.ts";
-import { type EntryMap, ORDERED_MARK, isOrderedName } from "../storage/entry-map.ts";
+import { type EntryMap, isOrderedName, ORDERED_MARK } from "../storage/entry-map.ts";
 import type { Inspection } from "./entry-inspector.ts";
 
 const BATCH_KEYS = 200;

@@ -4,7 +4,7 @@ import { takeBuffer } from "../page-buffers.ts";
 import { endOf, FIRST, keyAt, startOfValue } from "../page-bytes.ts";
 import { fits } from "../page-fit.ts";
 import { boundOf } from "./branch-bytes.ts";
-import { addTo, amountsIn, type Total, NO_SUMS } from "./totals.ts";
+import { addTo, amountsIn, NO_SUMS, type Total } from "./totals.ts";
 
 /** Rising keys fill a page up to this size, which leaves its values room to grow. */
 const FILLED_BYTES = 3_800;

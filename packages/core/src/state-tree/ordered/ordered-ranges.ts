@@ -3,7 +3,7 @@ import type { OrderedRange } from "../entries.ts";
 import type { HotNodes } from "../hot-nodes.ts";
 import { Branch, type Node } from "../node.ts";
 import { endOf, keyAt } from "../page-bytes.ts";
-import { KeySearch, childFor } from "./key-search.ts";
+import { childFor, KeySearch } from "./key-search.ts";
 import { addEntries } from "./ordered-page.ts";
 import { addTo, NO_SUMS, type Total } from "./totals.ts";
 

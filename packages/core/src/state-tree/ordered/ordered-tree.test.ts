@@ -1,7 +1,8 @@
 // Seeded writes, checkpoints, crashes and transfers, compared with a sorted map.
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+
 import { hash as sha } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import type { Effect } from "../../effects/effects.ts";
 import { Port } from "../../effects/port.ts";

@@ -7,7 +7,7 @@ import { changed, EMPTY_PAGE, endOf, FIRST, startOfValue, valueAt } from "../pag
 import { fits, PAGE_BYTES_MAX } from "../page-fit.ts";
 import type { TreeChanges } from "../tree-changes.ts";
 import { ORDERED_DEPTH } from "./branch-bytes.ts";
-import { KeySearch, childFor } from "./key-search.ts";
+import { childFor, KeySearch } from "./key-search.ts";
 import { addEntries, type Piece, pageWith, splitPage } from "./ordered-page.ts";
 import { collectKeys, totalBelow } from "./ordered-ranges.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "./totals.ts";

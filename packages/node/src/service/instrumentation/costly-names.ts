@@ -81,7 +81,11 @@ const namesIn = (...owners: Readonly<Record<string, string>>[]): string[] =>
 export const COSTLY_GLOBALS: ReadonlySet<string> = new Set(namesIn(COSTLY_FUNCTIONS.globalThis));
 
 /** The members that may be costly on other values than the owners in {@link COSTLY_FUNCTIONS}. */
-export const METHOD_NAMES: ReadonlySet<string> = new Set([...namesIn(...Object.values(COSTLY_METHODS)), "call", "bind"]);
+export const METHOD_NAMES: ReadonlySet<string> = new Set([
+  ...namesIn(...Object.values(COSTLY_METHODS)),
+  "call",
+  "bind",
+]);
 
 /** A call of a member with one of these names is looked at when it runs. */
 export const COSTLY_MEMBERS: ReadonlySet<string> = new Set([

@@ -1,12 +1,11 @@
-import { ORDERED_CELL, ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { InvariantViolation, present } from "../../../kernel/invariant.ts";
 import { type HotNodes, measure } from "../../../state-tree/hot-nodes.ts";
 import {
   BRANCH_BITS,
   Branch,
-  cellsFor,
   type ChildSummary,
+  cellsFor,
   decodeBranch,
   distinct,
   encodeBranch,
@@ -16,6 +15,7 @@ import {
   place,
   stubOf,
 } from "../../../state-tree/node.ts";
+import { ORDERED_CELL, ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
 import { checkPage, EMPTY_PAGE } from "../../../state-tree/page-bytes.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
 import type { Message } from "../../../wire/messages.ts";

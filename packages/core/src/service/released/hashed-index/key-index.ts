@@ -1,4 +1,4 @@
-import { seenUpTo, seenDownTo } from "../../interface/state-observer.ts";
+import { seenDownTo, seenUpTo } from "../../interface/state-observer.ts";
 import { Branch } from "./branch.ts";
 import { HEAD, type Head, IndexNodes, type NodeRecords } from "./index-nodes.ts";
 import type { Leaf } from "./leaf.ts";
