@@ -47,7 +47,7 @@ function scannedTotals({ rows }: State, group: string): number[] {
 
 /** As {@link scannedTotals}; null while background steps run. */
 function storedTotals({ rows }: State, group: string): number[] | null {
-  const [all, odd, index] = [{ prefix: group }, { prefix: [group, 1] }, rows.index("parity")];
+  const [all, odd, index] = [{ prefix: group }, { prefix: [group, 1] as const }, rows.index("parity")];
   try {
     return [rows.count(all), rows.sum("amount", all), index.count(odd), index.sum("amount", odd)];
   } catch (error) {

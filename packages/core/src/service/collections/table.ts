@@ -240,18 +240,18 @@ export class Table {
     this.#storage.catalog.saveFitted(layout);
     const amounts = next?.amounts ?? "";
     const hasOtherAmounts = amounts !== (old?.amounts ?? "");
-    for (const { id } of layout.indexes) {
-      const [from, to] = [old?.indexKeys.get(id), next?.indexKeys.get(id)];
-      if (from !== to) this.#moveRow(this.rows(id), key, [from, to], amounts);
-      else if (hasOtherAmounts && to !== undefined) this.rows(id).setAmounts(rowOf(to, key), amounts);
-    }
+    for (const { id } of layout.indexes) this.#replaceRow(id, { key, old, next }, hasOtherAmounts);
     if (next === undefined) this.#changes.delete(this.#storedName(key));
     else this.#changes.set(this.#storedName(key, name), encodeEntry(next));
     if (hasOtherAmounts) this.keys.setAmounts(key, amounts);
     if (old !== undefined && old.generation < layout.generation) this.#onOutdatedReplaced(layout, key, old);
   }
 
-  #moveRow(rows: KeySet, key: string, [from, to]: (string | undefined)[], amounts: string): void {
+  #replaceRow(id: number, { key, old, next }: EntryWrite, hasOtherAmounts: boolean): void {
+    const [from, to] = [old?.indexKeys.get(id), next?.indexKeys.get(id)];
+    if (from === to && !hasOtherAmounts) return;
+    const [rows, amounts] = [this.rows(id), next?.amounts ?? ""];
+    if (from === to && to !== undefined) return rows.setAmounts(rowOf(to, key), amounts);
     if (from !== undefined) rows.remove(rowOf(from, key));
     if (to !== undefined) rows.add(rowOf(to, key), amounts);
   }

@@ -82,17 +82,13 @@ export class BufferedWrites {
   }
 
   /** The first stored names of a range that have no write: at least as many as its limit, or all. */
-  #unwritten({ from, to, reverse, limit }: OrderedRange<string>): string[] {
+  #unwritten(range: OrderedRange<string>): string[] {
+    const { from, to, reverse, limit } = range;
     const origin = reverse ? `-${to}` : from;
     const found: string[] = [];
     let start = this.#starts?.get(origin) ?? (reverse ? to : from);
     for (;;) {
-      const names = this.#base.names({
-        from: reverse ? from : start,
-        to: reverse ? start : to,
-        reverse,
-        limit,
-      });
+      const names = this.#base.names(startingAt(start, range));
       this.#visited += names.length + ((from.length + to.length) >> 6);
       found.push(...names.filter((name) => !this.writes.has(name)));
       if (names.length < limit || found.length >= limit) return found;
@@ -112,6 +108,10 @@ export class BufferedWrites {
     this.#differences.set(name, difference);
     return difference;
   }
+}
+
+function startingAt(start: string, { from, to, reverse, limit }: OrderedRange<string>): OrderedRange<string> {
+  return reverse ? { from, to: start, reverse, limit } : { from: start, to, reverse, limit };
 }
 
 /** A map whose writes stay in a buffer. */

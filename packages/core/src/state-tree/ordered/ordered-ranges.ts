@@ -10,15 +10,19 @@ import { addTo, NO_SUMS, type Total } from "./totals.ts";
 /** Appends the keys of a range below a node to `keys`, until the list has reached the range's limit. */
 export function collectKeys(nodes: HotNodes, node: Node, range: OrderedRange, keys: Uint8Array[]): void {
   const { from, to, reverse, limit } = range;
-  if (node instanceof Branch) {
-    const cells = nodes.cellsOf(node);
-    const first = childFor(cells, from);
-    const last = childFor(cells, to);
-    for (let step = 0; step <= last - first && keys.length < limit; step += 1)
-      collectKeys(nodes, cells[reverse ? last - step : first + step] as Node, range, keys);
-    return;
-  }
-  const page = nodes.bytesOf(node);
+  if (!(node instanceof Branch)) return collectInPage(nodes.bytesOf(node), range, keys);
+  const cells = nodes.cellsOf(node);
+  const first = childFor(cells, from);
+  const last = childFor(cells, to);
+  for (let step = 0; step <= last - first && keys.length < limit; step += 1)
+    collectKeys(nodes, cells[reverse ? last - step : first + step] as Node, range, keys);
+}
+
+function collectInPage(
+  page: Uint8Array,
+  { from, to, reverse, limit }: OrderedRange,
+  keys: Uint8Array[],
+): void {
   const offsets: number[] = [];
   for (
     let at = new KeySearch(from).offsetIn(page), end = new KeySearch(to).offsetIn(page);

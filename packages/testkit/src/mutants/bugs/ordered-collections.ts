@@ -31,8 +31,8 @@ export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
     title: "leaves the old amounts in a row whose index key stays",
     ...SIMULATED,
     file: `${COLLECTIONS}/table.ts`,
-    find: "else if (hasOtherAmounts && to !== undefined)",
-    replace: "else if (false)",
+    find: "if (from === to && !hasOtherAmounts) return;",
+    replace: "if (from === to) return;",
   },
   "ordered-duplicate-taken": {
     title: "lets two entries have one key in a unique index",

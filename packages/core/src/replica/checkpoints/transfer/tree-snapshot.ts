@@ -49,24 +49,29 @@ export class TreeSnapshot implements Snapshot {
   *#slices(from: ReplicaId, request: Request, port: Port): Generator<void, boolean> {
     if (!(request instanceof FetchNodes)) return false;
     const { seq, ticket, places } = request;
-    let bytes = 0;
     const pieces: Uint8Array[] = [];
     for (let first = 0; first < places.length; first += SLICE_NODES) {
       if (first > 0) yield;
       const nodes = this.#find(places.slice(first, first + SLICE_NODES));
-      if (nodes === null) return false;
-      const pages = nodes.slice(0, -1).filter((node) => !(node instanceof Branch));
-      if (pages.reduce((sum, { length }) => sum + length, bytes) > NODES_BYTES_MAX) return false;
-      this.#nodes.prefetch(nodes);
-      for (const node of nodes) {
-        // The last node does not count towards the limit of an answer.
-        if (bytes > NODES_BYTES_MAX) return false;
-        const piece = this.#nodes.peek(node);
-        pieces.push(piece);
-        bytes += piece.length;
-      }
+      if (nodes === null || !this.#read(nodes, pieces)) return false;
     }
     port.send(from, new StatePages({ seq, ticket, pieces }));
+    return true;
+  }
+
+  /** Adds nodes to an answer. Returns false if the answer exceeds its limit, towards which its last node does not count. */
+  #read(nodes: readonly Node[], pieces: Uint8Array[]): boolean {
+    let bytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    // The sizes of pages are known without a read.
+    const pages = nodes.slice(0, -1).filter((node) => !(node instanceof Branch));
+    if (pages.reduce((sum, { length }) => sum + length, bytes) > NODES_BYTES_MAX) return false;
+    this.#nodes.prefetch(nodes);
+    for (const node of nodes) {
+      if (bytes > NODES_BYTES_MAX) return false;
+      const piece = this.#nodes.peek(node);
+      pieces.push(piece);
+      bytes += piece.length;
+    }
     return true;
   }
 
