@@ -141,7 +141,7 @@ test("with the shipped timers, a rival that collapses at its recorded peak is co
     "does not hold (provisional)",
   ]);
   expect(summaryOf(after(made.size))).toMatch(
-    /does not confirm that Destiny has 35 .* \(1\.10× .* change 1 of/,
+    /does not confirm that Destiny has 35 .* \(1\.10× .* Of these verdicts, 1 would change/,
   );
 });
 
