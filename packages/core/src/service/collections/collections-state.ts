@@ -164,13 +164,24 @@ export class CollectionsState<State> implements HeldState<State> {
     this.#storage.changes.refresh();
     // Below feature level 4 there is no catalog, and reading one would count against the limits of a conversion.
     if (generation !== this.#catalogGeneration && this.levelRules.largeCollections) {
-      // Replicas load the catalog at different moments, so the load is not the operation's work.
-      this.#storage.changes.work = { units: 0 };
-      this.#storage.catalog.load();
+      this.#loadCatalog();
       this.#catalogGeneration = generation;
     }
     const work = invocation?.work;
     this.#storage.changes.work = work === undefined || work.skipsCollections ? { units: 0 } : work;
+  }
+
+  /** Replicas load the catalog at different moments, so the load is neither work nor a read of the operation. */
+  #loadCatalog(): void {
+    const { changes, catalog } = this.#storage;
+    const { observer } = changes;
+    changes.work = { units: 0 };
+    changes.observer = undefined;
+    try {
+      catalog.load();
+    } finally {
+      changes.observer = observer;
+    }
   }
 
   #view(): StateView {
