@@ -1,4 +1,5 @@
 // postgres-loads.ts has the same application in SQL.
+import "zod/compile";
 import { type Collection, collection, command, defineService, event } from "destiny";
 import { z } from "zod";
 
