@@ -38,6 +38,7 @@ export class TreeChanges {
     if (branch.owner === this.owner) return branch;
     const copy = new Branch(branch.depth, this.#nodes.cellsOf(branch).slice(), this.owner);
     this.release(branch);
+    copy.forks = branch.forks;
     copy.bound = branch.bound;
     copy.count = branch.count;
     copy.sums = branch.sums;

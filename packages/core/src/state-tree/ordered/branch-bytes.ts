@@ -9,6 +9,8 @@ import { NO_SUMS, type Sums } from "./totals.ts";
 export const ORDERED_CELL = 15;
 /** The `depth` of all other nodes of the ordered tree. Their real depth changes when the tree grows. */
 export const ORDERED_DEPTH = 1_000;
+/** With keys of this size a branch still fits into one answer of a state transfer. */
+export const ORDERED_KEY_BYTES_MAX = 16_384;
 
 /** What a branch of the ordered tree says about one child. */
 export interface OrderedSummary {

@@ -2,48 +2,59 @@
 import type { OrderedRange } from "../entries.ts";
 import type { HotNodes } from "../hot-nodes.ts";
 import { Branch, type Node } from "../node.ts";
-import { endOf, keyAt } from "../page-bytes.ts";
-import { childFor, KeySearch } from "./key-search.ts";
+import { endOf, FIRST, keyAt } from "../page-bytes.ts";
+import { KeySearch } from "./key-search.ts";
 import { addEntries } from "./ordered-page.ts";
 import { addTo, NO_SUMS, type Total } from "./totals.ts";
 
-/** Appends the keys of a range below a node to `keys`, until the list has reached the range's limit. */
-export function collectKeys(nodes: HotNodes, node: Node, range: OrderedRange, keys: Uint8Array[]): void {
-  const { from, to, reverse, limit } = range;
-  if (!(node instanceof Branch)) return collectInPage(nodes.bytesOf(node), range, keys);
-  const cells = nodes.cellsOf(node);
-  const first = childFor(cells, from);
-  const last = childFor(cells, to);
-  for (let step = 0; step <= last - first && keys.length < limit; step += 1)
-    collectKeys(nodes, cells[reverse ? last - step : first + step] as Node, range, keys);
+/** The searches for the two ends of a range. An end is undefined below a node that it does not cut. */
+type Ends = readonly [from: KeySearch | undefined, to: KeySearch | undefined];
+
+/** The keys of a range, as brief views. */
+export function keysInRange(nodes: HotNodes, root: Branch, range: OrderedRange): Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  const ends: Ends = [new KeySearch(range.from), new KeySearch(range.to)];
+  for (const [page, [start, end]] of pagesBetween(nodes, root, ends, range.reverse)) {
+    const offsets: number[] = [];
+    const stop = end?.offsetIn(page) ?? page.length;
+    for (let at = start?.offsetIn(page) ?? FIRST; at < stop; at = endOf(page, at)) offsets.push(at);
+    if (range.reverse) offsets.reverse();
+    for (const at of offsets.slice(0, range.limit - keys.length)) keys.push(keyAt(page, at));
+    if (keys.length === range.limit) break;
+  }
+  return keys;
 }
 
-function collectInPage(
-  page: Uint8Array,
-  { from, to, reverse, limit }: OrderedRange,
-  keys: Uint8Array[],
-): void {
-  const offsets: number[] = [];
-  for (
-    let at = new KeySearch(from).offsetIn(page), end = new KeySearch(to).offsetIn(page);
-    at < end;
-    at = endOf(page, at)
-  )
-    offsets.push(at);
-  for (const at of reverse ? offsets.reverse() : offsets) if (keys.push(keyAt(page, at)) === limit) return;
+function* pagesBetween(
+  nodes: HotNodes,
+  node: Node,
+  ends: Ends,
+  reverse: boolean,
+): Generator<[Uint8Array, Ends]> {
+  if (!(node instanceof Branch)) return yield [nodes.bytesOf(node), ends];
+  const [start, end] = ends;
+  const cells = nodes.cellsOf(node);
+  const first = start?.childIn(node, cells) ?? 0;
+  const last = end?.childIn(node, cells) ?? cells.length - 1;
+  for (let step = 0; step <= last - first; step += 1) {
+    const cell = reverse ? last - step : first + step;
+    const cutting: Ends = [cell === first ? start : undefined, cell === last ? end : undefined];
+    yield* pagesBetween(nodes, cells[cell] as Node, cutting, reverse);
+  }
 }
 
 /** The total of all entries whose keys are below this key. Reads one page. */
 export function totalBelow(nodes: HotNodes, root: Branch, key: Uint8Array, withSums: boolean): Total {
   const total = { count: 0, sums: NO_SUMS };
+  const search = new KeySearch(key);
   let node: Node = root;
   while (node instanceof Branch) {
     const cells = nodes.cellsOf(node);
-    const cell = childFor(cells, key);
+    const cell = search.childIn(node, cells);
     for (const { count, sums } of cells.slice(0, cell)) addTo(total, count, withSums ? sums : NO_SUMS);
     node = cells[cell] as Node;
   }
   const page = nodes.bytesOf(node);
-  addEntries(total, page, new KeySearch(key).offsetIn(page), withSums);
+  addEntries(total, page, search.offsetIn(page), withSums);
   return total;
 }

@@ -6,14 +6,12 @@ import { giveBuffer } from "../page-buffers.ts";
 import { changed, EMPTY_PAGE, endOf, FIRST, startOfValue, valueAt } from "../page-bytes.ts";
 import { fits, PAGE_BYTES_MAX } from "../page-fit.ts";
 import type { TreeChanges } from "../tree-changes.ts";
-import { ORDERED_DEPTH } from "./branch-bytes.ts";
+import { ORDERED_DEPTH, ORDERED_KEY_BYTES_MAX } from "./branch-bytes.ts";
 import { childFor, KeySearch } from "./key-search.ts";
 import { addEntries, type Piece, pageWith, splitPage } from "./ordered-page.ts";
-import { collectKeys, totalBelow } from "./ordered-ranges.ts";
+import { keysInRange, totalBelow } from "./ordered-ranges.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "./totals.ts";
 
-/** With keys of this size a branch still fits into one answer of a state transfer. */
-const KEY_BYTES_MAX = 16_384;
 /** A branch with fewer children is joined with a neighbour. */
 const CHILDREN_MIN = 4;
 /** A page that has shrunk is joined with a neighbour if both together have at most this size. */
@@ -53,7 +51,7 @@ export class OrderedTree implements OrderedEntries {
     let node: Node | undefined = this.#root.current();
     while (node instanceof Branch) {
       const cells = this.#nodes.cellsOf(node);
-      node = cells[search.childIn(cells)];
+      node = cells[search.childIn(node, cells)];
     }
     if (node === undefined) return undefined;
     const bytes = this.#nodes.bytesOf(node);
@@ -62,7 +60,7 @@ export class OrderedTree implements OrderedEntries {
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
-    const isFitting = key.length <= KEY_BYTES_MAX && key.length + value.length < PAGE_BYTES_LIMIT - 8;
+    const isFitting = key.length <= ORDERED_KEY_BYTES_MAX && key.length + value.length < PAGE_BYTES_LIMIT - 8;
     invariant(isFitting, "an entry must fit into a page");
     this.#write(key, value);
     return this.#added.count === 0;
@@ -76,9 +74,7 @@ export class OrderedTree implements OrderedEntries {
 
   keys(range: OrderedRange): Uint8Array[] {
     const root = this.#root.current();
-    const keys: Uint8Array[] = [];
-    if (root !== undefined) collectKeys(this.#nodes, root, range, keys);
-    return keys;
+    return root === undefined ? [] : keysInRange(this.#nodes, root, range);
   }
 
   total(from: Uint8Array, to: Uint8Array, withSums = true): Total {
@@ -95,30 +91,32 @@ export class OrderedTree implements OrderedEntries {
     const root = this.#root.writable();
     const cells = root.cells as Node[];
     if (cells.length === 0) cells.push(this.#pageOf({ bound: "", bytes: EMPTY_PAGE }));
-    this.#writeBelow(cells, new KeySearch(key), value);
-    if (cells.length > CELLS) root.cells = this.#branchesOver(cells, key);
-    else if (cells.length === 1 && cells[0] instanceof Branch) root.cells = this.#dissolve(cells[0]);
+    this.#writeBelow(root, new KeySearch(key), value);
+    if (cells.length > CELLS) replace(root, 0, cells.length, this.#branchesOver(cells, key));
+    else if (cells.length === 1 && cells[0] instanceof Branch) replace(root, 0, 1, this.#dissolve(cells[0]));
   }
 
-  /** Writes below the children of a writable branch. The caller mends a branch with too many or too few. */
-  #writeBelow(cells: Node[], search: KeySearch, value: Uint8Array | undefined): void {
-    const cell = search.childIn(cells);
+  /** Writes below a writable branch. The caller mends a branch with too many or too few children. */
+  #writeBelow(parent: Branch, search: KeySearch, value: Uint8Array | undefined): void {
+    const cells = parent.cells as Node[];
+    const cell = search.childIn(parent, cells);
     const child = cells[cell] as Node;
-    if (child instanceof Page) return this.#writePage(cells, cell, search, value);
+    if (child instanceof Page) return this.#writePage(parent, cell, search, value);
     const branch = this.#changes.writable(child);
     const children = branch.cells as Node[];
     cells[cell] = branch;
-    this.#writeBelow(children, search, value);
+    this.#writeBelow(branch, search, value);
     addTo(branch, this.#added.count, this.#added.sums);
-    if (children.length > CELLS) cells.splice(cell, 1, ...this.#branchesOver(children, search.key));
+    if (children.length > CELLS) replace(parent, cell, 1, this.#branchesOver(children, search.key));
     else if (children.length < CHILDREN_MIN) {
       const first = Math.max(0, cell - 1);
       const joined = cells.slice(first, first + 2).flatMap((each) => this.#dissolve(each as Branch));
-      cells.splice(first, 2, ...this.#branchesOver(joined, search.key));
+      replace(parent, first, 2, this.#branchesOver(joined, search.key));
     }
   }
 
-  #writePage(cells: Node[], cell: number, search: KeySearch, value: Uint8Array | undefined): void {
+  #writePage(parent: Branch, cell: number, search: KeySearch, value: Uint8Array | undefined): void {
+    const cells = parent.cells as Node[];
     const page = this.#writablePage(cells[cell] as Page);
     cells[cell] = page;
     const before = page.bytes as Uint8Array;
@@ -130,10 +128,15 @@ export class OrderedTree implements OrderedEntries {
     page.bytes = bytes;
     page.length = bytes.length;
     addTo(page, this.#added.count, this.#added.sums);
-    if (growth < 0) this.#joinPages(cells, cell - 1) || this.#joinPages(cells, cell);
+    if (growth < 0) this.#joinPages(parent, cell - 1) || this.#joinPages(parent, cell);
     else if (!fits(bytes)) {
       const pieces = splitPage({ bound: page.bound, bytes }, found < 0 ? ~found : undefined);
-      cells.splice(cell, 1, ...pieces.map((piece) => this.#pageOf(piece)));
+      replace(
+        parent,
+        cell,
+        1,
+        pieces.map((piece) => this.#pageOf(piece)),
+      );
       this.#changes.release(page);
       giveBuffer(bytes);
     }
@@ -172,7 +175,8 @@ export class OrderedTree implements OrderedEntries {
   }
 
   /** Joins a page with the next page if one is empty or both are small. Returns whether they were joined. */
-  #joinPages(cells: Node[], first: number): boolean {
+  #joinPages(parent: Branch, first: number): boolean {
+    const cells = parent.cells as Node[];
     if (first < 0 || first + 1 >= cells.length) return false;
     const [left, right] = [cells[first] as Page, cells[first + 1] as Page];
     if (left.count > 0 && right.count > 0 && left.length + right.length > JOINED_BYTES_MAX) return false;
@@ -180,7 +184,7 @@ export class OrderedTree implements OrderedEntries {
       this.#nodes.bytesOf(left).subarray(FIRST),
       this.#nodes.bytesOf(right).subarray(FIRST),
     );
-    for (const page of cells.splice(first, 2, this.#pageOf({ bound: left.bound, bytes }))) {
+    for (const page of replace(parent, first, 2, [this.#pageOf({ bound: left.bound, bytes })])) {
       this.#nodes.drop(page as Page);
       this.#changes.release(page);
     }
@@ -210,4 +214,10 @@ export class OrderedTree implements OrderedEntries {
   #dissolve(branch: Branch): Node[] {
     return this.#changes.writable(branch).cells as Node[];
   }
+}
+
+/** Replaces `count` children of a writable branch, and returns the former ones. */
+function replace(branch: Branch, first: number, count: number, children: readonly Node[]): Node[] {
+  branch.forks = null;
+  return (branch.cells as Node[]).splice(first, count, ...children);
 }
