@@ -72,8 +72,12 @@ export class FreeBlocks {
   /** The lowest run of free blocks, or -1. */
   #firstFit(blocks: number): number {
     let first = this.#searchedUpTo.get(blocks) ?? 0;
-    for (let at = first; at < first + blocks && at < this.#blockCount; at += 1)
-      if (this.#referenceCounts[at] !== 0) first = at + 1;
+    // A run is checked from its end, so that one used block rules out many runs.
+    for (let at = first + blocks - 1; at >= first && at < this.#blockCount; at -= 1) {
+      if (this.#referenceCounts[at] === 0) continue;
+      first = at + 1;
+      at = first + blocks;
+    }
     this.#searchedUpTo.set(blocks, first);
     return first + blocks <= this.#blockCount ? first : -1;
   }
