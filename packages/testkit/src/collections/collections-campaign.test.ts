@@ -6,7 +6,10 @@ import { IS_FULL_RUN } from "../test-scope.ts";
 import { StockRun } from "./stock-run.ts";
 
 const SETUPS = [
-  ...(IS_FULL_RUN ? [5, 6, NEWEST_FEATURE_LEVEL] : [6]).map((level) => ({ level, rules: undefined })),
+  ...(IS_FULL_RUN ? [5, 6, NEWEST_FEATURE_LEVEL] : [6, NEWEST_FEATURE_LEVEL]).map((level) => ({
+    level,
+    rules: undefined,
+  })),
   { level: NEWEST_FEATURE_LEVEL, rules: "0.7" as const },
 ];
 const RUNS = Array.from({ length: IS_FULL_RUN ? 20 : 2 }, (_, index) =>
