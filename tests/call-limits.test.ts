@@ -126,15 +126,17 @@ test.each(
   400_000,
 );
 
-/** Counts in calls and not in seconds, so that a busy machine does not decide. */
+/**
+ * A call must overtake another client's queue of endless loops. The order of execution decides, since the
+ * replies come from coordinators of unequal speed.
+ */
 async function expectServiceBesideLoops(cluster: TestCluster, caller: Caller): Promise<void> {
-  const looper = new Caller(await cluster.client({ deadlineMillis: 90_000 }));
-  const ended: unknown[] = [];
-  const loops = Array.from({ length: 8 }, async () => ended.push(await looper.call("spin")));
-  await caller.call("count");
-  expect(ended.length).toBeLessThan(4);
-  await Promise.all(loops);
-  expect(ended).toEqual(Array(8).fill(expect.stringMatching(WORK)));
+  const looper = new Caller(await cluster.client({ deadlineMillis: 180_000 }));
+  const spin = (by: Caller) => by.call("spin", caller.successes + 1);
+  const loops = Promise.all(Array.from({ length: 200 }, () => spin(looper)));
+  expect(await spin(caller)).toMatch(WORK);
+  expect(await caller.call("count")).toBe(caller.successes);
+  expect((await loops).at(-1)).toMatch(/overtaken/);
 }
 
 test("testService applies the limit to accesses, and an upgrade's check applies it to each entry", async () => {

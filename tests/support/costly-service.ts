@@ -40,7 +40,7 @@ export function costlyService(random: Random, rules: string): string {
     spread: `return ${pick(WIDE)}`,
     nest: `return ${pick(NESTED)}`,
     validate: "return tree.safeParse(nest(n)).success",
-    spin: "for (;;);",
+    spin: "if (rows.get('calls') > n) throw new Error('overtaken'); for (;;);",
     count: "return rows.get('calls')",
   };
   const commands = Object.entries(bodies).map(
