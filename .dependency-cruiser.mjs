@@ -6,6 +6,7 @@ import {
   nodeFolderMayImport,
   nodeSubfolders,
   packageMayImport,
+  releasedServiceEntries,
   replicaPartMayImport,
   replicaSubfolders,
   servicePartMayImport,
@@ -40,6 +41,22 @@ const insideGateway = gatewayFolders.map((name, index) => ({
   severity: "error",
   from: { path: `${GATEWAY}${name}/`, pathNot: TESTS },
   to: { path: GATEWAY, pathNot: `${GATEWAY}(${gatewayFolders.slice(0, index + 1).join("|")})/` },
+}));
+
+const RELEASED = `${NODE}service/(released|.*/released)/`;
+const fileOf = (name) => `/${name}\\.ts$`;
+const intoReleased = [
+  [{ path: RELEASED, pathNot: Object.keys(releasedServiceEntries).map(fileOf) }, []],
+  ...Object.entries(releasedServiceEntries).map(([entry, importers]) => [
+    { path: `${NODE}service${fileOf(entry)}` },
+    importers,
+  ]),
+].map(([to, importers]) => ({
+  name: "node-service-released",
+  comment: "Code for earlier rules is reached only as releasedServiceEntries in tools/layers.mjs lists.",
+  severity: "error",
+  from: { pathNot: [TESTS, RELEASED, ...importers.map(fileOf)] },
+  to,
 }));
 
 /**
@@ -91,6 +108,7 @@ export default {
     ...betweenPackages,
     ...insideCore,
     ...insideGateway,
+    ...intoReleased,
     {
       name: "gateway-folder-has-a-layer",
       comment: "A new folder of the gateway needs its place in gatewayFolders.",

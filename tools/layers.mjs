@@ -159,11 +159,25 @@ export const nodeSubfolders = {
   transport: ["mesh", "clients"],
   process: ["released"],
   service: [
-    ...["loading", "instrumentation", "built-ins", "portable", "output", "guard", "released"],
-    ...["realm", "approval", "upgrades", "running", "edits"],
+    ...["loading", "instrumentation", "built-ins", "portable", "output", "guard"],
+    ...["realm", "approval", "upgrades", "released", "running", "edits"],
   ],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
   operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local", "editing"],
+};
+
+/** The only files in the `released` folders of node/service that other folders import, and the files that may do so. */
+export const releasedServiceEntries = {
+  "released/hosting": [
+    "service-versions",
+    "running/foreseen-places",
+    "running/guard-service",
+    "testing/test-node-env",
+  ],
+  "guard/released/locate-caller": ["guard/violations"],
+  "realm/released/earlier-version": ["realm/placement", "realm/realm-service"],
+  "realm/released/unlisted-modules": ["realm/realm"],
+  "realm/inside/released/node-classes": ["realm/inside/built-ins"],
 };
 
 /** The gateway's folders, lowest first, under the same rule. */

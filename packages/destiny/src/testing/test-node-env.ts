@@ -1,5 +1,5 @@
-import { describeOtherNodeEnv, nodeEnvWarner } from "@destiny/node/service/guard/other-node-env";
 import { violation } from "@destiny/node/service/guard/violations";
+import { describeOtherNodeEnv, nodeEnvWarner } from "@destiny/node/service/released/hosting";
 
 /** Test runners and development servers set these values by themselves. */
 const SET_BY_TOOLS = ["test", "development"];

@@ -3,7 +3,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { describeService } from "@destiny/node/configuration/program";
 import { type ProgramModule, traceProgram } from "@destiny/node/service/loading/program-trace";
 import { needsRealm, placeTested } from "@destiny/node/service/realm/placement";
-import type { RealmVersion } from "@destiny/node/service/realm/realm-service";
+import type { RealmVersion } from "@destiny/node/service/realm/realm-program";
 import { fileOf } from "./service-file.ts";
 
 /** A trace costs a process, so all tests share its result. */

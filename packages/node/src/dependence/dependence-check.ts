@@ -8,10 +8,10 @@ import { failureText } from "@destiny/core/service/values/failure-text";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { runGuarded } from "../service/guard/guarded-invocation.ts";
+import { repeatThrough } from "../service/guard/second-run.ts";
 import { withoutOutput } from "../service/realm/machine-modules.ts";
 import type { Evaluation } from "../service/realm/realm-program.ts";
 import type { RealmService } from "../service/realm/realm-service.ts";
-import { repeatThrough } from "../service/released/second-run.ts";
 import { ReadParts } from "./read-parts.ts";
 import { RecordedInvocation, Requests } from "./recorded-invocation.ts";
 import { type SavedState, saveState } from "./saved-state.ts";
@@ -168,10 +168,8 @@ export class DependenceCheck {
 
   /** The evaluation is used for nothing else, because `initial` runs in it. */
   #createCopy(): Service {
-    const copy = present(
-      this.#service.evaluate().line[this.#service.version.place],
-      "the running version",
-    ).create();
+    const { line } = this.#service.evaluate();
+    const copy = present(line[this.#service.version.place], "the running version").create();
     tellLevels(copy.state, this.#service.levels, { continues: true });
     return copy;
   }

@@ -30,7 +30,7 @@ import type { EditedPrograms } from "./edits/edited-programs.ts";
 import type { ServiceEdit } from "./edits/service-edit.ts";
 import { runConversion, tryConversion } from "./guard/guarded-conversion.ts";
 import { RealmService } from "./realm/realm-service.ts";
-import { ResourceUses } from "./released/resource-uses.ts";
+import { checkSample, ResourceUses } from "./released/hosting.ts";
 import { type ForeseenPlaces, foreseePlaces } from "./running/foreseen-places.ts";
 import { guardForGenesis } from "./running/guard-service.ts";
 import { lastingState } from "./running/lasting-state.ts";
@@ -182,11 +182,8 @@ export class ServiceVersions {
       service = watch?.(guarded, made) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
       const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
-      service = this.#indexes?.wrap(service, mayRefuse) ?? service;
-      service = {
-        ...service,
-        readsWithSlot: made instanceof RealmService ? made.readsWithSlot : { verified: true },
-      };
+      const readsWithSlot = made instanceof RealmService ? made.readsWithSlot : { verified: true };
+      service = { ...(this.#indexes?.wrap(service, mayRefuse) ?? service), readsWithSlot };
     }
     this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses, made };
     this.#conversionFailure = null;
@@ -297,11 +294,7 @@ export class ServiceVersions {
 
   #checkData(change: TriedChange, epoch: Genesis): string | null {
     if (needsFitData(change.next)) return this.dataCheck.resume(change);
-    // Such an upgrade must not wait, so it gets one slice.
-    const why = rulesOf(parametersOf(epoch)).serviceRealm ? this.dataCheck.resume(change) : null;
-    this.dataCheck.end();
-    if (why !== null) this.#options.log("warn", "stored data does not fit the next version", { why });
-    return null;
+    return checkSample(this.dataCheck, change, epoch, this.#options.log);
   }
 
   /**

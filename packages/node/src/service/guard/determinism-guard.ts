@@ -6,7 +6,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { FUNCTION_GUARD } from "@destiny/core/service/values/function-guard";
 import { currentScope } from "../built-ins/command-scope.ts";
 import { withoutProxies } from "./clone-input.ts";
-import { type AgreedValues, agreedValues, isListableCall } from "./guarded-invocation.ts";
+import { agreedValues, isListableCall } from "./guarded-invocation.ts";
 import { guardResources } from "./resource-guard.ts";
 import { markRandomPool, unusableResult } from "./unusable-values.ts";
 import { isStrictRun, placeholderTime, provisionalTime, VIOLATION_GUARD, violation } from "./violations.ts";
@@ -158,18 +158,13 @@ function notAgreedText(name: string): string {
   return `${name}() cannot be used here: ${NOT_AGREED_REASON}`;
 }
 
-/**
- * The agreed time and random numbers of the running command or query. Throws in a service's `initial`, which
- * has none, because every replica runs it at another time.
- */
-function requireAgreedValues(name: string): AgreedValues {
-  const values = agreedValues();
-  if (values === undefined) throw violation(notAgreedText(name));
-  return values;
-}
-
 function guardRandomness(): void {
-  replaceBuiltIn(Math, "random", () => requireAgreedValues("Math.random").random());
+  replaceBuiltIn(Math, "random", () => {
+    // `initial` has no agreed values, because every replica runs it at another time.
+    const values = agreedValues();
+    if (values === undefined) throw violation(notAgreedText("Math.random"));
+    return values.random();
+  });
   forbidFunctions(Object.getPrototypeOf(crypto), "crypto.", ["randomUUID"], RANDOM_REASON);
   forbidFunctions(nodeCrypto, "crypto.", [...NODE_RANDOM_FUNCTIONS, ...NODE_KEY_GENERATORS], RANDOM_REASON);
   forbidFilling(Object.getPrototypeOf(crypto), "getRandomValues");
@@ -196,20 +191,10 @@ function guardTimers(): void {
 }
 
 function guardLocale(): void {
-  forbidFunctions(
-    String.prototype,
-    "",
-    ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"],
-    LOCALE_REASON,
-  );
-  forbidFunctions(
-    Date.prototype,
-    "",
-    ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"],
-    LOCALE_REASON,
-  );
-  for (const type of [Number, BigInt, Array])
-    forbidFunctions(type.prototype, "", ["toLocaleString"], LOCALE_REASON);
+  const forbid = (owner: object, ...names: string[]) => forbidFunctions(owner, "", names, LOCALE_REASON);
+  forbid(String.prototype, "localeCompare", "toLocaleLowerCase", "toLocaleUpperCase");
+  forbid(Date.prototype, "toLocaleString", "toLocaleDateString", "toLocaleTimeString");
+  for (const type of [Number, BigInt, Array]) forbid(type.prototype, "toLocaleString");
   // The results of these methods end with the name of the time zone in the machine's language, which is
   // replaced by a fixed name.
   for (const name of ["toString", "toTimeString"]) {

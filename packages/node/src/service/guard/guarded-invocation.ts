@@ -9,19 +9,12 @@ import {
 } from "@destiny/core/service/interface/invocation";
 import { inScope } from "../built-ins/command-scope.ts";
 
-/** What `Date.now()` and `Math.random()` give inside a command or query. */
-export interface AgreedValues {
-  readonly featureLevel: number | undefined;
-  now(): number;
-  random(): number;
-}
-
 let runningInvocation: GuardedInvocation | undefined;
 
 /**
  * The agreed values of the command or query that is running. Undefined in `initial` and outside the service.
  */
-export function agreedValues(): AgreedValues | undefined {
+export function agreedValues(): Pick<GuardedInvocation, "now" | "random"> | undefined {
   return runningInvocation;
 }
 
@@ -62,7 +55,7 @@ export function runGuarded<Result>(
  * An invocation whose methods leave the guard: they may read the replica's store, which needs the real clock
  * and timers.
  */
-class GuardedInvocation implements Invocation, AgreedValues {
+class GuardedInvocation implements Invocation {
   readonly callerName: string | undefined;
   readonly #inner: Invocation;
   #random: (() => number) | undefined;

@@ -15,6 +15,8 @@ import { convertAsUnicode14 } from "./portable-text.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 type Substitute = (original: AnyFunction, self: unknown, args: unknown[]) => unknown;
+type IsActive = () => boolean;
+type Undo = () => void;
 
 const absent = (...names: string[]): object => Object.fromEntries(names.map((name) => [name, undefined]));
 
@@ -90,19 +92,12 @@ const DIFFERING_FUNCTIONS: readonly (readonly [owner: object, name: string, subs
 ];
 
 /**
- * Makes the built-ins behave alike on all supported versions of Node while a service of feature level 4 runs
+ * Makes the built-ins behave alike on all supported versions of Node while a service runs
  * (docs/adr/node-versions.md). Other code sees no change. Returns the function that undoes the installation.
  * `isActive` may include more code.
  */
-export function installPortableBuiltIns(isActive: () => boolean = isPortableScope): () => void {
-  const restorers = [
-    ...NEWER_MEMBERS.flatMap(([owner, members]) =>
-      Object.entries(members).map(([name, portable]) => replaceMember(owner, name, portable, isActive)),
-    ),
-    ...DIFFERING_FUNCTIONS.map(([owner, name, substitute]) =>
-      replaceFunction(owner, name, substitute, isActive),
-    ),
-  ];
+export function installPortableBuiltIns(isActive: IsActive = isPortableScope): Undo {
+  const restorers = replaceIn(() => true, isActive);
   return () => {
     for (const restore of restorers) restore();
     restoreFastAccess(Math);
@@ -113,18 +108,20 @@ export function installPortableBuiltIns(isActive: () => boolean = isPortableScop
 export function installPortableMethods(): void {
   const isInherited = (owner: object): boolean =>
     owner === ITERATOR_PROTOTYPE || (owner !== String.prototype && Object.hasOwn(owner, "constructor"));
-  for (const [owner, members] of NEWER_MEMBERS.filter(([each]) => isInherited(each)))
-    for (const [name, portable] of Object.entries(members)) replaceMember(owner, name, portable);
-  for (const [owner, name, substitute] of DIFFERING_FUNCTIONS)
-    if (isInherited(owner)) replaceFunction(owner, name, substitute);
+  replaceIn(isInherited, isPortableScope);
 }
 
-function replaceMember(
-  owner: object,
-  name: string,
-  portable: unknown,
-  isActive = isPortableScope,
-): () => void {
+function replaceIn(includes: (owner: object) => boolean, isActive: IsActive): Undo[] {
+  const restorers: Undo[] = [];
+  for (const [owner, members] of NEWER_MEMBERS.filter(([each]) => includes(each)))
+    for (const [name, portable] of Object.entries(members))
+      restorers.push(replaceMember(owner, name, portable, isActive));
+  for (const [owner, name, substitute] of DIFFERING_FUNCTIONS)
+    if (includes(owner)) restorers.push(replaceFunction(owner, name, substitute, isActive));
+  return restorers;
+}
+
+function replaceMember(owner: object, name: string, portable: unknown, isActive: IsActive): Undo {
   const native = Object.getOwnPropertyDescriptor(owner, name);
   function get(this: unknown): unknown {
     if (isActive()) return portable;
@@ -134,12 +131,7 @@ function replaceMember(
   return () => (native ? Object.defineProperty(owner, name, native) : Reflect.deleteProperty(owner, name));
 }
 
-function replaceFunction(
-  owner: object,
-  name: string,
-  substitute: Substitute,
-  isActive = isPortableScope,
-): () => void {
+function replaceFunction(owner: object, name: string, substitute: Substitute, isActive: IsActive): Undo {
   const original = Reflect.get(owner, name) as AnyFunction;
   const { replacement } = {
     replacement(this: unknown, ...args: unknown[]): unknown {

@@ -230,14 +230,8 @@ export class ModuleInstances {
     const { require } = Object.assign(module, { require: this.requireAt(filename) });
     try {
       const isStrict = this.compilation.isStrict && OWN_FILE.test(id);
-      this.#functionOf(compiled.script, isStrict).call(
-        exports,
-        exports,
-        require,
-        module,
-        filename,
-        module.path,
-      );
+      const run = this.#functionOf(compiled.script, isStrict);
+      run.call(exports, exports, require, module, filename, module.path);
     } catch (error) {
       this.#commonJs.delete(id);
       throw error;

@@ -1,24 +1,16 @@
-import asyncHooks from "node:async_hooks";
 import nodeCrypto from "node:crypto";
 import { builtinModules, isBuiltin } from "node:module";
 import nodePath from "node:path";
-import v8 from "node:v8";
 import { checkUse } from "../guard/resource-guard.ts";
-import { CallLocalStorage, pending, sharedGlobal, withoutCallbacks, zlibModule } from "./late-callbacks.ts";
+import { pending, withoutCallbacks, zlibModule } from "./late-callbacks.ts";
 import { fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
 import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from "./machine-modules.ts";
 
-type Members = Record<string, unknown>;
+export type Members = Record<string, unknown>;
 
-/** The modules and globals of Node that a realm shares with the process, because they only compute. */
+/** The modules of Node that a realm shares with the process, because they only compute. */
 const SHARED_MODULE =
   /^(assert|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;
-const SHARED_GLOBALS = [
-  ...["Buffer", "TextDecoder", "atob", "btoa", "DOMException"],
-  ...["AbortController", "AbortSignal", "Event", "CustomEvent", "EventTarget", "Blob", "File", "FormData"],
-  ...["Headers", "Request", "Response", "ReadableStream", "WritableStream", "TransformStream", "CryptoKey"],
-  ...["TextDecoderStream", "TextEncoderStream", "Crypto", "SubtleCrypto"],
-];
 const TIMERS = ["Timeout", "Interval", "Immediate"];
 const OTHER_RANDOM = [
   "randomFill",
@@ -34,17 +26,14 @@ const OTHER_RANDOM = [
  */
 export class NodeModules {
   readonly #copies: Map<string, Members>;
-  readonly #adopt: (value: unknown) => unknown;
 
-  /** `adopt` makes a value one of the realm. `requireAt` gives the `require` of a module, for `createRequire`. */
-  constructor(adopt: (value: unknown) => unknown, requireAt: (path: string | URL) => unknown) {
-    this.#adopt = adopt;
+  /** `requireAt` gives the `require` of a module, for `createRequire`. */
+  constructor(requireAt: (path: string | URL) => unknown) {
     const path = pathModule();
     const starting = TIMERS.map((name) => `set${name}`);
     const clearing = Object.fromEntries(TIMERS.map((name) => [`clear${name}`, () => undefined]));
     const performance = { now: () => 0, timeOrigin: 0, mark() {}, measure() {} };
     this.#copies = new Map<string, Members>([
-      ["async_hooks", { ...asyncHooks, AsyncLocalStorage: CallLocalStorage }],
       ["console", quietWhileLoading(console) as never],
       ["crypto", cryptoModule()],
       ["module", { createRequire: requireAt, builtinModules, isBuiltin, syncBuiltinESMExports() {} }],
@@ -60,27 +49,14 @@ export class NodeModules {
 
   /** The globals that are copies, without those that the realm makes itself. */
   get copiedGlobals(): Members {
-    const [console, process, crypto] = [
-      this.get("console"),
-      this.get("process"),
-      this.get("crypto")["webcrypto"],
-    ];
     return {
-      console,
-      process,
-      crypto,
+      console: this.get("console"),
+      process: this.get("process"),
+      crypto: this.get("crypto")["webcrypto"],
       ...this.get("perf_hooks"),
       ...this.get("timers"),
       ...refusing(["fetch"]),
     };
-  }
-
-  /** Getters, because Node loads some of these globals only when they are read. */
-  get sharedGlobals(): PropertyDescriptorMap {
-    const made: Members = {};
-    return Object.fromEntries(
-      SHARED_GLOBALS.map((name) => [name, { get: () => (made[name] ??= sharedGlobal(name)) }]),
-    );
   }
 
   /** Throws for a module that a realm lacks. */
@@ -88,14 +64,8 @@ export class NodeModules {
     const name = specifier.replace(/^node:/, "");
     if (SHARED_MODULE.test(name)) return process.getBuiltinModule(name) as Members;
     if (MACHINE_MODULES.has(name) && !this.#copies.has(name))
-      this.#copies.set(name, Object.freeze(this.#machineModule(name)));
+      this.#copies.set(name, Object.freeze(machineModule(name)));
     return this.#copies.get(name) ?? refuseAction(`node:${name}`);
-  }
-
-  #machineModule(name: string): Members {
-    const copy = machineModule(name);
-    if (name === "v8") copy["deserialize"] = (bytes: Uint8Array) => this.#adopt(v8.deserialize(bytes));
-    return copy;
   }
 
   /** Called once the guard is installed, so that no module keeps a value in a copy. */
@@ -142,14 +112,12 @@ function cryptoModule(): Members {
   });
   const webcrypto = Object.create({ randomUUID, getRandomValues, subtle });
   return {
-    ...{
-      ...nodeCrypto,
-      ...withoutCallbacks(nodeCrypto, "crypto"),
-      ...refusing(OTHER_RANDOM, "crypto."),
-      webcrypto,
-      subtle,
-      randomUUID,
-    },
+    ...nodeCrypto,
+    ...withoutCallbacks(nodeCrypto, "crypto"),
+    ...refusing(OTHER_RANDOM, "crypto."),
+    webcrypto,
+    subtle,
+    randomUUID,
     getRandomValues: (view: ArrayBufferView) => webcrypto.getRandomValues(view),
     randomFillSync: drawing("randomFillSync", fill),
     randomBytes: drawing("randomBytes", (length: number) => fill(Buffer.alloc(length))),

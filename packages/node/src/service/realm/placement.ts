@@ -1,4 +1,4 @@
-// Decides whether a version of a service runs in the realm, or shares the replica's built-ins as in the released versions.
+// Decides whether a version of a service runs in the realm, or shares the replica's built-ins.
 
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
@@ -8,8 +8,8 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { describeError } from "../output/error-description.ts";
-import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
-import type { RealmVersion } from "./realm-service.ts";
+import { LENIENT, type LoadingRules, RealmProgram, type RealmVersion } from "./realm-program.ts";
+import { placeEarlier } from "./released/earlier-version.ts";
 
 /** Gives the same list at each call. Throws if the modules are not known. */
 export interface ModuleSource {
@@ -67,10 +67,8 @@ export function loadInRealm(source: ModuleSource, epoch: Genesis): ServiceVersio
   const levels = parametersOf(epoch);
   const found = rulesOf(levels).serviceRealm ? compile(source) : "";
   if (typeof found === "string") return undefined;
-  const running = Math.max(
-    0,
-    found.line.findIndex((each) => isSameService(epoch.service ?? null, each)),
-  );
+  const named = found.line.findIndex((each) => isSameService(epoch.service ?? null, each));
+  const running = Math.max(0, named);
   const fitsAt = (at: ServiceLevels) => (version: ServiceVersion) =>
     typeof place(source, version, at) !== "string";
   const fits =
@@ -98,30 +96,20 @@ function lastingResourceOf({ allow }: ServiceVersion): string | undefined {
 function place(source: ModuleSource, version: ServiceVersion, levels: ServiceLevels): RealmVersion | string {
   const allowed = lastingResourceOf(version);
   if (allowed !== undefined) return `its definition allows ${allowed}`;
-  const { serviceRealm, set } = rulesInForce(levels, version.rules);
+  const inForce = rulesInForce(levels, version.rules);
+  const { serviceRealm, set, markedMembers, listedGlobals, checkedEncoding, countedCalls } = inForce;
   if (!serviceRealm) return `it has the rules "${set}", and destiny upgrade --enter-realm has not moved it`;
   const found = compile(source);
   if (typeof found === "string") return found;
   const place = found.line.findIndex((each) => isSameService(each, version));
   if (place < 0) return "it defines other versions each time that it loads";
-  const {
-    guardedResources,
-    strictLoading,
-    markedMembers,
-    listedGlobals,
-    checkedEncoding,
-    countedCalls: isCounted,
-  } = rulesInForce(levels, version.rules);
   const program = listedGlobals ? found.program.listed : found.program;
+  if (!inForce.strictLoading) return placeEarlier({ program, place }, inForce);
   const flaw = checkedEncoding ? flawOfEncoding(program.modules) : undefined;
   if (flaw !== undefined) return flaw;
-  if (!guardedResources && program.hasMachineModule)
-    return "it imports a module of Node that reaches the machine, which its rules let commands use";
-  if (!strictLoading) return { program, place, rules: { ...LENIENT, isCounted } };
   const rules = { isStrict: true, allowsEnvironment: version.allow?.includes("environment") === true };
-  return (
-    strictRefusal(found, program, rules) ?? { program, place, rules: { ...rules, markedMembers, isCounted } }
-  );
+  const refusal = strictRefusal(found, program, rules);
+  return refusal ?? { program, place, rules: { ...rules, markedMembers, isCounted: countedCalls } };
 }
 
 function strictRefusal({ refusals }: Compiled, program: RealmProgram, rules: LoadingRules): string | null {
@@ -149,11 +137,7 @@ function compile(source: ModuleSource, wanted?: ServiceVersion): Compiled | stri
   if (found !== undefined) return found;
   try {
     const program = new RealmProgram(source(), wanted);
-    found = {
-      program,
-      line: program.evaluate(LENIENT).line,
-      refusals: new Map(),
-    };
+    found = { program, line: program.evaluate(LENIENT).line, refusals: new Map() };
   } catch (error) {
     found = causeOf(error);
   }

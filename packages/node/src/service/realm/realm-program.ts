@@ -25,6 +25,16 @@ export interface Evaluation {
   enter(): void;
 }
 
+/** A version of a program that can run in the realm. */
+export interface RealmVersion {
+  readonly program: RealmProgram;
+  /** The index of the version among the program's versions. */
+  readonly place: number;
+  readonly rules: LoadingRules;
+}
+
+type Loaded = Evaluation & { readonly serves: boolean };
+
 export const LENIENT: LoadingRules = { isStrict: false, allowsEnvironment: true };
 
 let processRealm: Realm | undefined;
@@ -60,7 +70,7 @@ export class RealmProgram {
     trial.checkBuiltIns();
     if (trial.lastingGlobal !== undefined)
       throw new Error(`a module defines the global ${String(trial.lastingGlobal)} for good`);
-    this.hasMachineModule = trial.hasMachineModule;
+    this.hasMachineModule = trial.unlisted?.hasMachineModule === true;
     processRealm ??= new Realm(false);
     this.realm = processRealm;
   }
@@ -85,7 +95,7 @@ export class RealmProgram {
     return found[0];
   }
 
-  #evaluateIn(realm: Realm, rules: LoadingRules): Evaluation & { readonly serves: boolean } {
+  #evaluateIn(realm: Realm, rules: LoadingRules): Loaded {
     const instances = new ModuleInstances(this.#graph, realm, rules);
     const variables = realm.isListed && !rules.allowsEnvironment ? {} : inScope("replica", firstEnvironment);
     const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
@@ -113,10 +123,7 @@ export class RealmProgram {
  * Keeps the rejections of an evaluation from ending the process. Throws if the evaluation leaves a promise
  * pending, whose callbacks would run between different commands at each replica.
  */
-function withOwnPromises(
-  realm: Realm,
-  evaluate: () => Evaluation & { readonly serves: boolean },
-): Evaluation {
+function withOwnPromises(realm: Realm, evaluate: () => Loaded): Evaluation {
   const [made, pending] = [[] as Promise<unknown>[], new Set<Promise<unknown>>()];
   const stop = promiseHooks.createHook({
     init(promise, parent?: Promise<unknown>) {

@@ -9,15 +9,13 @@ import { runGuarded } from "../guard/guarded-invocation.ts";
 import { checkUse } from "../guard/resource-guard.ts";
 import { RUNTIME } from "../instrumentation/insertions.ts";
 import { withHiddenFrames } from "../output/hidden-stacks.ts";
-import { adopterInto } from "./adopt-value.ts";
 import type * as Inside from "./inside/main.ts";
-import { leaveStorages } from "./late-callbacks.ts";
 import { refuseAction } from "./loading.ts";
-import { MACHINE_MODULES } from "./machine-modules.ts";
 import { resetMeter } from "./metering/meter.ts";
 import { DESTINY } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { NodeModules } from "./node-modules.ts";
+import { leaveStorages, UnlistedModules } from "./released/unlisted-modules.ts";
 import * as SHARED from "./shared-modules.ts";
 
 type AnyFunction = (...args: unknown[]) => unknown;
@@ -46,45 +44,39 @@ export class Realm implements ModuleRealm {
   readonly isListed: boolean;
   /** Throws if a module has changed a built-in, which only a realm for a trial lets it do. */
   readonly checkBuiltIns: () => void;
-  /** Whether a program has imported a module of Node that reaches the machine. */
-  hasMachineModule = false;
-  readonly #node = new NodeModules(adopterInto(this.global), (path) =>
-    present(this.#entered, "a running program").requireAt(
-      /^file:/.test(`${path}`) ? fileURLToPath(path) : `${path}`,
-    ),
-  );
+  /** Undefined under the rule `listedGlobals`. */
+  readonly unlisted: UnlistedModules | undefined;
   readonly #functions = new WeakMap<vm.Script, AnyFunction>();
   readonly #builtInNames: ReadonlySet<PropertyKey>;
   readonly #addedGlobals = new WeakMap<ModuleInstances, PropertyDescriptorMap>();
   #entered: ModuleInstances | undefined;
-  #hasStreams = false;
-  /** How many calls of {@link run} are under way. */
-  #depth = 0;
 
   constructor(isTrial: boolean, isListed = false) {
     this.isListed = isListed;
     const { global } = this;
-    Object.assign(global, this.#node.copiedGlobals, { structuredClone: clonerInto(global) });
+    const requireAt = (path: string | URL): unknown =>
+      present(this.#entered, "a running program").requireAt(
+        /^file:/.test(`${path}`) ? fileURLToPath(path) : `${path}`,
+      );
+    this.unlisted = isListed ? undefined : new UnlistedModules(requireAt, global, this.inside);
+    const node = this.unlisted ?? new NodeModules(requireAt);
+    Object.assign(global, node.copiedGlobals, { structuredClone: clonerInto(global) });
     PLAIN_PROTOTYPES.add(global.Object.prototype).add(global.Array.prototype);
     insideScript ??= new vm.Script(
       `(function (exports, require, Uint8Array) { "use strict"; ${readFileSync(INSIDE_FILE, "utf8")}\n})`,
       { filename: INSIDE_FILE },
     );
     const own: Record<string, unknown> = { shared: { ...SHARED }, "node:vm": vm };
-    this.functionOf(insideScript)(
-      this.inside,
-      (name: string) => own[name] ?? this.#node.get(name),
-      Uint8Array,
-    );
+    this.functionOf(insideScript)(this.inside, (name: string) => own[name] ?? node.get(name), Uint8Array);
     this.checkBuiltIns = this.inside.prepareBuiltIns(
       globalThis,
       isTrial,
-      isListed ? (name) => this.#node.get(name) : undefined,
+      isListed ? (name) => node.get(name) : undefined,
     );
-    this.#node.freeze();
+    node.freeze();
     Reflect.set(global, RUNTIME, this.inside.METERING_RUNTIME);
     DECLARE_RUNTIME.runInContext(global);
-    if (!isListed) Object.defineProperties(global, this.#node.sharedGlobals);
+    if (this.unlisted) Object.defineProperties(global, this.unlisted.sharedGlobals);
     this.#builtInNames = new Set(Reflect.ownKeys(global));
   }
 
@@ -131,26 +123,12 @@ export class Realm implements ModuleRealm {
     if (DESTINY.test(name)) return this.inside.PACKAGES[name] ?? refuseAction(name);
     if (!isBuiltin(name))
       throw Object.assign(new Error(`Cannot find module '${name}'`), { code: "MODULE_NOT_FOUND" });
-    if (this.isListed) return this.inside.listedModule(name);
-    const plain = name.replace(/^node:/, "");
-    // With `createRequire`, a command can read files that are not among the program's modules.
-    this.hasMachineModule ||= MACHINE_MODULES.has(plain) || plain === "module";
-    if (/^stream\b/.test(plain)) this.#takeTicks();
-    return this.#node.get(name);
+    return this.unlisted ? this.unlisted.provided(name) : this.inside.listedModule(name);
   }
 
-  /** Runs code of a program. Streams schedule their callbacks by the process's `nextTick`, and get the realm's. */
+  /** Runs code of a program. */
   run<Result>(run: () => Result): Result {
-    if (this.isListed) return withHiddenFrames(run);
-    const { nextTick } = process;
-    this.#depth += 1;
-    if (this.#hasStreams) this.#takeTicks();
-    try {
-      return run();
-    } finally {
-      this.#depth -= 1;
-      if (this.#hasStreams) process.nextTick = nextTick;
-    }
+    return this.unlisted ? this.unlisted.run(run) : withHiddenFrames(run);
   }
 
   /** Runs a service's function, and then the callbacks that the function has left. */
@@ -160,11 +138,6 @@ export class Realm implements ModuleRealm {
     } finally {
       this.endCall();
     }
-  }
-
-  #takeTicks(): void {
-    this.#hasStreams = true;
-    if (this.#depth > 0) process.nextTick = this.inside.afterCall;
   }
 
   runMicrotasks(): void {

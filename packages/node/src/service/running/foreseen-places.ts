@@ -1,12 +1,10 @@
 // Foresees where versions would run, for foundings and upgrades. The answers may differ between machines, so execution does not use them.
 
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { rulesInForce } from "@destiny/core/service/interface/service-rules";
-import { isInstance, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
+import { isInstance, type Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { keptServiceLevel } from "../../genesis/service-level.ts";
 import { ENTERED, needsRealm, placeOf, sourceOf } from "../realm/placement.ts";
-import { hasOptionalEffects } from "../released/optional-effects.ts";
+import { hasOptionalEffects, isBeforeRealm } from "../released/hosting.ts";
 
 /** The fields of the same names in a `MachineReport`. */
 export interface ForeseenPlaces {
@@ -29,11 +27,6 @@ export function foreseePlaces(versions: readonly Program[], epoch: Genesis): For
 /** Whether the first version of a new cluster may run outside the realm on some machine. */
 export function mayBeginOutside(version: Program): boolean {
   return isBeforeRealm(version) || mayNotFit(version);
-}
-
-function isBeforeRealm(version: Program, serviceLevel?: number): boolean {
-  if (version === STORE_PROGRAM || (isInstance(version) && version.state.view === undefined)) return false;
-  return !rulesInForce({ featureLevel: NEWEST_FEATURE_LEVEL, serviceLevel }, version.rules).serviceRealm;
 }
 
 /** Whether only a run of the program would tell, for which a replica that serves cannot wait. */

@@ -10,11 +10,11 @@ import { inScope } from "../built-ins/command-scope.ts";
 import { noteRefusedChange } from "../built-ins/refused-changes.ts";
 import { type GuardOptions, guardBy } from "../guard/guard-rules.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
-import { nodeEnvWarner } from "../guard/other-node-env.ts";
+import { repeatThrough, SECOND_RUN } from "../guard/second-run.ts";
 import { framesOf } from "../output/error-description.ts";
 import { BACKGROUND_STEP, observed } from "../output/function-observer.ts";
 import { surviveLateErrors } from "../output/late-errors.ts";
-import { repeatThrough, SECOND_RUN } from "../released/second-run.ts";
+import { nodeEnvWarner } from "../released/hosting.ts";
 import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
 
 type Policy = Omit<GuardOptions, "runner"> & Pick<Service, "rules"> & { readonly isInRealm?: boolean };
@@ -97,12 +97,8 @@ export function guardForGenesis(
   const { founding, start, parameters } = genesis;
   // `initial` may set variables of its module. The replica replaces the state that it makes.
   const repeatsInitial = parameters.repeatsInitial && isDefined && !policy.isInRealm;
-  return guardService(
-    service,
-    { ...parametersOf(genesis), founding, continues: start !== undefined && !repeatsInitial },
-    log,
-    policy,
-  );
+  const continues = start !== undefined && !repeatsInitial;
+  return guardService(service, { ...parametersOf(genesis), founding, continues }, log, policy);
 }
 
 /**

@@ -13,7 +13,7 @@ import { type GuardedModules, listedGlobals } from "./listed/node-parts.ts";
 import { structuredClone } from "./listed/structured-clone.ts";
 import { findCostlyBuiltIns } from "./metering/counted-built-ins.ts";
 import { instrumentGeneratedFunctions } from "./metering/generated-functions.ts";
-import { ownNodeClasses } from "./node-classes.ts";
+import { ownNodeClasses } from "./released/node-classes.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;

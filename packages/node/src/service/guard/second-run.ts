@@ -1,11 +1,11 @@
-// The rule of 0.5.0. Libraries cache what they conclude from the clock or from an error of the guard, and a
-// restarted replica has empty caches. So a run that has met either is discarded, and the second run counts.
+// Libraries cache what they conclude from the clock or from an error of the guard. Where replicas can have different
+// caches, as outside the realm, a run that has met either is discarded, and the second run counts.
 
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "../built-ins/command-scope.ts";
-import { type Run, reportCaught, runChecked } from "../guard/violations.ts";
+import { type Run, reportCaught, runChecked } from "./violations.ts";
 
 /** Not 0, which a library may take for an empty cache. */
 const PLACEHOLDER_TIME = 1;
