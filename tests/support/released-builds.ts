@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -45,6 +45,11 @@ export async function releasedBuild(commit: string): Promise<string> {
   }
 }
 
+/** CI builds the last release in every run, and needs only its packages' JavaScript, which `tsc` does not write. */
+function omitTypeCheck(manifest: string): void {
+  writeFileSync(manifest, readFileSync(manifest, "utf8").replace(/(?<="build": ")[^&"]*tsc -b && /, ""));
+}
+
 async function build(commit: string, folder: string): Promise<void> {
   await run(CURRENT, "git", "cat-file", "-e", commit).catch((cause) => {
     const advice = "run git fetch --unshallow, or name a folder with its build in DESTINY_RELEASED_BUILDS";
@@ -55,6 +60,7 @@ async function build(commit: string, folder: string): Promise<void> {
   const certificates = process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"] ?? "";
   const npm = ["env", `NODE_EXTRA_CA_CERTS=${certificates}`, "npm"];
   await run(folder, ...npm, "ci", "--include=dev", "--no-audit", "--no-fund");
+  if (commit === LAST_RELEASE.commit) omitTypeCheck(join(folder, "package.json"));
   await run(folder, ...npm, "run", "build");
   writeFileSync(join(folder, ".built"), "");
 }
