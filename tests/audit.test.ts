@@ -23,9 +23,13 @@ test("a follower keeps the history when a replica or the follower is killed, and
     await work();
     // Replica 0 asks its peers for readings, and adds its own to the references of replica 1. A round takes more slots.
     for (const each of [client, await cluster.client({ seed: cluster.seedAt(1) })]) {
-      const before = (await cluster.converged()).executed;
-      for (let i = 0; i < 6; i += 1) await service.call(each, "edited");
-      expect((await cluster.converged()).executed - before).toBeLessThan(12);
+      const slotsOfCalls = async (): Promise<number> => {
+        const before = (await cluster.converged()).executed;
+        for (let i = 0; i < 6; i += 1) await service.call(each, "edited");
+        return (await cluster.converged()).executed - before;
+      };
+      // After one late reading, a proposer uses rounds for five status periods.
+      await expect.poll(slotsOfCalls, { timeout: 60_000, interval: 1_000 }).toBeLessThan(12);
     }
     await until("the follower has commands", () => follower.stderr.includes("has the history up to slot"));
     await local.kill(2);

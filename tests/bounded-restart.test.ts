@@ -24,7 +24,7 @@ test("a restart repeats only the work since the last checkpoint, and parses no m
   const db = (await import(module)).default(connection);
   for (let call = 0; call < CALLS; call += 1) await db.increaseAll();
   const metrics = `http://127.0.0.1:${local.genesis.replicas[2]?.http?.port}/metrics`;
-  await until("all calls have executed", async () => (await local.status(2)).commands >= CALLS);
+  await cluster.stabilised();
   await until("the disk has caught up", async () =>
     /^destiny_store_pending_bytes \d{1,4}$/m.test(await (await fetch(metrics)).text()),
   );
@@ -35,7 +35,7 @@ test("a restart repeats only the work since the last checkpoint, and parses no m
   await local.startReplica(2);
 
   // The newest checkpoint may have been on its way to the disk.
-  expect((await local.status(2)).commands).toBeLessThanOrEqual(
+  expect((await cluster.status(2)).commands).toBeLessThanOrEqual(
     2 * Math.ceil(CHECKPOINT_UNITS / CALL_UNITS_MIN),
   );
   expect(cacheFile()).toBe(written);

@@ -55,7 +55,9 @@ test("leases keep their time while all clocks jump ahead and are set back, and t
 
   setClocks(-DAY_MILLIS);
   await statusSays("h ahead of the clock of replicas 0, 1 and 2");
-  expect(cluster.log(0)).toContain("the agreed time is ahead of the clock");
+  await expect
+    .poll(() => cluster.log(0), { timeout: 30_000 })
+    .toContain("the agreed time is ahead of the clock");
   const short = await db.grantLease(2_000);
   await db.put("short", "up", { lease: short.id });
   await until("the lease ends", async () => (await db.get("short")) === undefined, 30_000);

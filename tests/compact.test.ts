@@ -15,7 +15,7 @@ test("destiny compact gives back the space of deleted keys, and the cluster goes
       for (const key of keys) await db.delete(key);
       for (let round = 1; round <= 8; round += 1) await db.put("kept", `round ${round}`);
     }
-    await cluster.converged();
+    await cluster.stabilised();
     expect((await destiny("compact", local.replicaDirectory(0))).stderr).toContain("in use");
     // Killed, so that the compaction has to recover each log first.
     await Promise.all([0, 1, 2].map((id) => local.kill(id)));

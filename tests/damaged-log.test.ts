@@ -24,8 +24,8 @@ test("a damaged record below a checkpoint is logged while a peer catches up, and
     await db.put("key", "first");
     await local.stopReplica(2);
     await db.put("key", "a retired value".repeat(20));
-    while ((await local.status(0)).executed < 32) await db.put("key", "filler");
-    await until("the checkpoint is stable", async () => (await local.status(0)).stable >= 32);
+    while ((await cluster.status(0)).executed < 32) await db.put("key", "filler");
+    await until("the checkpoint is stable", async () => (await cluster.status(0)).stable >= 32);
     await db.put("key", "a live value".repeat(20));
     await db.put("key", "last");
     // The restart empties the queues of messages for replica 2.
@@ -42,7 +42,7 @@ test("a damaged record below a checkpoint is logged while a peer catches up, and
     expect(refused.lines).toContainEqual(
       expect.stringMatching(/^destiny: .* is damaged.* Move the replica's data folder aside/),
     );
-    await until("replica 2 has caught up", async () => (await local.status(2)).executed >= 32);
+    await until("replica 2 has caught up", async () => (await cluster.status(2)).executed >= 32);
     expect(cluster.log(0)).toMatch(/0\.log".*stored data cannot be read/);
   } finally {
     await cluster.close();

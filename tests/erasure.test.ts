@@ -37,7 +37,9 @@ test("after a raise from level 5, the manual's steps erase a value from all file
     "needs feature level 6",
   );
   await run("upgrade");
-  expect(filesWithSecret(join(directory, "replica-0")).join()).toMatch(/audit.*nodes\.dat/);
+  await expect
+    .poll(() => filesWithSecret(join(directory, "replica-0")).join(), { timeout: 60_000 })
+    .toMatch(/audit.*nodes\.dat/);
 
   await run("quota", ...ERASED.flatMap((kind) => [`--${kind}`, "0"]));
   const emptied = /^(history|compacted|events|audit) +0 bytes/gm;

@@ -60,9 +60,13 @@ test("linearizable reads see a write at another replica and share slots, and loc
 });
 
 test("linearizable reads need no slots while all replicas answer, and go on when one is silent", async () => {
-  const start = await cluster.converged();
-  for (let count = 0; count < 60; count += 1) expect(await get(1)).toBe("one");
-  expect((await cluster.converged()).commands - start.commands).toBeLessThan(50);
+  const barriersOfReads = async (): Promise<number> => {
+    const start = await cluster.converged();
+    for (let count = 0; count < 60; count += 1) expect.soft(await get(1)).toBe("one");
+    return (await cluster.converged()).commands - start.commands;
+  };
+  // While one replica lags, an ordered barrier is faster than a poll.
+  await expect.poll(barriersOfReads, { timeout: 60_000 }).toBeLessThan(50);
   cluster.suspend(2);
   expect([await get(1), await get(1)]).toEqual(["one", "one"]);
   cluster.resume(2);
@@ -291,18 +295,24 @@ test("destiny gateway believes no write, read, event or description on one repli
   const { backend } = (
     await openStandalone({ ...description, replicas, replyScheme, hostKeys }, cluster.seedAt(0, 1))
   ).context;
-  const events = backend.events.read({ signal: AbortSignal.timeout(500), present: (event) => event });
-  const [next, ...answers] = await Promise.allSettled([
-    events[Symbol.asyncIterator]().next(),
-    backend.execute(PUT, 500),
-    backend.reads.read(GET, 500, START),
-  ]);
-  expect(next).toMatchObject({ value: { done: true } });
-  expect(answers).toMatchObject([
-    { reason: { name: "DeadlineError" } },
-    { reason: { name: "DeadlineError" } },
-  ]);
-  expect(() => backend.service()).toThrow("waits for the cluster");
-  const { misbehaviour } = backend.status() as { misbehaviour: object };
-  expect(misbehaviour, "replicas have answered").not.toEqual({});
+  const hasHeardLie = (): boolean =>
+    Object.keys((backend.status() as { misbehaviour: object }).misbehaviour).length > 0;
+  // A missed deadline shows nothing until replica 0 has answered within it.
+  let millis = 250;
+  do {
+    millis *= 2;
+    expect(millis, "the time that replica 0 needs to answer").toBeLessThan(60_000);
+    const events = backend.events.read({ signal: AbortSignal.timeout(millis), present: (event) => event });
+    const [next, ...answers] = await Promise.allSettled([
+      events[Symbol.asyncIterator]().next(),
+      backend.execute(PUT, millis),
+      backend.reads.read(GET, millis, START),
+    ]);
+    expect(next).toMatchObject({ value: { done: true } });
+    expect(answers).toMatchObject([
+      { reason: { name: "DeadlineError" } },
+      { reason: { name: "DeadlineError" } },
+    ]);
+    expect(() => backend.service()).toThrow("waits for the cluster");
+  } while (!hasHeardLie());
 });

@@ -110,7 +110,7 @@ test("both kinds of gateway survive SIGHUP, take a second token, and end its str
   const save = async (text: string, status: number): Promise<void> => {
     writeFileSync(pathOf("token"), text);
     gateway.command.child.kill("SIGHUP");
-    process.kill((await cluster.local.status(0)).pid, "SIGHUP");
+    process.kill((await cluster.status(0)).pid, "SIGHUP");
     for (const url of urls) {
       await until(
         "the file is read",
@@ -229,8 +229,13 @@ test("an answer to an idempotency key survives a kill of the gateway and a new s
 
 test("a stop ends the open streams, and the process ends with status 0", async () => {
   const stream = await fetch(`${gateway.url}/events`, { headers: AUTHORIZATION });
-  expect((await gateway.command.interrupt()).code).toBe(0);
-  expect(await stream.text()).toContain("first");
+  let text = "";
+  let stopped: Promise<unknown> | undefined;
+  for await (const chunk of stream.body ?? []) {
+    text += Buffer.from(chunk).toString();
+    if (text.includes("first")) stopped ??= gateway.command.interrupt();
+  }
+  expect(await stopped).toMatchObject({ code: 0 });
 });
 
 test("the gateway serves other machines only with a token, or if it is told to", async () => {

@@ -145,7 +145,7 @@ test("the keys of a former member get no state, and its gateway is not admitted"
   });
   onTestFinished(() => mesh.close());
   await until("the former member has a link", () => mesh.linked(0));
-  const { stable: seq } = await cluster.local.status(0);
+  const { stable: seq } = await cluster.status(0);
   mesh.send(0, encodeFrame(ROOT, new FetchNodes({ seq, ticket: 1, places: [{ depth: 0, path: "" }] })));
   mesh.send(0, encodeFrame(ROOT, new FetchAnchor({ stable: 0 })));
   await until("the member answers", () => received.length > 0);

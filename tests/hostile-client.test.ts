@@ -1,4 +1,3 @@
-import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { connect } from "@destiny/client/client";
 import { KeyValueClient } from "@destiny/client/key-value-client";
@@ -36,6 +35,9 @@ afterEach(async () => {
 
 const put = (key: string): Uint8Array =>
   encodeOperation(OperationKind.Command, encodePut(key, Buffer.from("1")));
+
+/** Random bytes would sometimes begin with a known type. */
+const nonsense = (length: number): Uint8Array => new Uint8Array(length).fill(0x6b);
 
 function refusals(client: RawClient): RefusalCode[] {
   return client.received.flatMap((message) => (message.type === "refusal" ? [message.code] : []));
@@ -82,6 +84,8 @@ test("a stranger who knows a client's session is refused", async () => {
 test("a used timestamp with another command is refused, and the first command stays", async () => {
   const { key } = keyOf(seed);
   const { reply } = await honest.put("reused", "first");
+  // Only a replica that has executed the put knows its timestamp.
+  await cluster.converged();
   const name = reply.client + reply.request?.session;
   for (const replica of [0, 1, 2]) {
     raw = await RawClient.greet(cluster, replica, name, key);
@@ -120,10 +124,10 @@ test("10 MB over a client's connection are refused at their length", async () =>
 
 test("bytes that are no TLS, no hello or no message end their connection and are counted", async () => {
   raw = await RawClient.open(cluster, 2);
-  raw.write(Buffer.concat([Buffer.of(40, 0, 0, 0), randomBytes(40)]));
+  raw.write(Buffer.concat([Buffer.of(40, 0, 0, 0), nonsense(40)]));
   await until("the end", () => raw!.ended);
   raw = await RawClient.greet(cluster, 2, keyOf(seed).name);
-  raw.write(Buffer.concat([Buffer.of(40, 0, 0, 0), randomBytes(40)]));
+  raw.write(Buffer.concat([Buffer.of(40, 0, 0, 0), nonsense(40)]));
   await until("the end", () => raw!.ended);
   expect(await cluster.refusals("-")).toMatchObject({ "client-hello": 1, "client-malformed": 1 });
 });
@@ -131,9 +135,9 @@ test("bytes that are no TLS, no hello or no message end their connection and are
 test("a malformed operation fails alike at every replica, with a proof", async () => {
   const client = await cluster.client({ seed });
   for (const operation of [
-    randomBytes(100),
+    nonsense(100),
     new Uint8Array(0),
-    encodeOperation(OperationKind.Command, randomBytes(9)),
+    encodeOperation(OperationKind.Command, nonsense(9)),
   ]) {
     const { outcomes, proof } = await client.submit(operation);
     expect(outcomes).toEqual([{ ok: false, code: OutcomeCode.Malformed }]);

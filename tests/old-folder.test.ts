@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { Load } from "./support/load.ts";
 import { runUntilItEnds } from "./support/run-replica.ts";
 import { TestCluster } from "./support/test-cluster.ts";
+import { until } from "./support/until.ts";
 
 const LATE = 2;
 let cluster: TestCluster;
@@ -36,6 +37,9 @@ test("a replica's folder that is older than what its peers remember is refused, 
   copy("old", "out");
   await cluster.local.startReplica(LATE);
   await load.more(300);
+  // The other two replicas can serve that load before they have heard from this one.
+  const { executed } = await cluster.status(0);
+  await until("the replica has caught up", async () => (await cluster.status(LATE)).executed >= executed);
   await cluster.local.kill(LATE);
   copy("newest", "out");
   for (const name of ["old", "never run"]) {

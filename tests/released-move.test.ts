@@ -118,6 +118,12 @@ async function beginLoad(directory: string, program: string) {
   };
 }
 
+async function expectMidMove(local: LocalCluster, id: number): Promise<true> {
+  const move = (await local.status(id)).conversions?.find((each) => each.collection === "accounts")?.move;
+  expect(move === undefined ? 1 : move.remaining / move.total).toBeLessThan(0.8);
+  return true;
+}
+
 test(
   'collections of 0.6.0 move to the rules "0.7" under load, and outlast a kill, a wiped disk and a restore',
   async () => {
@@ -130,19 +136,18 @@ test(
     }
     await done("upgrade", "--dir", directory);
     const killInMove = async (): Promise<void> => {
-      await cluster.waitUntil("a part of the accounts has moved", async () => {
-        const move = (await local.status(0)).conversions?.find(
-          (each) => each.collection === "accounts",
-        )?.move;
-        return move !== undefined && move.remaining < 0.8 * move.total;
-      });
+      // A replica that lags may execute all steps between two looks at its status.
+      await cluster.waitUntil("a part of the accounts has moved", () =>
+        Promise.any(IDS.map((id) => expectMidMove(local, id))),
+      );
       await Promise.all(IDS.map((id) => cluster.stopReplica(id, "SIGKILL")));
       await start(IDS);
     };
     await Promise.all([done("upgrade", "--dir", directory, "--program", program), killInMove()]);
-    await cluster.waitUntil(
-      "the move has ended",
-      async () => (await local.status(0)).conversions?.length === 0,
+    await cluster.waitUntil("the move has ended", async () =>
+      (await Promise.all(IDS.map((id) => local.status(id)))).every(
+        ({ conversions }) => conversions?.length === 0,
+      ),
     );
     if (IS_FULL_RUN) await followAndAudit(directory, "--program", program);
 

@@ -72,7 +72,7 @@ test("up serves by every gateway and by the client, and the same folder again ke
   expect(await destiny("get", "b", "--dir", dir)).toMatchObject({ code: 0, stdout: "hello", stderr: "" });
   const picture = Buffer.from(Array.from({ length: 200_000 }, (_, i) => i % 251));
   expect((await fetch(`${first}/kv/picture`, { method: "PUT", body: picture })).ok).toBe(true);
-  expect(await bytesOf("get", "picture", "--dir", dir)).toEqual(picture);
+  expect(picture.equals(await bytesOf("get", "picture", "--dir", dir))).toBe(true);
   const proof = await destiny("get", "b", "--proof", "--connect", join(dir, "client.json"));
   expect(proof.stderr).toMatch(/at least 2 of the 3 replicas/);
   expect(JSON.parse(proof.stdout)).toMatchObject({ value: "hello", verified: true });

@@ -66,10 +66,10 @@ export class Load {
 
   /** Goes on until replica 0 has taken a checkpoint after all that was executed before, so that its digest covers that. */
   async sealed(): Promise<void> {
-    const { executed } = await this.#cluster.local.status(0);
+    const { executed } = await this.#cluster.status(0);
     for (;;) {
       await this.more(20);
-      const { checkpoint } = await this.#cluster.local.status(0);
+      const { checkpoint } = await this.#cluster.status(0);
       if (checkpoint.seq >= executed) return;
     }
   }

@@ -17,6 +17,8 @@ import { until } from "./until.ts";
 /** The replicas of a test end before most optimised code has repaid its compilation. */
 const LATE_OPTIMISATION = process.versions.node.startsWith("20.") ? ["--interrupt-budget=200000"] : [];
 
+const STATUS_MILLIS_MAX = 20_000;
+
 /** The size of a cluster unless a test chooses one: f = 2 in a full run, and f = 1 otherwise. */
 export const CLUSTER_SIZE: number = IS_FULL_RUN ? 5 : 3;
 /** The id of the last replica of such a cluster. */
@@ -123,9 +125,22 @@ export class TestCluster {
     this.#stopped.delete(id);
   }
 
+  /** A replica's status. On a busy machine the answer can take longer than the two seconds that `local.status` waits. */
+  async status(id: ReplicaId): Promise<StatusReport> {
+    const giveUp = performance.now() + STATUS_MILLIS_MAX;
+    for (;;) {
+      try {
+        return await this.local.status(id);
+      } catch (error) {
+        const isBusy = (error as Error).name === "TimeoutError" && !this.#stopped.has(id);
+        if (!isBusy || performance.now() > giveUp) throw error;
+      }
+    }
+  }
+
   /** Status of every replica that runs. */
   statuses(): Promise<StatusReport[]> {
-    return Promise.all([...this.local.processes.keys()].map((id) => this.local.status(id)));
+    return Promise.all([...this.local.processes.keys()].map((id) => this.status(id)));
   }
 
   /** Waits until all that run have executed the same, and their newest checkpoints are the same; gives one of them. */
@@ -144,6 +159,14 @@ export class TestCluster {
     const [first] = seen;
     if (first === undefined) throw new Error("no replica runs");
     return first;
+  }
+
+  /** Waits until the replicas have converged, and their newest checkpoint is stable at each of them. */
+  async stabilised(): Promise<void> {
+    const { checkpoint } = await this.converged();
+    await until("the newest checkpoint is stable", async () =>
+      (await this.statuses()).every(({ stable }) => stable >= checkpoint.seq),
+    );
   }
 
   /** How often the other replicas have refused something of this peer, by reason, all together. */
