@@ -94,7 +94,9 @@ test("a batch with a request that its client did not sign is refused by all, and
   const forged = requestOf(cluster, key, { client: name, timestamp: 1, operations: [randomBytes(20)] });
   mesh.broadcast(await prepare(1, encodeBatch([forged], digestOf)));
   await load.more(200);
-  expect(await cluster.refusals(BYZANTINE)).toMatchObject({ "bad-value": HONEST.length });
+  await expect
+    .poll(() => cluster.refusals(BYZANTINE), { timeout: 60_000 })
+    .toMatchObject({ "bad-value": HONEST.length });
   await load.stop();
   await cluster.converged();
 });

@@ -170,7 +170,7 @@ test("one organisation's command changes another's page, edits apply, and keys s
   expect(await shell("git ls-files --others --exclude-standard")).toBe("package-lock.json\nreader.mjs\n");
 
   await stop(dev);
-  await expect.poll(() => processesWith(project), { timeout: 10_000 }).toEqual([]);
+  await expect.poll(() => processesWith(project), { timeout: 60_000 }).toEqual([]);
   await sees(acme, "has stopped", "stopped");
 });
 

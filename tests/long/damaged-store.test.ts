@@ -4,6 +4,7 @@ import { KeyValueClient } from "@destiny/client/key-value-client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { runUntilItEnds } from "../support/run-replica.ts";
 import { TestCluster } from "../support/test-cluster.ts";
+import { until } from "../support/until.ts";
 
 const KEYS = 60;
 /** Bytes that occur nowhere but in records of the log and in pages of the state. */
@@ -79,6 +80,8 @@ test("a replica that has lost its data contradicts none of its earlier messages"
   // Its signer remembers, and signs nothing twice: the others go on and agree.
   await cluster.local.startReplica(2).catch(() => undefined);
   for (let i = 0; i < 20; i += 1) await store.put(`later-${i}`, "x");
-  const statuses = await Promise.all([0, 1].map((id) => cluster.local.status(id)));
-  expect(new Set(statuses.map(({ checkpoint }) => checkpoint.digest)).size).toBe(1);
+  await until("the others have the same checkpoint", async () => {
+    const statuses = await Promise.all([0, 1].map((id) => cluster.local.status(id)));
+    return new Set(statuses.map(({ checkpoint }) => checkpoint.digest)).size === 1;
+  });
 });

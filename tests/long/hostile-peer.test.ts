@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { decodeFrame, encodeFrame as encodeMessage } from "@destiny/core/frames";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
@@ -80,12 +80,12 @@ test("a peer with a stranger's or another replica's certificate gets no link", a
   const asStranger = await dial(cluster, 0, stranger);
   asStranger.write(helloFrame(cluster, BYZANTINE));
   await until("the end", () => asStranger.destroyed);
-  expect(await cluster.refusals("-")).toMatchObject({ certificate: 1 });
+  await expect.poll(() => cluster.refusals("-"), { timeout: 60_000 }).toMatchObject({ certificate: 1 });
 
   const asTwo = await dial(cluster, 0, credentialsOf(cluster, 2));
   asTwo.write(helloFrame(cluster, BYZANTINE));
   await until("the end", () => asTwo.resume().destroyed);
-  expect(await cluster.refusals(2)).toMatchObject({ claim: 1 });
+  await expect.poll(() => cluster.refusals(2), { timeout: 60_000 }).toMatchObject({ claim: 1 });
 });
 
 test("random bytes and impossible lengths close the link and are counted", async () => {
@@ -104,8 +104,12 @@ test("random bytes and impossible lengths close the link and are counted", async
 
 test("random bytes in well-formed frames are counted, and the link stays", async () => {
   await greetAll();
-  for (const socket of sockets) {
-    for (let i = 0; i < 200; i += 1) socket.write(encodeFrame(randomBytes(1 + i)));
+  for (const [to, socket] of sockets.entries()) {
+    // The bytes are the same in every run, because fresh ones could be a valid message.
+    for (let outputLength = 1; outputLength <= 200; outputLength += 1)
+      socket.write(
+        encodeFrame(createHash("shake128", { outputLength }).update(`${to} ${outputLength}`).digest()),
+      );
   }
   await counted("bad-frame", HONEST.length * 200);
   expect(sockets.some(({ destroyed }) => destroyed)).toBe(false);

@@ -95,7 +95,9 @@ test("a command is followed to its proof, and the cluster survives a kill that t
   await page.getByRole("button", { name: "Kill replica 0" }).press("Enter");
   await says(page, "Replica 0 was killed");
   await page.getByRole("button", { name: "Start replica 0" }).waitFor(PATIENCE);
-  expect(await nameOfFocused(page), "the keyboard stays in the row").toBe("Start replica 0");
+  await expect
+    .poll(() => nameOfFocused(page), { ...PATIENCE, message: "the keyboard stays in the row" })
+    .toBe("Start replica 0");
   const before = await answered(page);
   await until("more are answered", async () => (await answered(page)) > before + 50);
   // Only as long as there is work: nobody takes the order over from a dead replica for nothing.

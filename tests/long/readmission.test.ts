@@ -12,23 +12,19 @@ afterEach(() => scene.cluster.close());
 
 /** Every replica that runs is in this configuration, in every instance. */
 async function configured(configuration: number): Promise<void> {
-  await until(
-    `configuration ${configuration}`,
-    async () => {
-      const statuses = await scene.cluster.statuses();
-      const there = statuses.every((status) => {
-        const { instances, admittedWith } = status;
-        return (
-          status.configuration === configuration &&
-          admittedWith !== null &&
-          instances.every(({ active, view }) => active && view > (configuration - 0.5) * 2 ** 32)
-        );
-      });
-      if (there) return true;
-      throw new Error(await scene.describe());
-    },
-    30_000,
-  );
+  await until(`configuration ${configuration}`, async () => {
+    const statuses = await scene.cluster.statuses();
+    const there = statuses.every((status) => {
+      const { instances, admittedWith } = status;
+      return (
+        status.configuration === configuration &&
+        admittedWith !== null &&
+        instances.every(({ active, view }) => active && view > (configuration - 0.5) * 2 ** 32)
+      );
+    });
+    if (there) return true;
+    throw new Error(await scene.describe());
+  });
 }
 
 /** Its signer's memory is gone: a thief, a broken disk, a virtual machine made anew. */

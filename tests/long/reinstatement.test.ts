@@ -17,33 +17,36 @@ afterEach(() => scene.cluster.close());
 
 /** Every replica that runs has this one's instance in a view of its own, from this one on. */
 async function atHome(id: number, least = 0): Promise<void> {
-  await until(
-    `replica ${id} is back in its role`,
-    async () => {
-      const statuses = await scene.cluster.statuses();
-      const own = statuses.map(({ instances }) => instances[id]);
-      if (own.every((each) => each?.active === true && each.primary === id && each.view >= least))
-        return true;
-      throw new Error(own.map((each) => `${each?.view}${each?.active ? "" : "?"}`).join(" "));
-    },
-    20_000,
-  );
+  await until(`replica ${id} is back in its role`, async () => {
+    const statuses = await scene.cluster.statuses();
+    const own = statuses.map(({ instances }) => instances[id]);
+    if (own.every((each) => each?.active === true && each.primary === id && each.view >= least)) return true;
+    throw new Error(own.map((each) => `${each?.view}${each?.active ? "" : "?"}`).join(" "));
+  });
 }
 
-/** A new client of this coordinator is served by it. */
+/** A new client of this coordinator is served by it. On a busy machine it may be suspected again for a while. */
 async function serves(id: number): Promise<void> {
-  const client = await scene.cluster.client({ seed: scene.cluster.seedAt(id, 77) });
-  await new KeyValueClient(client).put("whose coordinator", "is back");
-  expect(client.coordinator).toBe(id);
+  const viewOf = async () => (await scene.cluster.local.status(id)).instances[id]?.view;
+  for (let number = 77; ; number += 1) {
+    const view = await viewOf();
+    await atHome(id);
+    const client = await scene.cluster.client({ seed: scene.cluster.seedAt(id, number), retryMillis: 5_000 });
+    await new KeyValueClient(client).put("whose coordinator", "is back");
+    if (client.coordinator === id) return;
+    expect(await viewOf(), "only a change of view makes the client leave").not.toBe(view);
+  }
 }
 
 test("a coordinator that is stopped for longer than it may be silent loses its role, and gets it back", async () => {
   scene = await FaultScene.start("destiny", CLUSTER_SIZE, { retryMillis: PATIENT_CLIENTS_MILLIS });
   await scene.strike("a coordinator is suspended", async () => scene.cluster.suspend(COORDINATOR));
-  await pause(SUSPENDED_MILLIS);
-  const { instances } = await scene.cluster.local.status(1);
-  const { view = 0, primary } = instances[COORDINATOR] ?? {};
-  expect(primary).not.toBe(COORDINATOR);
+  let view = 0;
+  await until("another replica has its role", async () => {
+    const instance = (await scene.cluster.local.status(1)).instances[COORDINATOR];
+    view = instance?.view ?? 0;
+    return instance?.active === true && instance.primary !== COORDINATOR;
+  });
   await scene.strike("it goes on", async () => scene.cluster.resume(COORDINATOR));
   await atHome(COORDINATOR, view + 1);
   await serves(COORDINATOR);

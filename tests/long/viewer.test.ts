@@ -99,12 +99,12 @@ test.runIf(isSampled(0))("lists the slowest command first, and draws its chain o
       new Uint32Array(data.buffer).filter((pixel) => pixel === 0xffd05f2f).length;
     }`);
   await page.goto(`${server.url}#`);
-  expect(await networkPixels()).toBe(0);
+  await expect.poll(networkPixels, PATIENCE).toBe(0);
   await page.getByLabel("Commands", { exact: true }).locator("tbody tr").first().click();
   await address().toMatch(new RegExp(`command=${slowest!.id}$`));
   await textOf("Sum by kind").toMatch(/network\s+[\d.]+ ms/);
   await textOf("Chain of waits").toContain("travels");
-  expect(await networkPixels()).toBeGreaterThan(500);
+  await expect.poll(networkPixels, PATIENCE).toBeGreaterThan(500);
 });
 
 test.runIf(isSampled(1))(

@@ -1,4 +1,4 @@
-import { createServer, type Server } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { decodeNotice } from "@destiny/core/wire/client-link";
 import {
@@ -14,32 +14,36 @@ import { decodeChallenge } from "@destiny/core/wire/signed-hello";
 export function openLyingGateway(
   gateway: string,
 ): Promise<{ readonly server: Server; readonly url: string }> {
-  const server = createServer(async (request, response) => {
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of request) chunks.push(chunk as Uint8Array);
-    const { origin = "", "access-control-request-method": asked } = request.headers;
-    const answer = await fetch(`${gateway}${request.url}`, {
-      method: request.method ?? "GET",
-      headers: { origin, ...(asked !== undefined && { "access-control-request-method": asked }) },
-      ...(request.method === "POST" && { body: Buffer.concat(chunks) }),
-    });
-    response.writeHead(answer.status, Object.fromEntries(answer.headers));
-    response.flushHeaders();
-    const parser = new FrameParser(REPLY_BYTES_MAX, (frame) =>
-      response.write(encodeRelayed(falsified(decodeRelayed(frame)))),
-    );
-    try {
-      for await (const chunk of answer.body ?? []) parser.push(chunk);
-    } catch {
-      // The true gateway has ended.
-    }
-    response.end();
+  const server = createServer((request, response) => {
+    // The page or the true gateway may end in the middle of a request.
+    passOn(gateway, request, response).catch(() => response.destroy());
   });
   return new Promise((resolve) => {
     server.listen(0, "127.0.0.1", () => {
       resolve({ server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
     });
   });
+}
+
+async function passOn(gateway: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const chunks = await request.toArray();
+  const { origin = "", "access-control-request-method": asked } = request.headers;
+  const answer = await fetch(`${gateway}${request.url}`, {
+    method: request.method ?? "GET",
+    headers: { origin, ...(asked !== undefined && { "access-control-request-method": asked }) },
+    ...(request.method === "POST" && { body: Buffer.concat(chunks) }),
+  });
+  response.writeHead(answer.status, Object.fromEntries(answer.headers));
+  response.flushHeaders();
+  const parser = new FrameParser(REPLY_BYTES_MAX, (frame) =>
+    response.write(encodeRelayed(falsified(decodeRelayed(frame)))),
+  );
+  try {
+    for await (const chunk of answer.body ?? []) parser.push(chunk);
+  } catch {
+    // The true gateway has ended.
+  }
+  response.end();
 }
 
 function falsified({ replica, message }: Relayed): Relayed {

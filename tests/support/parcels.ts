@@ -1,6 +1,10 @@
 // A service and its clients as sources, so that each runs with the package `destiny` of any checkout from 0.5.0 on.
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+
+/** Outside a full run, writers leave processor time to the replicas that start, and to the other test file. */
+const PAUSE = IS_FULL_RUN ? "" : "await new Promise((resolve) => setTimeout(resolve, 250));";
 
 /** Each step of a route adds a parcel, moves an earlier one in the index, and may delete one. */
 const SERVICE = `import { collection, defineService } from "destiny";
@@ -63,6 +67,7 @@ await Promise.all(["süd", "北", "west"].map(async (name) => {
     const byDepot = byKey.toSorted(([, a], [, b]) => compare(a.seen.depot, b.seen.depot) || a.seen.at - b.seen.at);
     deepEqual(await calls.list(route), [byKey, byDepot.map(([key]) => key)]);
     console.log("acknowledged " + route + number);
+    ${PAUSE}
   }
 }));`;
 

@@ -83,7 +83,7 @@ test("a client's link that is cut silently closes at both ends, and reopens when
   cable.cut = true;
   await until(() => told.length === 3);
   expect(told[2]).toBe("the replica is silent");
-  await new Promise((resolve) => setTimeout(resolve, 2_500));
+  await until(() => faults.length > 0);
   expect(faults).toEqual(["silent"]);
   cable.cut = false;
   while (told.at(-1) !== "up") await new Promise((resolve) => setTimeout(resolve, 20));
