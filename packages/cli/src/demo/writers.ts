@@ -80,7 +80,7 @@ export class Writers {
   /** Writes `count` keys from number `first` on. The clients take turns. */
   write(first: number, count: number, options: WriteOptions = {}): Promise<Drive> {
     const put = (calls: Calls, key: number): Promise<Answer> =>
-      execute(calls, OperationKind.Command, encodePut(keyName(key), encodeUtf8(textOf(key))));
+      this.#execute(calls, OperationKind.Command, encodePut(keyName(key), encodeUtf8(textOf(key))));
     return this.#drive({ first, count, shift: 0, ...options }, put);
   }
 
@@ -89,7 +89,7 @@ export class Writers {
    */
   read(first: number, count: number): Promise<Drive> {
     const get = async (calls: Calls, key: number): Promise<Answer> => {
-      const answer = await execute(calls, OperationKind.Query, encodeGet(keyName(key)));
+      const answer = await this.#execute(calls, OperationKind.Query, encodeGet(keyName(key)));
       const value = decodeValue(answer.result);
       const found = value === undefined ? "nothing" : Buffer.from(value).toString("utf8");
       if (found !== textOf(key)) throw new Failure(`${keyName(key)} holds ${found}, not ${textOf(key)}`);
@@ -114,6 +114,14 @@ export class Writers {
   async #close(): Promise<void> {
     await Promise.all(this.clients.map((client) => client.close()));
     await this.#release();
+  }
+
+  async #execute(calls: Calls, kind: OperationKind, body: Uint8Array): Promise<Answer> {
+    // On a busy machine, equal replies without a proof may come first.
+    const receipt = { isWanted: false, isSent: false, refusal: undefined, needsProof: this.#proven };
+    const limits = { deadlineMillis: DEADLINE_MILLIS, resultBytesMax: RESULT_BYTES_MAX, receipt };
+    const { reply, position } = await calls.execute(encodeOperation(kind, body), limits);
+    return { result: resultOf(reply.outcomes[position]), reply };
   }
 
   async #drive(
@@ -177,10 +185,4 @@ function textOf(key: number): string {
 interface Answer {
   readonly result: Uint8Array;
   readonly reply: VerifiedReply;
-}
-
-async function execute(calls: Calls, kind: OperationKind, body: Uint8Array): Promise<Answer> {
-  const limits = { deadlineMillis: DEADLINE_MILLIS, resultBytesMax: RESULT_BYTES_MAX };
-  const { reply, position } = await calls.execute(encodeOperation(kind, body), limits);
-  return { result: resultOf(reply.outcomes[position]), reply };
 }
