@@ -54,7 +54,9 @@ await Promise.all(["süd", "北", "west"].map(async (name) => {
     const step = { route, depot, added: keyOf(number), moved: keyOf(number >> 1), deleted: keyOf(5 * (number >> 3)) };
     const failing = { ...step, added: route + "failed", deleted: step.moved };
     if (number % 5 === 1) await rejects(calls.step({ ...failing, ending: "throws" }), /the step throws/);
-    if (number % 7 === 2) await rejects(calls.step({ ...failing, ending: "quota" }), { code: "QUOTA_EXCEEDED" });
+    // Such a step writes megabytes, and again at each replica that restarts.
+    if (number % 7 === 2 && (${IS_FULL_RUN} || name === "süd"))
+      await rejects(calls.step({ ...failing, ending: "quota" }), { code: "QUOTA_EXCEEDED" });
     const result = await calls.step(step);
     equal(result.number, number, "a step was lost or has executed twice");
     ok(result.now >= last && result.now <= Date.now(), "the time has gone back or is ahead");
