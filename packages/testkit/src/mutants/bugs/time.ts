@@ -81,7 +81,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: AGREED_TIME,
     find: "this.#deferred.size === 0 && mayRestart",
     replace: "this.#deferred.size === 0",
-    oracle: "L11 schedule",
+    test: [EXECUTION, "bursts of requests before the readings"],
   },
   "time-jump-believed": {
     title: "follows a large jump of the clock at once",
@@ -89,6 +89,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: LOCAL_CLOCK,
     find: "isSuspect ? jump : 0;",
     replace: "0;",
+    applications: true,
     oracle: "S15 agreed time",
   },
   "time-offset-of-one-replica": {
@@ -98,6 +99,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: AGREEMENT,
     find: "return Math.min(Math.max(rule.offset, lowest), highest);",
     replace: "return lowest;",
+    test: [LEASES, "a faulty replica cannot move the elapsed time"],
   },
   "time-steps-not-reported": {
     title: "reports no steps of the clock: leases end when the clocks jump ahead",
@@ -142,7 +144,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: READS,
     file: "packages/core/src/replica/reads/read-signer.ts",
     find: "if (!this.#budget.allows(peer)) return false;",
-    oracle: "L8 amplification",
+    test: ["packages/testkit/src/certified-reads.test.ts", "questions without an answer use up"],
   },
   "read-share-vetoes": {
     title: "gives up a read when a peer names another answer: one liar stops all readers",
