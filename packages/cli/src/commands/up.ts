@@ -1,15 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { openClient } from "@destiny/client/calls/open-client";
 import { fewestReplicas, findProtocol } from "@destiny/core/catalogue";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
-import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
-import { failuresOf } from "@destiny/node/live/cluster-view";
 import { forgetEdits, shareEdits } from "@destiny/node/operator/editing/saved-codes";
 import { hasAccessRules, readAccessFile } from "@destiny/node/operator/init/access-file";
 import { initCluster } from "@destiny/node/operator/init/init-cluster";
@@ -19,18 +16,16 @@ import { checkNoOpenEdit, editsFileOf } from "@destiny/node/service/edits/edits-
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, type Option } from "commander";
-import { fetchStatuses } from "../cluster/statuses.ts";
 import { startAll } from "../cluster/throwaway-cluster.ts";
-import { viewOf } from "../cluster/view-of.ts";
 import { describeGrants } from "../founding/describe-genesis.ts";
 import { shellWord } from "../output/command-name.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { admittedKey } from "../up/admitted-key.ts";
 import { describe, describeRest, membersOf, tableOf } from "../up/cluster-summary.ts";
 import { checkpointBeforeStop } from "../up/final-checkpoint.ts";
+import { firstCommand } from "../up/first-command.ts";
 import { followEpochs } from "../up/follow-epochs.ts";
 import { PageServer } from "../up/page-server.ts";
 import { adoptProtocolFile } from "../up/protocol-file.ts";
@@ -272,7 +267,7 @@ export async function serve(
     await startReplicas(parts, options, signal);
     if (wan !== undefined) await allLinked(cluster, signal);
     progress.stage("waiting for a first command");
-    await firstCommand(cluster).catch((error: unknown) => explainSilence(cluster, error));
+    await firstCommand(cluster, signal);
     progress.clear();
     page = await PageServer.open(cluster, switches, placement);
     await announce(cluster, page.url, options, placement);
@@ -360,29 +355,4 @@ async function keepRunning(
   void followEpochs(cluster, { onEpoch, say }, signal);
   void watch?.run(switches, signal);
   await aborted(signal);
-}
-
-/**
- * Throws the reason why the cluster executes no commands if the replicas report one, and otherwise the
- * client's error.
- */
-async function explainSilence({ genesis }: LocalCluster, error: unknown): Promise<never> {
-  const failures = failuresOf(viewOf(genesis, await fetchStatuses(genesis)));
-  throw failures.length === 0 ? error : new Failure(failures.join(" "));
-}
-
-/** A query that no service has. It is ordered and answered like any other, and changes nothing. */
-const QUESTION = encodeOperation(OperationKind.Query, new Uint8Array(0));
-
-/**
- * Submits a query that changes nothing, to check that the cluster serves. Rejects with an error of the client
- * library.
- */
-async function firstCommand(cluster: LocalCluster): Promise<void> {
-  const client = await openClient({ cluster: cluster.description, ...admittedKey(cluster), log: note });
-  try {
-    await client.submit(QUESTION);
-  } finally {
-    await client.close();
-  }
 }

@@ -18,13 +18,18 @@ import { localAdviceOf } from "./local-advice.ts";
 /** Says whether the cluster goes on without a lost replica, and how to start that replica. */
 export function describeRest(cluster: LocalCluster, lost: number, isWatched: boolean): string {
   const { n, f, quorum } = cluster.description.faults;
-  const elsewhere = cluster.genesis.replicas.filter((each) => cluster.machines.folderOf(each) === undefined);
-  const size = cluster.processes.size + elsewhere.length;
+  const size = membersLeft(cluster);
   const again = isWatched
     ? "start it again on the page"
     : `start it again with: destiny start --config ${shellWord(cluster.replicaDirectory(lost))}`;
   if (size >= quorum) return `the other ${size} go on, as ${f} of ${n} may fail; ${again}`;
   return `${size} of ${n} are left, and nothing executes with fewer than ${quorum}; ${again}`;
+}
+
+/** The number of members that run here, or have their folders on other machines. */
+export function membersLeft(cluster: LocalCluster): number {
+  const elsewhere = cluster.genesis.replicas.filter((each) => cluster.machines.folderOf(each) === undefined);
+  return cluster.processes.size + elsewhere.length;
 }
 
 /** The cluster for `--json`. */

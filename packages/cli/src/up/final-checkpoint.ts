@@ -47,14 +47,14 @@ async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
   let client: Client | undefined;
   let requested: RequestedCheckpoint | undefined;
   try {
-    const target = Math.max(...(await statusesOf(cluster)).map(({ executed }) => executed));
+    const target = Math.max(...(await awaitStatuses(cluster, signal)).map(({ executed }) => executed));
     client = await openClient({
       cluster: cluster.description,
       ...admittedKey(cluster),
       awaitReplicas: false,
     });
     for (;;) {
-      const statuses = (await statusesOf(cluster)).filter(({ disagreement }) => !disagreement);
+      const statuses = (await awaitStatuses(cluster, signal)).filter(({ disagreement }) => !disagreement);
       if (statuses.every(({ stable }) => stable >= target)) return true;
       if (statuses.some(({ checkpoint }) => checkpoint.seq >= target)) requested?.stop();
       else requested ??= await requestCheckpoint(client, signal);
@@ -66,6 +66,17 @@ async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
   } finally {
     requested?.stop();
     await client?.close();
+  }
+}
+
+/** Asks again after a time-out, because a replica that takes a checkpoint may answer late. */
+async function awaitStatuses(cluster: LocalCluster, signal: AbortSignal): Promise<StatusReport[]> {
+  for (;;) {
+    try {
+      return await statusesOf(cluster);
+    } catch (error) {
+      if (signal.aborted || (error as Error).name !== "TimeoutError") throw error;
+    }
   }
 }
 
