@@ -3,7 +3,7 @@
 
 const ITERATING = "map filter forEach reduce reduceRight";
 const SEARCHING = "some every find findIndex findLast findLastIndex";
-const SCANNING = "includes lastIndexOf reverse copyWithin toReversed with";
+const SCANNING = "includes lastIndexOf reverse";
 
 /** The methods of values. */
 export const COSTLY_METHODS = {
@@ -11,8 +11,9 @@ export const COSTLY_METHODS = {
     eachItem: ITERATING as string,
     untilFound: SEARCHING as string,
     fill: "fill",
-    scan: `${SCANNING} toSpliced` as string,
-    result: "slice",
+    scan: `${SCANNING} toReversed with toSpliced` as string,
+    eachSlowItem: "copyWithin",
+    slice: "slice",
     concat: "concat",
     flatMap: "flatMap",
     search: "indexOf",
@@ -22,10 +23,10 @@ export const COSTLY_METHODS = {
     flat: "flat",
   },
   bytes: {
-    eachItem: `${ITERATING} join` as string,
+    eachItem: `${ITERATING} join toReversed with` as string,
     untilFound: SEARCHING as string,
     fill: "fill",
-    scan: SCANNING as string,
+    scan: `${SCANNING} copyWithin` as string,
     result: "slice",
     search: "indexOf",
     given: "set",

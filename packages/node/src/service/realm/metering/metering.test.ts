@@ -209,6 +209,25 @@ test("computing is work outside the order, and inside it only under the newest r
   expect(thousandsOf(serviceOf([LOOP], 'rules: "0.7", allow: ["environment"]'))).toEqual([0, 40]);
 });
 
+test("built-ins without a fast path count each item", () => {
+  const stepsPerItem = {
+    "[1].flatMap(() => a)": 20,
+    "a.copyWithin(0, 1)": 10,
+    "Object.freeze(a).slice()": 10,
+    "Object.freeze(a).lastIndexOf(1)": 5,
+    "a.some(Number.isNaN)": 1,
+    "b.toReversed()": 2,
+    "s.split(/,/)": 4,
+  };
+  const calls = ["", ...Object.keys(stepsPerItem)];
+  const bodies = calls.map(
+    (call) => `const a = Array(n).fill(0), b = new Uint8Array(n), s = "a".repeat(n); ${call}`,
+  );
+  const { run, work } = serviceOf(bodies);
+  const [base = 0, ...units] = bodies.map((body) => Number(run(body, 10_000, false)) + work.units);
+  expect(units.map((each) => Math.round((each - base) / 100))).toEqual(Object.values(stepsPerItem));
+});
+
 test("the costs stay as they are, because they decide results", () => {
   const steps = ORDINARY.map((body) => {
     counted().run(body, 0, false);
@@ -216,7 +235,7 @@ test("the costs stay as they are, because they decide results", () => {
   });
   expect(steps.join(" ")).toBe(
     "1889 1842 1893 2408 7749 8515 17770 1992 2352 2353 2368 2358 2002 1907 2135 2454 133882 1288844 " +
-      "1594844 2557 2235 1977 2712 2166 2109 2057 1967 2064 1943 2353 1943 19865 2363 2368 2350 690919 6921863",
+      "1594844 2557 2235 1977 2712 2165 2109 2057 1967 2070 1943 2353 1943 19865 2363 2368 2350 690919 6921863",
   );
 });
 

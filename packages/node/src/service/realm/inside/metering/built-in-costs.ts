@@ -15,10 +15,12 @@ export type CostRuleName = { [Owner in keyof Owners]: keyof Owners[Owner] }[keyo
 const BYTES_PER_STEP = 8;
 /** An entry of a hash table, such as a member of a large object. */
 export const ENTRY_STEPS = 20;
+/** An item that V8 handles without a fast path. */
+const SLOW_ITEM_STEPS = 10;
 const SHORT_TEXT = 32;
 const PRINT_STEPS = 5_000;
 const CLONE_STEPS = 500;
-const { apply } = Reflect;
+const { apply, isExtensible } = Reflect;
 
 /** The number of characters, items or entries. */
 function lengthOf(value: unknown): number {
@@ -29,7 +31,8 @@ function lengthOf(value: unknown): number {
 
 /** The steps of copying or comparing so many characters or items of a value. */
 function passOver(value: unknown, length = lengthOf(value)): number {
-  return Array.isArray(value) ? length : length / BYTES_PER_STEP;
+  if (!Array.isArray(value)) return length / BYTES_PER_STEP;
+  return isExtensible(value) ? length : length * SLOW_ITEM_STEPS;
 }
 
 /** An argument that gives a length or a position. */
@@ -79,10 +82,13 @@ function passing(place: number): CostRule {
 }
 
 const result = after((made) => passOver(made));
+const flattened = after((made) => (Array.isArray(made) ? 2 * SLOW_ITEM_STEPS * made.length : 0));
 const entriesOf = (value: unknown): number => ENTRY_STEPS * lengthOf(value);
 
 export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
   result,
+  slice: after((made, self) => passOver(self, lengthOf(made))),
+  eachSlowItem: before((self) => SLOW_ITEM_STEPS * lengthOf(self)),
   eachItem: before((self) => 2 * lengthOf(self)),
   scan: before((self) => passOver(self) / 2),
   given: before((_, [source]) => passOver(source)),
@@ -94,8 +100,14 @@ export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
     const lengths = [source, Object(source).length, Object(options).maxByteLength];
     return Math.max(...lengths.map(lengthIn)) / BYTES_PER_STEP + passOver(source);
   }),
-  // The callback counts the items that it gets.
-  untilFound: before((self) => lengthOf(self) / 64),
+  untilFound(builtIn, self, args) {
+    charge(lengthOf(self) / 64);
+    const { steps } = meter;
+    const found = apply(builtIn, self, args);
+    // A service's callback counts the items that it gets, but a built-in does not.
+    if (meter.steps === steps) charge(lengthOf(self));
+    return found;
+  },
   fill: before((self, [, from, to]) =>
     passOver(self, Math.min(lengthIn(to) || lengthOf(self), lengthOf(self)) - lengthIn(from)),
   ),
@@ -104,13 +116,13 @@ export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
   // Sorting a run of combining marks takes quadratic time.
   normalize: before((self) => 80 + lengthOf(self) * (1 + lengthOf(self) / 128)),
   transform: before(
-    (self, [sought]) => 80 + lengthOf(self) + comparisons(self, sought),
+    (self, [sought]) => 80 + (sought instanceof RegExp ? 4 : 1) * lengthOf(self) + comparisons(self, sought),
     after((made) => 4 * passOver(made)),
   ),
   matchText: after((found, self, [pattern]) => 40 + matchSteps(pattern, self, found)),
   flatMap(builtIn, self, [map, given]) {
-    const counted = (...args: unknown[]): unknown => result(map as BuiltIn, given, args);
-    charge(2 * lengthOf(self));
+    const counted = (...args: unknown[]): unknown => flattened(map as BuiltIn, given, args);
+    charge(2 * SLOW_ITEM_STEPS * lengthOf(self));
     return builtIn.call(self, typeof map === "function" ? counted : map);
   },
   members: after(entriesOf),
