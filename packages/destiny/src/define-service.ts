@@ -125,7 +125,8 @@ export function defineService<
     Founding,
     Old,
     Before,
-    Schedulable<Names, Rules>
+    Schedulable<Names, Rules>,
+    Rules
   > &
     Naming<Names, Rules>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;

@@ -88,7 +88,10 @@ describe("calls", () => {
     ["a key in lines is [string, number], not [string]", ({ lines }) => lines.has(["a"])],
     ["not [string, number, number]", ({ lines }) => lines.delete(["a", 1, 2])],
     ["not [string, null]", ({ lines }) => lines.insert(["a", null], {})],
-    ["may have 1024", ({ lines }) => lines.set(["a".repeat(1_024), 1], {})],
+    [
+      "lines: a key has 1030 bytes of JSON, and may have 1024",
+      ({ lines }) => lines.set(["a".repeat(1_024), 1], {}),
+    ],
     ["declare the collection with withKey", ({ users }) => users.get(1)],
     ["the beginning of [string, number], not string", ({ lines }) => lines.page({ prefix: "a" })],
     ["a number has no prefix", ({ days }) => days.count({ prefix: 1 })],
@@ -105,6 +108,7 @@ describe("calls", () => {
     ["the summed field cents", ({ lines }) => lines.set(["b", 1], 5)],
     ["between -2^53 and 2^53", ({ lines }) => lines.set(["b", 1], { cents: 2 ** 53 })],
     ['lines.get(["b", 1])', ({ lines }) => lines.set(["b", 1], { at: new Map() })],
+    ["a part of a key is undefined", ({ lines }) => lines.index("byTag").count({ equals: [undefined] })],
     ["and not null", ({ lines }) => lines.index("byTag").count({ equals: null })],
   ])("a mistake is named: %s", async (text, mistake) => {
     await expect(run(start(shop), mistake)).rejects.toThrow(text);
@@ -128,6 +132,7 @@ describe("calls", () => {
     expect([days.has(-0), days.count({ from: 0, to: 10 })]).toEqual([true, 2]);
     expect([...lines.keys({ prefix: ["a"] })].join(" ")).toBe("a,9 a,10");
     expect([...lines.index("byTag").keys({ to: [false] })]).toEqual([["a", 9]]);
+    expect([lines, lines.index("byTag")].map((each) => each.count({ prefix: [] }))).toEqual([3, 3]);
   });
 
   test("insert refuses a key that exists, and a command can catch the refusal", async () => {

@@ -48,3 +48,18 @@ test.each([
 ] as const)("under the rules %s, a context shows of risingId: %j", async (rules, seen) => {
   expect(await testService(diary(rules)).client("alice").look()).toEqual(seen);
 });
+
+test("TypeScript refuses risingId under earlier rules, where it is undefined", async () => {
+  const older = defineService({
+    name: "older",
+    rules: "0.6",
+    initial: () => ({}),
+    commands: {
+      // @ts-expect-error: these rules have no risingId.
+      plain: (_state, _, context) => typeof context.risingId,
+      // @ts-expect-error: these rules have no risingId.
+      checked: command(z.int(), (_state, _, context) => typeof context.risingId),
+    },
+  });
+  expect(await testService(older).client("alice").checked(1)).toBe("undefined");
+});

@@ -3,7 +3,9 @@ import type { NamedCaller, NamedCommandContext, QueryContext, RisingId } from ".
 import type { AnyEvents } from "./event-kinds.ts";
 
 /** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */
-export type DefinedContext<Events, Names> = TypedScheduling & RisingId & NamedCommandContext<Events, Names>;
+export type DefinedContext<Events, Names, Rules = "0.7"> = TypedScheduling &
+  ("0.7" extends Rules ? RisingId : unknown) &
+  NamedCommandContext<Events, Names>;
 
 /** TypeScript cannot infer a command's argument while it infers the other commands, so a call names the service. */
 interface TypedScheduling {
@@ -18,8 +20,8 @@ type ScheduledCall<Service> = Service extends {
   : never;
 
 /** Commands by name. Each command receives the state, the client's arguments and a context. */
-export type CommandsOver<State, Events = AnyEvents, Names = string> = Readonly<
-  Record<string, (state: State, args: never, context: DefinedContext<Events, Names>) => unknown>
+export type CommandsOver<State, Events = AnyEvents, Names = string, Rules = "0.7"> = Readonly<
+  Record<string, (state: State, args: never, context: DefinedContext<Events, Names, Rules>) => unknown>
 >;
 
 /** Queries by name. */

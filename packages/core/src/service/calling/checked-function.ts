@@ -43,8 +43,8 @@ const PARTS = Symbol.for("destiny.function-parts");
  * A test may call a command with a `Context`. TypeScript infers a service's events only from the first member
  * of this union.
  */
-type PassedContext<Events, Names> =
-  | DefinedContext<Events, Names>
+type PassedContext<Events, Names, Rules> =
+  | DefinedContext<Events, Names, Rules>
   | NamedCommandContext<Events>
   | CommandContext<Events>
   | Context<Events>;
@@ -57,18 +57,43 @@ type PassedContext<Events, Names> =
  * With `{ argument, result }`, `run` returns the input of the schema `result`, and the client gets its
  * output. A result that does not fit fails the command, which then changes nothing.
  */
-export function command<Input, Output, Returned, Result, State, Events = AnyEvents, Names = string>(
+export function command<
+  Input,
+  Output,
+  Returned,
+  Result,
+  State,
+  Events = AnyEvents,
+  Names = string,
+  Rules = "0.7",
+>(
   schemas: Schemas<Input, Output, Returned, Result>,
-  run: (state: State, args: Output, context: DefinedContext<Events, Names>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Input, context: PassedContext<Events, Names>) => Result;
-export function command<Returned, Result, State, Args = never, Events = AnyEvents, Names = string>(
+  run: (
+    state: State,
+    args: Output,
+    context: DefinedContext<Events, Names, Rules>,
+  ) => NoInfer<Returned> | Refusal,
+): (state: State, args: Input, context: PassedContext<Events, Names, Rules>) => Result;
+export function command<
+  Returned,
+  Result,
+  State,
+  Args = never,
+  Events = AnyEvents,
+  Names = string,
+  Rules = "0.7",
+>(
   schemas: ResultSchema<Returned, Result>,
-  run: (state: State, args: Args, context: DefinedContext<Events, Names>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Args, context: PassedContext<Events, Names>) => Result;
-export function command<Input, Output, State, Result, Events = AnyEvents, Names = string>(
+  run: (
+    state: State,
+    args: Args,
+    context: DefinedContext<Events, Names, Rules>,
+  ) => NoInfer<Returned> | Refusal,
+): (state: State, args: Args, context: PassedContext<Events, Names, Rules>) => Result;
+export function command<Input, Output, State, Result, Events = AnyEvents, Names = string, Rules = "0.7">(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: DefinedContext<Events, Names>) => Result,
-): (state: State, args: Input, context: PassedContext<Events, Names>) => Result;
+  run: (state: State, args: Output, context: DefinedContext<Events, Names, Rules>) => Result,
+): (state: State, args: Input, context: PassedContext<Events, Names, Rules>) => Result;
 export function command(schemas: unknown, run: AnyFunction): AnyFunction {
   return checked("command", schemas, run);
 }
@@ -95,13 +120,19 @@ export function query(schemas: unknown, run: AnyFunction): AnyFunction {
  * and a client that names it gets `BAD_ARGUMENT`. A schema checks the argument when it is scheduled, and
  * again when the command runs.
  */
-export function internal<State, Result, Args = never, Events = AnyEvents, Names = string>(
-  run: (state: State, args: Args, context: DefinedContext<Events, Names>) => Result,
-): { (state: State, args: Args, context: PassedContext<Events, Names>): Result; readonly isInternal: true };
-export function internal<Input, Output, State, Result, Events = AnyEvents, Names = string>(
+export function internal<State, Result, Args = never, Events = AnyEvents, Names = string, Rules = "0.7">(
+  run: (state: State, args: Args, context: DefinedContext<Events, Names, Rules>) => Result,
+): {
+  (state: State, args: Args, context: PassedContext<Events, Names, Rules>): Result;
+  readonly isInternal: true;
+};
+export function internal<Input, Output, State, Result, Events = AnyEvents, Names = string, Rules = "0.7">(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: DefinedContext<Events, Names>) => Result,
-): { (state: State, args: Input, context: PassedContext<Events, Names>): Result; readonly isInternal: true };
+  run: (state: State, args: Output, context: DefinedContext<Events, Names, Rules>) => Result,
+): {
+  (state: State, args: Input, context: PassedContext<Events, Names, Rules>): Result;
+  readonly isInternal: true;
+};
 export function internal(first: unknown, second?: AnyFunction): AnyFunction {
   const isPlain = second === undefined && !isSchema(first);
   const inner = isPlain ? first : checked("internal", first, second);

@@ -19,9 +19,9 @@ const NUMBER_BYTES = new DataView(new ArrayBuffer(8));
 export function encodeIndexKey(key: unknown, takesNull = false): string {
   const parts = Array.isArray(key) ? key : [key];
   if (parts.length === 0) throw new Error("a key that is a list needs at least one part");
+  const hasNullableParts = takesNull && parts === key;
   let encoded = "";
-  for (const part of parts)
-    encoded += (part === null && takesNull && parts === key ? NULL : encodePart(part)) + END;
+  for (const part of parts) encoded += (hasNullableParts ? encodeNullablePart(part) : encodePart(part)) + END;
   if (takesNull && 3 * encoded.length + NUMBER_LENGTH_MAX * parts.length < COLLECTION_LIMITS.indexKeyBytesMax)
     return encoded;
   const json = jsonText(key);
@@ -66,6 +66,11 @@ export function keyInRow(row: string): string {
 /** Whether a text has the form of a row. */
 export function isRow(text: string, takesNull = false): boolean {
   return (takesNull ? /^(?:[abns][^ ]* )+ / : /^(?:[bns][^ ]* )+ /).test(text);
+}
+
+function encodeNullablePart(part: unknown): string {
+  if (part === undefined) throw new Error("a part of a key is undefined: give null for a missing part");
+  return part === null ? NULL : encodePart(part);
 }
 
 function encodePart(part: unknown): string {

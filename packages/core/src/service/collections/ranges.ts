@@ -60,9 +60,14 @@ export function rangeOfRows(range: IndexRange, rules: ServiceRules, errorOf: Err
   if (equals !== undefined || "equals" in range) {
     if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
     rows.prefix = rowOf(encode("equals"), "");
-  } else if (prefix !== undefined)
+  } else if (isRestricting(prefix, rules))
     rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeKey);
   return rows as Range;
+}
+
+/** Every key begins with the empty list, which earlier rules refuse. */
+function isRestricting(prefix: IndexRange["prefix"], { orderedCollections }: ServiceRules): boolean {
+  return prefix !== undefined && !(orderedCollections && Array.isArray(prefix) && prefix.length === 0);
 }
 
 function rowAfter({ after }: IndexRange, rules: ServiceRules, errorOf: ErrorOf): string | undefined {

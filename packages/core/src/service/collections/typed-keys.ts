@@ -3,6 +3,7 @@ import type { IndexKey, KeyType } from "../interface/collection-types.ts";
 import type { CollectionRules } from "../storage/collection-rules.ts";
 import { quoted } from "../storage/entries.ts";
 import { PlainDataError } from "../values/data-errors.ts";
+import { causeOf } from "./errors.ts";
 import { decodeIndexKey, encodeIndexKey } from "./index-key.ts";
 
 /** The stored text of a key or, with `isStart`, of its first parts. Throws unless the key has the type. */
@@ -12,7 +13,11 @@ export function storedKey(collection: string, type: KeyType, key: unknown, isSta
     const subject = isStart ? `a bound in ${collection} is the beginning of` : `a key in ${collection} is`;
     throw new PlainDataError(`${subject} ${describeKeyType(type)}, not ${given}`);
   }
-  return isStart && (key as unknown[]).length === 0 ? "" : encodeIndexKey(key, true);
+  try {
+    return isStart && (key as unknown[]).length === 0 ? "" : encodeIndexKey(key, true);
+  } catch (error) {
+    throw new PlainDataError(`${collection}: ${causeOf(error)}`);
+  }
 }
 
 /** A stored key as a service's functions get it. */

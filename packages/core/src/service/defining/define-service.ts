@@ -43,7 +43,7 @@ export interface Holding<State, Types = unknown> extends ServiceVersion {
 }
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
-interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names>
+interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Rules>
   extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
@@ -81,7 +81,7 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
    */
   readonly allow?: readonly Resource[];
   readonly commands: Commands &
-    CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">, Names> &
+    CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">, Names, Rules> &
     Synchronous<Commands>;
   readonly queries?: Queries & QueriesOver<State> & Synchronous<Queries>;
 }
@@ -105,7 +105,8 @@ export interface ServiceDefinition<
   Old = unknown,
   Before = unknown,
   Names = string,
-> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names> {
+  Rules = "0.7",
+> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Rules> {
   /**
    * The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside
    * `command(…)` and `query(…)`.
@@ -153,7 +154,8 @@ export interface CollectionsDefinition<
     Founding,
     Old,
     Before,
-    Names
+    Names,
+    Rules
   > {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */

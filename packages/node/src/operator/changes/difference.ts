@@ -204,7 +204,7 @@ function settingsOf(genesis: Genesis): Record<string, unknown> {
     ...{ name, protocol, service: service?.name, "version of the service": service?.version },
     "digest of the program": genesis.programDigest,
     ...{ "feature level": featureLevel, ...parameters, ...Object.fromEntries(kinds) },
-    "the service is in the realm since level": realmLevel,
+    "level at which an earlier version entered the realm": realmLevel,
     "initial goes on running at each start": repeatsInitial,
     "the retentions stay as at level": storageLevel,
     "founding data": founding,
