@@ -66,9 +66,14 @@ function campaignPieces({ first, max }) {
   });
 }
 
+/** The slow kinds of simulation are pieces of their own, so that one failure repeats little. */
+function simulationOf({ protocol, callers, applications }) {
+  return `simulation/${protocol}${callers ? "/callers" : applications ? "/applications" : ""}`;
+}
+
 /** Bugs that the same file has to notice are in one piece, which runs that file only once without a bug. */
 function plantedBugPieces() {
-  const nameOf = ({ test, protocol }) => (test === undefined ? `simulation/${protocol}` : folderOf(test[0]));
+  const nameOf = (bug) => (bug.test === undefined ? simulationOf(bug) : folderOf(bug.test[0]));
   return groupsOf(PLANTED_BUGS, nameOf).map(([name, bugs]) => {
     const parts = bugs.map(({ id }) => id);
     const command = ["npm", "run", "--silent", "mutants", "--", "--jobs=1", `--only=${parts.join(",")}`];

@@ -28,7 +28,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/replica/execution/request-runner.ts",
     find: "time?.isAvailable === true ? now : NO_TIME",
     replace: "time?.isAvailable === true ? time.now || null : NO_TIME",
-    oracle: "S15 agreed time",
+    oracle: "S11 reply",
   },
   "applications-batch-old-readings": {
     title: "counts the readings of any batch: a proposer dates a call back",
