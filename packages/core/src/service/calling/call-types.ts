@@ -4,7 +4,7 @@ import type { AnyEvents } from "./event-kinds.ts";
 
 /** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */
 export type DefinedContext<Events, Names, Rules = "0.7"> = TypedScheduling &
-  ("0.7" extends Rules ? RisingId : unknown) &
+  Pick<RisingId, "0.7" extends Rules ? keyof RisingId : never> &
   NamedCommandContext<Events, Names>;
 
 /** TypeScript cannot infer a command's argument while it infers the other commands, so a call names the service. */
