@@ -61,7 +61,10 @@ async function main() {
   if (flags.status) console.log(outcomes().map(lineOf).join("\n"));
   else {
     const repeated = flags.missing ? ["missing"] : ["missing", "failed"];
-    const open = chosen.filter((piece) => repeated.includes(journal.outcomeOf(piece).status));
+    const open = chosen.flatMap((piece) => {
+      const { status, gained } = journal.outcomeOf(piece);
+      return repeated.includes(status) ? ((gained && piece.only?.(gained)) ?? piece) : [];
+    });
     // At its exit, this process ends the pieces that run.
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(2));
     await runPieces(open, Number(flags.jobs), journal);

@@ -30,12 +30,14 @@ export class Journal {
       .filter((outcome) => !onlyThisCommit || outcome.commit === commit);
   }
 
-  /** The last outcome of a piece. A piece that has gained a file or a planted bug since it passed is missing again. */
+  /** The last outcome of a piece. A piece that has gained a file or a planted bug since it passed is missing again, and names these as `gained`. */
   outcomeOf({ name, parts = [] }) {
     const attempts = this.#outcomes.filter((outcome) => outcome.name === name);
     const last = attempts.at(-1);
-    if (last === undefined || (last.status === "passed" && parts.some((part) => !last.parts.includes(part))))
-      return { name, status: "missing", files: [] };
+    if (last === undefined) return { name, status: "missing", files: [] };
+    const passed = attempts.slice(attempts.findLastIndex(({ status }) => status === "failed") + 1);
+    const gained = parts.filter((part) => !passed.some((attempt) => attempt.parts.includes(part)));
+    if (last.status === "passed" && gained.length > 0) return { name, status: "missing", files: [], gained };
     const failures = attempts.filter(({ status }) => status === "failed").length;
     return { ...last, failures };
   }

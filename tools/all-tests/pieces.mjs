@@ -74,11 +74,18 @@ function simulationOf({ protocol, callers, applications }) {
 /** Bugs that the same file has to notice are in one piece, which runs that file only once without a bug. */
 function plantedBugPieces() {
   const nameOf = (bug) => (bug.test === undefined ? simulationOf(bug) : folderOf(bug.test[0]));
-  return groupsOf(PLANTED_BUGS, nameOf).map(([name, bugs]) => {
-    const parts = bugs.map(({ id }) => id);
-    const command = ["npm", "run", "--silent", "mutants", "--", "--jobs=1", `--only=${parts.join(",")}`];
-    return { name: `bugs:${name}`, parts, command };
-  });
+  return groupsOf(PLANTED_BUGS, nameOf).map(([name, bugs]) =>
+    bugsPiece(
+      `bugs:${name}`,
+      bugs.map(({ id }) => id),
+    ),
+  );
+}
+
+/** `only` gives the piece with some of its bugs. */
+function bugsPiece(name, parts) {
+  const command = ["npm", "run", "--silent", "mutants", "--", "--jobs=1", `--only=${parts.join(",")}`];
+  return { name, parts, command, only: (some) => bugsPiece(name, some) };
 }
 
 function releasedPieces(name, ...filters) {
