@@ -54,3 +54,16 @@ test("two pieces run at a time, but none beside a piece that must be alone", asy
   await runPieces(pieces, 2, new Journal(folder, "aaaa"));
   expect(readFileSync(join(folder, "order"), "utf8").replaceAll("\n", "")).toBe("baccd");
 });
+
+test("parts that have passed at different commits add up, except for one commit or after a failure", async () => {
+  const pieceWith = (parts: string[], line = "true") => ({ ...pieceOf("bugs", line), parts });
+  const whole = pieceWith(["old", "new"]);
+  await runPieces([pieceWith(["old"])], 1, new Journal(folder, "aaaa"));
+  const later = new Journal(folder, "bbbb");
+  expect(later.outcomeOf(whole).gained).toEqual(["new"]);
+  await runPieces([pieceWith(["new"])], 1, later);
+  expect(later.outcomeOf(whole).status).toBe("passed");
+  expect(new Journal(folder, "bbbb", true).outcomeOf(whole).gained).toEqual(["old"]);
+  await runPieces([pieceWith(whole.parts, "false"), pieceWith(["new"])], 1, later);
+  expect(later.outcomeOf(whole).gained).toEqual(["old"]);
+});
