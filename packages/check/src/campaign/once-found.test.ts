@@ -3,7 +3,7 @@ import { isTested } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { describeDecision } from "../plan/describe.ts";
 import type { Plan } from "../plan/plan.ts";
-import { playPlan, subjectOf } from "./subject.ts";
+import { playPlan, playSeed, subjectOf } from "./subject.ts";
 
 /**
  * Each file holds a bug that a campaign once found, and a plan. A stored plan stays the same when the way to
@@ -25,4 +25,9 @@ test.each(STORED.filter(([, , { protocol }]) => isTested(protocol)))("%s: %s", (
   for (const decision of plan.decisions) expect(`${describeDecision(decision)}`).not.toMatch(/undefined|NaN/);
   const subject = subjectOf({ protocol: plan.protocol, n: plan.n, slow: 0 });
   expect(playPlan(subject, plan).finding).toBeNull();
+});
+
+test("a former member's vote is ignored also if it was sent while its receiver was down", () => {
+  const subject = subjectOf({ protocol: "rcc", n: 4, slow: 0, changes: true });
+  expect(playSeed(subject, 288_570_000).finding).toBeNull();
 });

@@ -179,7 +179,8 @@ export class Replica {
   receive(from: ReplicaId, instance: InstanceId, message: Message): void {
     if (!this.#status.allows(from, message)) return this.#port.report(from, Misbehaviour.TooManyPulls);
     if (instance !== ROOT) {
-      if (this.#orderer.receive(from, instance, message)) this.#pump.afterOrdering();
+      const isMember = from < this.#options.faults.n;
+      if (isMember && this.#orderer.receive(from, instance, message)) this.#pump.afterOrdering();
       return;
     }
     if (this.#epochs.receive(from, message) || this.#checkpointer.receive(from, message))
