@@ -245,11 +245,12 @@ class MirBft implements Orderer {
   }
 
   #makeAddress(): InstanceAddress {
-    const { faults, members, hash } = this.#context;
+    const { self, faults, members, hash } = this.#context;
     const lowOf = (anchor: Anchor): SequenceNumber | null => lowIn(anchor, hash);
     const leadership: InstanceAddress["leadership"] = {
       doubts: (replica) => this.#suspected.isLeftOut(replica, this.#schedule.turn),
-      isAgreed: (view, newView) => this.#newViews.isAgreed(view, newView),
+      // Deviation: the primary enters its own epoch at once (mirbft.md 5).
+      isAgreed: (view, newView) => this.#newViews.isAgreed(view, newView) || view % faults.n === self,
     };
     return { instance: INSTANCE, home: 0, faults, members, lowOf, probation: () => 0, hash, leadership };
   }
