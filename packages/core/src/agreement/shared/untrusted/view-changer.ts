@@ -62,6 +62,9 @@ export class ViewChanger<C extends Change> {
     this.#help = new ViewHelp(instance, rules.asksAll);
     this.#timer = new ViewChangeTimer(context, UntrustedTimer.ViewChange);
     this.#opening = new Opening(instance, rules.decide.bind(rules), (newView, changes) => {
+      // A second NewView after a restart could name other leaders.
+      if (context.leadership && this.#ownChange)
+        context.port.persist(0, rules.state(this.#ownChange, newView));
       context.port.broadcast(newView);
       if (context.leadership === undefined) return this.#enter(newView, changes);
       this.#ownNewView = newView;
