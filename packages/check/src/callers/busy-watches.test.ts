@@ -1,5 +1,5 @@
 import { pause } from "@destiny/system/time/waits";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { subjectOf } from "../campaign/subject.ts";
 import { Sites } from "./round-trips.ts";
 import { EtcdPort, keysWith } from "./store/etcd-port.ts";
@@ -37,23 +37,16 @@ async function watched() {
     expect(told).toMatchObject(written.map(({ revision, bytes }) => ({ revision, bytes })));
     return told.map(({ at }, index) => at - Number(written[index]?.at));
   };
-  return { own, other, put, lags };
+  return { other, put, lags };
 }
 
-test("on short links, the events of a gateway that keeps writing come in its replies", async () => {
+test("on short links, the events of a gateway that keeps writing follow its replies by one round trip", async () => {
   const { lags } = await watched();
-  expect(Math.max(...(await lags()).slice(PUTS / 2))).toBeLessThan(0.5);
+  expect(Math.max(...(await lags()))).toBeLessThan(3);
 });
 
 test("changes of another writer keep their places, also large ones and those after the last own write", async () => {
   const { other, put, lags } = await watched();
   const beside = () => [put(other, 120, 500), put(other, 180, 300_000), put(other, 5 * PUTS + 10, 600)];
   expect((await lags(beside)).at(-1)).toBeLessThan(20);
-});
-
-test("a watch goes on if the queries behind writes fail", async () => {
-  const { own, lags } = await watched();
-  const query = vi.spyOn(own.store, "queryBehindWrites").mockRejectedValue(new Error("refused"));
-  expect(Math.min(...(await lags()))).toBeGreaterThan(0.5);
-  expect(query).toHaveBeenCalled();
 });

@@ -80,11 +80,6 @@ export interface GatewayBackend extends StatusBackend {
    * none.
    */
   executeForReceipt(operation: Uint8Array, deadlineMillis: number): Promise<ReceiptReply>;
-  /**
-   * Executes a query in the request of the gateway's next writes, behind them. Resolves with null unless writes
-   * follow each other closely. Rejects like `execute`.
-   */
-  queryBehindWrites?(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply | null>;
   readonly reads: Reads;
   /** The clock and the timers of deadlines and pauses. */
   readonly timing: Timing;
@@ -109,10 +104,7 @@ export interface GatewayBackend extends StatusBackend {
 }
 
 /** The part of a backend that talks to the cluster. */
-export type DataBackend = Pick<
-  GatewayBackend,
-  "execute" | "queryBehindWrites" | "reads" | "events" | "timing"
->;
+export type DataBackend = Pick<GatewayBackend, "execute" | "reads" | "events" | "timing">;
 
 /** What a replica's gateway offers beyond the routes for data. */
 export interface ReplicaBackend extends GatewayBackend {

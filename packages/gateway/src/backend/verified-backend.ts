@@ -12,8 +12,6 @@ export function verifiedBackend(client: Client, isStore: () => boolean): DataBac
     timing,
     execute: (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) =>
       calls.execute(operation, { deadlineMillis, resultBytesMax, sequencing: { isUrgent } }).then(replyOf),
-    queryBehindWrites: (operation, deadlineMillis) =>
-      calls.queue.behindNextCommands(() => calls.execute(operation, { deadlineMillis }).then(replyOf)),
     reads: new VerifiedReads(calls, cluster, { timing, isStore, rules: () => rulesOf(client.cluster) }),
     events: gatewayEvents(client, cluster),
   };

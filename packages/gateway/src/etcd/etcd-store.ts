@@ -137,13 +137,6 @@ export class EtcdStore {
     }
   }
 
-  /** Executes a query once, as `GatewayBackend.queryBehindWrites` does. */
-  async queryBehindWrites(request: EtcdRequest, millis: number): Promise<EtcdResult | null> {
-    const operation = encodeOperation(OperationKind.Query, this.#encode(request));
-    const reply = await this.#context.backend.queryBehindWrites?.(operation, millis);
-    return reply ? this.#resultOf(request, reply) : null;
-  }
-
   /** Throws if the cluster cannot take the request. */
   #encode(request: EtcdRequest): Uint8Array {
     if (this.#context.backend.service().kind !== "store")

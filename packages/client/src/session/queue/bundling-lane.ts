@@ -12,7 +12,6 @@ import { BundleCount } from "./bundle-count.ts";
 import { BundlePacer, holdMillisOf, returningBytesOf } from "./bundle-pacer.ts";
 import { type LaneName, type OperationCall, rejectCall } from "./call.ts";
 import { type Bundle, Lane } from "./lane.ts";
-import { LastPlace } from "./last-place.ts";
 import { nextBundle, type PackedCalls, packCalls } from "./next-bundle.ts";
 import { ResultBudgets } from "./result-budgets.ts";
 import { exceedsKeptBytes, isQuery, isReturned, isStoreRead, ResultWindow } from "./result-window.ts";
@@ -61,7 +60,6 @@ export class BundlingLane extends Lane<OperationCall> {
   readonly results: ResultWindow = new ResultWindow();
   /** The waiting operations that are sent before the others, in bundles of their own. */
   readonly urgent: Set<OperationCall> = new Set();
-  readonly lastPlace: LastPlace;
   readonly #name: LaneName;
   readonly #policy: Readonly<QueuePolicy>;
   readonly #budgets = new ResultBudgets(this.results);
@@ -81,10 +79,7 @@ export class BundlingLane extends Lane<OperationCall> {
     this.#name = name;
     this.#timing = timing;
     this.#policy = policy;
-    this.lastPlace = new LastPlace(timing);
     const send = (): void => {
-      if (this.waiting.size > 0)
-        this.lastPlace.beforeSend(this.backlog.bytes, this.#inFlight.size, takers.replyMicros);
       this.#isDue = true;
       if (this.waiting.size > 0) this.offer(timing.runningMillis() * 1000);
     };
@@ -217,7 +212,6 @@ export class BundlingLane extends Lane<OperationCall> {
   #onReply(sent: Sent, reply: VerifiedReply, now: Micros): void {
     const { calls, positions, after } = sent;
     this.results.observe(sent, reply.outcomes);
-    this.lastPlace.onReply();
     this.#count.onReply(calls.length, now - sent.at);
     const large: OperationCall[] = [];
     for (const [index, call] of calls.entries()) {

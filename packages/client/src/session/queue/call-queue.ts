@@ -89,11 +89,6 @@ export class CallQueue {
     (this.#bundling[lane] ?? this.#createLane(lane)).add(call);
   }
 
-  /** `LastPlace.take` for the lane `commands`. */
-  behindNextCommands<Result>(add: () => Promise<Result>): Promise<Result | null> {
-    return this.#bundling.commands?.lastPlace.take(add) ?? Promise.resolve(null);
-  }
-
   /** Rejects those of the calls that have not settled. A call that a session has taken may still execute. */
   cancel(calls: Iterable<Call>, reason: unknown, now: Micros): void {
     for (const call of calls) if (!call.isSettled) this.#cancel(call, reason);

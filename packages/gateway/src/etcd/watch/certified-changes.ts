@@ -1,4 +1,4 @@
-import { type Interval, intervalOfFilter } from "@destiny/core/key-value/bytes";
+import type { Interval } from "@destiny/core/key-value/bytes";
 import { decodeChanges, FULL_PAGE } from "@destiny/core/key-value/etcd/past-changes";
 import type { ChangePage } from "@destiny/core/service/interface/service-traits";
 import { pause } from "@destiny/system/time/waits";
@@ -9,15 +9,10 @@ import { RETRY_MILLIS } from "../repeat.ts";
 import type { NewChanges, NewPage, ReaderPosition } from "./new-changes.ts";
 import { filterOf, type Scope } from "./watch-scope.ts";
 
-/** A coordinator that holds back the gateway's writes delays the changes of other writers by at most this time. */
-const BEHIND_WRITES_MILLIS = 500;
 /** A faulty replica can send true but short pages. After this time, a query reads up to a wanted revision. */
 const WANTED_MILLIS = 1_000;
 
-/**
- * Gets the new changes of one key or prefix without a slot of their own: as certified pages, or in the replies
- * to the gateway's writes while those follow each other closely.
- */
+/** Gets the new changes of one key or prefix as certified pages, which need no slot. */
 export class CertifiedChanges implements NewChanges {
   readonly #store: EtcdStore;
   readonly #scope: Scope;
@@ -29,7 +24,6 @@ export class CertifiedChanges implements NewChanges {
   /** The oldest wanted revision that the reader has not reached, and the time by which it should. */
   #due: { readonly revision: number; readonly at: number } | undefined;
   #wasRefused = false;
-  #hadChanges = false;
   #isClosed = false;
 
   constructor(
@@ -43,13 +37,6 @@ export class CertifiedChanges implements NewChanges {
     this.#read = store.events.changes();
   }
 
-  async next(): Promise<NewPage | null> {
-    if (this.#isOverdue()) return null;
-    const page = (this.#hadChanges ? await this.#pageBehindWrites() : null) ?? (await this.#certifiedPage());
-    this.#hadChanges = page !== null && page.changes.length > 0;
-    return page;
-  }
-
   /** True at most once in each period, because a query may not reach the revision either. */
   #isOverdue(): boolean {
     const [{ through, wanted }, now] = [this.#position, this.#store.timing.runningMillis()];
@@ -59,20 +46,8 @@ export class CertifiedChanges implements NewChanges {
     return due !== undefined;
   }
 
-  /** Null after any failure, whose cause a certified read then finds. */
-  async #pageBehindWrites(): Promise<NewPage | null> {
-    const { withValues } = this.#scope;
-    const [keys, after] = [intervalOfFilter(this.#scope), this.#position.examined];
-    const result = await this.#store
-      .queryBehindWrites({ type: "feed", keys, withValues, after }, BEHIND_WRITES_MILLIS)
-      .catch(() => null);
-    if (result?.answer.type !== "feed") return null;
-    const { changes, last, through } = result.answer;
-    if (withValues && changes.some(({ lacksValue }) => lacksValue)) return null;
-    return { changes, last, through, isFull: through < result.revision };
-  }
-
-  async #certifiedPage(): Promise<NewPage | null> {
+  async next(): Promise<NewPage | null> {
+    if (this.#isOverdue()) return null;
     const page = await this.#awaitPage();
     // A lasting cause must not make a busy loop of queries.
     if (page === null && this.#wasRefused) await pause(this.#store.timing, RETRY_MILLIS);

@@ -17,7 +17,7 @@ export interface ChangePages {
   deliver(answer: EtcdAnswer, sink: PageSink): Promise<{ readonly last: number; readonly through: number }>;
 }
 
-/** From feature level 5, the history has whole changes. */
+/** Reads whole changes from the history. */
 export function wholeChanges(
   ask: (request: EtcdRequest) => Promise<EtcdResult>,
   withValues: boolean,

@@ -7,8 +7,7 @@ import { ofType } from "../../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { keyValueOf, type WatchEvent } from "../messages.ts";
-import { EventSignals } from "../released/event-signals.ts";
-import { joinedChanges } from "../released/joined-changes.ts";
+import { queriedChanges } from "../released/queried-changes.ts";
 import { repeated } from "../repeat.ts";
 import { CertifiedChanges } from "./certified-changes.ts";
 import { type ChangePages, wholeChanges } from "./change-pages.ts";
@@ -51,8 +50,8 @@ export class CompactedError extends Error {
 }
 
 /**
- * Reads the changes of an interval from the store's history: by queries while it is behind, and then as they
- * come. Each page also says up to which revision the changes are complete.
+ * Reads the changes of an interval from the store's history: by queries while it is behind, and then as
+ * certified pages. Each page also says up to which revision the changes are complete.
  */
 export class ChangeReader {
   isClosed = false;
@@ -76,13 +75,10 @@ export class ChangeReader {
     this.#selection = selection;
     this.#position = { examined: after, through: 0, wanted: 0 };
     this.#sink = sink;
-    const { followedReads, keptHistory } = store.rules;
-    const signals = followedReads ? undefined : new EventSignals(store, selection.keys, this.#position);
-    this.#news = signals ?? new CertifiedChanges(store, selection, this.#position);
-    this.#pages =
-      keptHistory || signals === undefined
-        ? wholeChanges((request) => this.#ask(request), selection.withValues)
-        : joinedChanges((number) => signals.eventsAfter(number));
+    const pages = wholeChanges((request) => this.#ask(request), selection.withValues);
+    [this.#news, this.#pages] = store.rules.followedReads
+      ? [new CertifiedChanges(store, selection, this.#position), pages]
+      : queriedChanges(store, selection.keys, this.#position, pages);
   }
 
   /** All changes up to this revision are delivered. */
