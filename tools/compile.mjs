@@ -16,10 +16,10 @@ const commands = (...names) => names.map((name) => `cli/src/commands/${name}.ts`
 
 /** A module is merged with the modules of its package for the first of these programs that imports it. */
 const PROGRAMS = {
+  launcher: ["cli/src/program.ts", ...commands("start")],
   signer: ["crypto/src/trusted/external-main.ts"],
   loader: ["destiny/src/typescript.ts"],
   child: ["node/src/service/loading/trace-main.ts", "cli/src/wan/relay-main.ts"],
-  launcher: ["cli/src/program.ts"],
   client: ["destiny/src/index.ts"],
   command: commands("get"),
   replica: ["node/src/process/main.ts"],
@@ -32,26 +32,50 @@ const PROGRAMS = {
  * start without the rest of the replica and without its libraries.
  */
 const WITHOUT_REPLICA = {
-  common: [
-    ...PROGRAMS.operator,
-    ...commands("start", "upgrade", "call", "verify", "follow", "keys", "data"),
-    "node/src/operator/local/local-cluster.ts",
+  common: [...PROGRAMS.operator, ...commands("call", "data"), "node/src/operator/local/local-cluster.ts"],
+  service: [
+    ...commands("upgrade", "verify", "follow", "keys", "init", "assemble", "accept"),
+    "destiny/src/testing.ts",
   ],
-  gateway: commands("gateway"),
+  gateway: commands("gateway", "up"),
 };
 
-/** Dependencies with many modules are merged too: the packages in each file, whose licences it begins with. */
+/** Dependencies with many modules are merged too, with all that they import. A file begins with their licences. */
 const LIBRARIES = {
   "gateway/dist/merged-zod": ["zod"],
-  "crypto/dist/merged-noble": ["@noble/curves", "@noble/hashes"],
+  "crypto/dist/merged-noble": ["@noble/curves"],
+  "system/dist/merged-jsonc": ["jsonc-parser"],
+  "gateway/dist/merged-prometheus": ["prom-client"],
+  "node/dist/merged-pino": ["pino", "sonic-boom"],
+  "gateway/dist/merged-x509": ["reflect-metadata", "@peculiar/x509"],
 };
 
-const libraryFileOf = (path) =>
-  Object.keys(LIBRARIES).find((file) =>
-    LIBRARIES[file].some((name) => path.includes(`node_modules/${name}/`)),
-  );
-const licenceOf = (name) =>
-  `/*! ${name}\n${readFileSync(join(PACKAGES, "../node_modules", name, "LICENSE"), "utf8")}*/`;
+const isMergedName = (id) =>
+  Object.values(LIBRARIES).some((names) => names.some((name) => `${id}/`.startsWith(`${name}/`)));
+/** The folder of the dependency that has this module; undefined for a module of ours. */
+const dependencyOf = (id) => /^\.\..*node_modules\/(@[^/]+\/)?[^/]+/.exec(pathOf(id))?.[0];
+
+/** The file for a dependency's module: that of the nearest listed library among its importers. */
+function libraryFileOf(id, graph) {
+  const ids = new Set([id]);
+  for (const each of ids) {
+    const name = dependencyOf(each)?.split("node_modules/").at(-1);
+    const file = Object.keys(LIBRARIES).find((file) => LIBRARIES[file].includes(name));
+    if (file !== undefined) return file;
+    for (const importer of graph.getModuleInfo(each).importers) ids.add(importer);
+  }
+  throw new Error(`no library of LIBRARIES imports ${id}`);
+}
+
+function licencesOf({ moduleIds }) {
+  const texts = [...new Set(moduleIds.flatMap((id) => dependencyOf(id) ?? []))].map((folder) => {
+    const file = readdirSync(join(PACKAGES, folder)).find((name) => /^licen[cs]e/i.test(name));
+    if (file === undefined) throw new Error(`${folder} has no file with its licence`);
+    const text = readFileSync(join(PACKAGES, folder, file), "utf8");
+    return `/*! ${folder.split("node_modules/").at(-1)}\n${text.replaceAll("*/", "* /")}*/`;
+  });
+  return texts.join("\n");
+}
 
 const pathOf = (id) => relative(PACKAGES, id).replaceAll(sep, posix.sep);
 const outputOf = (path) => path.replace("/src/", "/dist/").replace(/\.ts$/, "");
@@ -94,8 +118,7 @@ function programsOfModules(graph) {
 
 let programs;
 function mergedFileOf(id, graph) {
-  const library = libraryFileOf(pathOf(id));
-  if (library !== undefined) return library;
+  if (dependencyOf(id) !== undefined) return libraryFileOf(id, graph);
   programs ??= programsOfModules(graph);
   return programs.has(id) ? `${pathOf(id).split("/")[0]}/dist/merged-${programs.get(id)}` : null;
 }
@@ -119,6 +142,15 @@ const ownUrl = {
   }),
 };
 
+/** The bundler would run this CommonJS module after the ES modules that need it, so it is made an ES module. */
+const earlyPolyfill = {
+  name: "early-polyfill",
+  transform: {
+    filter: { id: /reflect-metadata/ },
+    handler: (code) => ({ code: `${code}\nexport {};`, map: null }),
+  },
+};
+
 function chunkFileOf({ name, moduleIds }) {
   if (name.includes("/")) return `${name}.js`;
   // The bundler asks for a name for the chunk of its own helpers, also when that chunk is empty.
@@ -134,16 +166,16 @@ const { output } = await build({
     "core/dist/replica/request-handler": join(PACKAGES, "core/src/replica/intake/request-handler.ts"),
   },
   platform: "node",
-  resolve: { conditionNames: ["source", "import"] },
-  external: (id) =>
-    !/^(\.|@destiny\/|destiny$)/.test(id) && !isAbsolute(id) && !libraryFileOf(`node_modules/${id}/`),
-  plugins: [ownUrl],
+  resolve: { conditionNames: ["source", "node", "import"], mainFields: ["module", "main"] },
+  external: (id, importer = "") =>
+    !(/^(\.|@destiny\/|destiny$)/.test(id) || isAbsolute(id) || isMergedName(id) || dependencyOf(importer)),
+  plugins: [ownUrl, earlyPolyfill],
   transform: { target: "node20.19" },
   preserveEntrySignatures: "allow-extension",
   checks: { ineffectiveDynamicImport: false, pluginTimings: false },
   output: {
     dir: PACKAGES,
-    banner: ({ name }) => (LIBRARIES[name] ?? []).map(licenceOf).join("\n"),
+    banner: licencesOf,
     // Node reads a file faster if it is short and all ASCII. The declarations keep the documentation.
     comments: { jsdoc: false },
     charset: "ascii",

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { expect, vi } from "vitest";
 
 /**
- * On Node 20 a replica or gateway optimises its code early, which takes a fifth of its start and repays only
- * in a long run. `NODE_OPTIONS` does not accept the option that delays it.
+ * On Node 20 a replica or gateway that has started optimises its code early, which repays only in a long run.
+ * It keeps a budget that its operator has given, and `NODE_OPTIONS` does not accept that option.
  */
 const PRELOAD = `if (process.execArgv.some((option) => option.startsWith("--interrupt-budget=")))
-  require("node:v8").setFlagsFromString("--interrupt-budget=400000");`;
+  process.execArgv.push("--interrupt-budget=400001");`;
 
 if (!expect.getState().testPath?.endsWith("/budgets.test.ts")) {
   // Some tests run programs under other users, who may be unable to read the checkout.

@@ -7,7 +7,8 @@ import { type Drive, Writers } from "../demo/writers.ts";
 import { interruption } from "../output/interruption.ts";
 import { formatPairs, printJson, printLine, round } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { jsonOption, protocolOption, replicasOption } from "./options.ts";
+import { jsonOption, replicasOption } from "./options.ts";
+import { protocolOption } from "./replica-options.ts";
 
 const EXAMPLES = `
 Example: destiny demo

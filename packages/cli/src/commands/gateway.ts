@@ -5,7 +5,7 @@ import { newestOf } from "@destiny/node/configuration/program";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { openLog } from "@destiny/node/observability/logger";
 import type { KnownService } from "@destiny/node/process/ask-facts";
-import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
+import { optimiseEarly, restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import { StandaloneGateway, type StandaloneOptions } from "@destiny/node/process/standalone-gateway";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { isNetwork } from "@destiny/system/network/source";
@@ -27,7 +27,8 @@ import { UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { printLine } from "../output/print.ts";
 import { idempotencyOptions } from "./idempotency-flags.ts";
-import { decimal, originOption, whole } from "./options.ts";
+import { decimal, whole } from "./options.ts";
+import { originOption } from "./replica-options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -150,6 +151,7 @@ async function gateway(options: GatewayOptions): Promise<void> {
     etcd: options.etcd,
     logger: log.logger,
   });
+  optimiseEarly();
   try {
     printLine(
       `the gateway listens on ${tls ? "https" : "http"}://${formatAddress({ ...options.listen, port: running.port })}`,

@@ -24,7 +24,6 @@ import {
   type Certificates,
   certificatesOption,
   jsonOption,
-  originOption,
   portOption,
   programOption,
   replicasOption,
@@ -34,6 +33,7 @@ import {
 } from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 import { quotaOption, shareOption } from "./quota-options.ts";
+import { originOption } from "./replica-options.ts";
 import {
   fromOption,
   keepEventsMibOption,

@@ -31,7 +31,8 @@ import {
   statusOption,
   warnOfKeylessAccess,
 } from "./exposure-options.ts";
-import { jsonOption, originOption, portOption, programOption, protocolOption } from "./options.ts";
+import { jsonOption, portOption, programOption } from "./options.ts";
+import { originOption, protocolOption } from "./replica-options.ts";
 
 const EXAMPLES = `
 Examples:

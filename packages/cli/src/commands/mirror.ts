@@ -5,7 +5,7 @@ import { LagMetrics } from "@destiny/node/operator/mirror/lag-metrics";
 import { type MirrorOptions, mirrorCluster } from "@destiny/node/operator/mirror/mirror-cluster";
 import { mirrorExport } from "@destiny/node/operator/mirror/mirror-export";
 import { targetOf } from "@destiny/node/operator/mirror/target";
-import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
+import { optimiseEarly, restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, Option } from "commander";
@@ -78,6 +78,7 @@ export function mirrorCommand(): Command {
 async function mirror(file: string | undefined, flags: Flags): Promise<void> {
   // A mirror executes as much as a replica does.
   if (file === undefined && flags.once !== true) restartWithRuntimeOptions();
+  optimiseEarly();
   const [target, signal, progress] = [targetOf(flags.to), interruption(), new Progress()];
   const describe = (slot: number): string => `${target.label} shows the state after slot ${slot}`;
   const options: CommonOptions = {

@@ -1,6 +1,4 @@
-import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
-import { originOf } from "@destiny/node/configuration/replica-settings";
 import { readSize } from "@destiny/system/files/read-size";
 import { InvalidArgumentError, Option } from "commander";
 
@@ -50,15 +48,6 @@ export function slowOption(): Option {
   )
     .argParser(whole(0, REPLICAS_MAX))
     .default(0);
-}
-
-export function protocolOption(): Option {
-  const names = CATALOGUE.map(({ name }) => name);
-  return new Option("-p, --protocol <name>", `one of ${names.join(", ")}`).argParser((text) => {
-    if (findProtocol(text) === undefined)
-      throw new InvalidArgumentError(`Choose one of ${names.join(", ")}.`);
-    return text;
-  });
 }
 
 /** `--replies`: how a cluster answers its clients. `usual` is the default that the help shows. */
@@ -112,18 +101,6 @@ export function accessOption(): Option {
     "--access <file>",
     "JSON file of rules that say which clients may read or write which prefixes of the key-value store (default: all may)",
   );
-}
-
-/** `--origin`: the web sites whose pages may use the HTTP gateways. */
-export function originOption(): Option {
-  return new Option(
-    "--origin <site>",
-    "web site whose pages may use the HTTP gateways from a browser, * for all; may be repeated",
-  ).argParser((text, others: readonly string[] = []) => {
-    const origin = originOf(text);
-    if (origin === undefined) throw new InvalidArgumentError("Name a site as https://app.example.org, or *.");
-    return [...others, origin];
-  });
 }
 
 /** `--count` of a command that would otherwise print until Ctrl-C. */

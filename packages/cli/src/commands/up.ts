@@ -50,7 +50,6 @@ import {
   acceptChangedResultsOption,
   accessOption,
   jsonOption,
-  originOption,
   portOption,
   programOption,
   replicasOption,
@@ -58,6 +57,7 @@ import {
   slowOption,
 } from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
+import { originOption } from "./replica-options.ts";
 
 const EXAMPLES = `
 Examples:

@@ -21,7 +21,8 @@ export function readJsonFile<T>(path: string, schema: z.ZodType<T>, remedy: stri
 
 /** The value, if it is of this shape; else throws {@link ConfigurationError}. */
 export function checkShape<T>(where: string, value: unknown, schema: z.ZodType<T>, remedy: string): T {
-  const parsed = schema.safeParse(value);
+  // Compiling a schema takes longer than checking one file without it.
+  const parsed = schema.safeParse(value, { jitless: true });
   if (parsed.success) return parsed.data;
   const known = knownKeys(schema);
   const problems = parsed.error.issues.slice(0, PROBLEMS_MAX).map((issue) => describeIssue(issue, known));

@@ -17,8 +17,10 @@ const LIMITED_INLINING: readonly string[] = [
  * some thousands of slots, and a command takes twice as long until then.
  */
 const EARLY_OPTIMISATION = "--interrupt-budget=12000";
+/** The code that loads modules and parses a program does not run long enough to repay its optimisation. */
+const LATE_OPTIMISATION = "--interrupt-budget=400000";
 
-/** The options of Node with which a replica runs. V8 reads them only when it starts. */
+/** The options of Node with which a replica starts. */
 export const RUNTIME_OPTIONS: readonly string[] = [
   // Batches are short-lived, but with the default of 16 MiB the garbage collector copies them before they are
   // freed.
@@ -26,8 +28,15 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times
   // a second under load.
   "--initial-old-space-size=256",
-  ...(process.versions.node.startsWith("20.") ? [...LIMITED_INLINING, EARLY_OPTIMISATION] : []),
+  ...(process.versions.node.startsWith("20.") ? [...LIMITED_INLINING, LATE_OPTIMISATION] : []),
 ];
+
+/** To be called when a process with the {@link RUNTIME_OPTIONS} has started. An operator's own budget stays. */
+export function optimiseEarly(): void {
+  const budget = process.execArgv.findLast((option) => /^--interrupt.budget=/.test(option));
+  if (budget === LATE_OPTIMISATION)
+    process.getBuiltinModule("node:v8").setFlagsFromString(EARLY_OPTIMISATION);
+}
 
 /**
  * Starts this process's program again with those {@link RUNTIME_OPTIONS} that neither the command line nor

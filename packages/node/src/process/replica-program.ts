@@ -31,6 +31,7 @@ import {
   OUTSIDE_REALM,
 } from "./describe-flags.ts";
 import { endProcess } from "./end-process.ts";
+import { optimiseEarly } from "./launch.ts";
 import { tellParent } from "./parent-channel.ts";
 import { restartWith } from "./restart.ts";
 import {
@@ -156,6 +157,7 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
 
 function onReady(): void {
   saveTranslations();
+  optimiseEarly();
   tellParent({ ready: true });
 }
 

@@ -28,9 +28,8 @@ import {
 import { CarriedCode, unpackedNameOf } from "./carried-code.ts";
 import { readExportFile } from "./export-file.ts";
 import type { OnProgress } from "./export-reader.ts";
-import { type TreeSource, writeFirstStores } from "./first-stores.ts";
+import type { TreeSource } from "./first-stores.ts";
 import type { ExportHead } from "./header-check.ts";
-import { openService } from "./open-service.ts";
 
 /** How far an agreed time of a restore may lie before and after this machine's clock. */
 const AGREED_TIME_MILLIS = { before: 7 * 86_400_000, after: 300_000 } as const;
@@ -65,6 +64,8 @@ export interface RestoredCluster extends InitialCluster {
  */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
   const { from, at, source } = await openExport(options);
+  // A founding without an export loads neither the store nor the replica.
+  const { writeFirstStores } = await import("./first-stores.ts");
   const start: ClusterPlan["start"] = {
     at,
     write: (directories, genesis) => writeFirstStores(directories, clusterOf(genesis), source),
@@ -150,6 +151,7 @@ async function serviceFor(
     log(
       `the export names no service, which usually means the key-value store: ${program} must be what its cluster ran`,
     );
+  const { openService } = await import("./open-service.ts");
   return (await openService(old, { program, executesCommands: false, log })).service.id;
 }
 

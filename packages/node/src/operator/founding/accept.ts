@@ -14,7 +14,6 @@ import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
 import { clusterOf, type Genesis, instanceCountOf, preambleOf } from "../../genesis/genesis.ts";
 import { readGenesis } from "../../genesis/read-genesis.ts";
 import { withAdvice } from "../../store/file/opening-errors.ts";
-import { writeFirstStore } from "../export/first-stores.ts";
 import type { ExportHead } from "../export/header-check.ts";
 import type { OpenedExport } from "../export/restore.ts";
 import { makeDraft } from "../init/new-folder.ts";
@@ -121,7 +120,7 @@ async function commitToGenesis(directory: string, decision: Decision): Promise<v
   const draft = makeDraft(directory, DRAFT_NAME);
   try {
     if (opened !== undefined)
-      await writeFirstStore(
+      await (await import("../export/first-stores.ts")).writeFirstStore(
         join(draft, FILES.data),
         { cluster: clusterOf(genesis), replica: id },
         opened.source,

@@ -18,12 +18,13 @@ export const FLOW_PROTOCOL = "destiny/3";
 /** The ALPN protocols that a replica offers and accepts, in order of preference. */
 export const PROTOCOLS: readonly string[] = [FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, PROTOCOL];
 
-/** TLS 1.3 alone, AES-128-GCM first, no tickets, and no authority but the peers' own certificates. */
+/** TLS 1.3 alone, AES-128-GCM first, no tickets, and no authority. */
 function contextOptions(options: MeshOptions): SecureContextOptions {
   return {
     cert: options.certPem,
     key: options.keyPem,
-    ca: options.peers.map((peer) => peer.certPem),
+    // Peers are known by their fingerprints. With any other value, Node parses all its root certificates.
+    ca: [],
     minVersion: "TLSv1.3",
     maxVersion: "TLSv1.3",
     ciphers: "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256",
