@@ -6,7 +6,7 @@ import {
   nodeFolderMayImport,
   nodeSubfolders,
   packageMayImport,
-  releasedServiceEntries,
+  releasedServiceSeams,
   replicaPartMayImport,
   replicaSubfolders,
   servicePartMayImport,
@@ -43,20 +43,18 @@ const insideGateway = gatewayFolders.map((name, index) => ({
   to: { path: GATEWAY, pathNot: `${GATEWAY}(${gatewayFolders.slice(0, index + 1).join("|")})/` },
 }));
 
-const RELEASED = `${NODE}service/(released|.*/released)/`;
-const fileOf = (name) => `/${name}\\.ts$`;
-const intoReleased = [
-  [{ path: RELEASED, pathNot: Object.keys(releasedServiceEntries).map(fileOf) }, []],
-  ...Object.entries(releasedServiceEntries).map(([entry, importers]) => [
-    { path: `${NODE}service${fileOf(entry)}` },
-    importers,
-  ]),
-].map(([to, importers]) => ({
-  name: "node-service-released",
-  comment: "Code for earlier rules is reached only as releasedServiceEntries in tools/layers.mjs lists.",
+const intoReleased = Object.entries(releasedServiceSeams).map(([name, seams]) => ({
+  name: `${name}-service-released`,
+  comment: `Code for earlier rules is reached only through ${seams.join(" and ")}.`,
   severity: "error",
-  from: { pathNot: [TESTS, RELEASED, ...importers.map(fileOf)] },
-  to,
+  from: {
+    pathNot: [
+      TESTS,
+      `^packages/${name}/src/service/released/`,
+      ...seams.map((seam) => `^packages/${seam}\\.ts$`),
+    ],
+  },
+  to: { path: `^packages/${name}/src/service/(released|.*/released)/` },
 }));
 
 /**

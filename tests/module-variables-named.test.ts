@@ -7,8 +7,10 @@ import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { reportDependences } from "@destiny/node/dependence/report-dependences";
 import { traceProgram } from "@destiny/node/service/loading/program-trace";
-import { LENIENT, RealmProgram } from "@destiny/node/service/realm/realm-program";
+import { RealmProgram } from "@destiny/node/service/realm/realm-program";
 import { RealmService } from "@destiny/node/service/realm/realm-service";
+import { LENIENT, UnlistedProgram } from "@destiny/node/service/released/realm/earlier-places";
+import { EarlierService } from "@destiny/node/service/released/realm/earlier-service";
 import { testService } from "destiny/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { keeping, keepingPlain } from "./support/keeping-service.ts";
@@ -151,11 +153,11 @@ test("a plain state is checked after an upgrade, and a custom state has the test
 
 test("the check of destiny up changes no outcome, work or data, reports once, and keeps to its time", () => {
   const file = fileURLToPath(new URL("support/variables-service.ts", import.meta.url));
-  const program = new RealmProgram(traceProgram(file, { mode: "read" }), current);
+  const program = new UnlistedProgram(traceProgram(file, { mode: "read" }), current);
   const reported: unknown[] = [];
   let now = 0;
   const runAll = (isChecked: boolean): unknown => {
-    const inner = new RealmService({ program, place: 0, rules: LENIENT });
+    const inner = new EarlierService({ program, place: 0, rules: LENIENT });
     inner.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
     const service = isChecked
       ? reportDependences(

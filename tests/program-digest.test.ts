@@ -7,7 +7,7 @@ import { loadCopy, saveCopy } from "@destiny/node/service/approval/program-copy"
 import { inspectProgram, modulesOf } from "@destiny/node/service/approval/program-files";
 import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
 import { compiledUrlOf, traceProgram } from "@destiny/node/service/loading/program-trace";
-import { noteModules } from "@destiny/node/service/realm/placement";
+import { noteModules } from "@destiny/node/service/placement/placement";
 import { flawOfPlace } from "@destiny/node/service/running/placed-service";
 import { outlineOf } from "@destiny/node/service/version-file/outline";
 import { versionDigestOf } from "@destiny/node/service/version-file/version-digest";
@@ -146,9 +146,9 @@ test("a program whose file has changed since the process started has no digest",
   expect(String(code.loadedDigest())).toContain("shop.mjs has changed since the process started");
 });
 
-test("the refusal of a changed file advises a new start", LIMIT, () => {
+test("the refusal of a changed file advises a new start", LIMIT, async () => {
   const shop = defineService({ name: "shop", version: 1, rules: "0.7", initial: () => ({}), commands: {} });
-  noteModules(shop, modulesOf(join(write({ "shop.mjs": ES }), "shop.mjs")));
+  await noteModules(shop, modulesOf(join(write({ "shop.mjs": ES }), "shop.mjs")));
   expect(flawOfPlace(shop)).toMatch(
     /shop\.mjs has changed since the process started.*: start the process again/,
   );

@@ -7,7 +7,8 @@ import { build } from "rolldown";
 const pathOf = (path) => fileURLToPath(new URL(`../packages/node/${path}`, import.meta.url));
 const LIST = pathOf("src/service/realm/shared-modules.ts");
 
-export async function bundleRealm() {
+/** `folder` is the realm's folder in node/service. */
+export async function bundleRealm(folder) {
   const shared = new Set();
   const sharing = {
     name: "shared-modules",
@@ -20,12 +21,12 @@ export async function bundleRealm() {
     },
   };
   await build({
-    input: pathOf("src/service/realm/inside/main.ts"),
+    input: pathOf(`src/service/${folder}/inside/main.ts`),
     platform: "node",
     resolve: { conditionNames: ["source", "import"] },
     plugins: [sharing],
     transform: { target: "node20.19" },
     checks: { pluginTimings: false },
-    output: { file: pathOf("dist/service/realm/inside.cjs"), format: "cjs", comments: { jsdoc: false } },
+    output: { file: pathOf(`dist/service/${folder}/inside.cjs`), format: "cjs", comments: { jsdoc: false } },
   });
 }

@@ -81,7 +81,7 @@ const pathOf = (id) => relative(PACKAGES, id).replaceAll(sep, posix.sep);
 const outputOf = (path) => path.replace("/src/", "/dist/").replace(/\.ts$/, "");
 
 /** The files that packages/destiny/bundle-browser.mjs and bundle-realm.mjs compile. */
-const BUNDLED = /^(destiny\/src\/browser|node\/src\/service\/realm\/inside)\//;
+const BUNDLED = /^(destiny\/src\/browser|node\/src\/service\/(released\/)?realm\/inside)\//;
 
 /** The source files of a package. */
 function sourcesOf(name) {
@@ -187,7 +187,7 @@ const { output } = await build({
   },
 });
 
-await bundleRealm();
+await Promise.all(["realm", "released/realm"].map(bundleRealm));
 
 // Files of sources that were deleted or renamed would otherwise be packed.
 const written = new Set(output.map(({ fileName }) => fileName));

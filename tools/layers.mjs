@@ -161,7 +161,7 @@ export const nodeSubfolders = {
   process: ["released"],
   service: [
     ...["built-ins", "version-file", "loading", "instrumentation", "portable", "output", "guard"],
-    ...["realm", "approval", "upgrades", "released", "running", "edits"],
+    ...["realm", "upgrades", "hosting", "released", "placement", "approval", "running", "edits"],
   ],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
   operator: [
@@ -179,25 +179,9 @@ export const nodeSubfolders = {
   ],
 };
 
-/** The only files in the `released` folders of node/service that other folders import, and the files that may do so. */
-export const releasedServiceEntries = {
-  "released/hosting": [
-    "service-versions",
-    "running/foreseen-places",
-    "running/guard-service",
-    "testing/test-node-env",
-  ],
-  "version-file/released/loaded-digest": [
-    "version-file/version-digest",
-    "approval/program-copy",
-    "approval/program-files",
-    "editing/source-files",
-  ],
-  "loading/released/literal-requires": ["loading/trace-main"],
-  "guard/released/locate-caller": ["guard/violations"],
-  "realm/released/earlier-version": ["realm/placement", "realm/realm-service"],
-  "realm/released/unlisted-modules": ["realm/realm"],
-  "realm/inside/released/node-classes": ["realm/inside/built-ins"],
+/** For each package's folder `service/released`, the only files that may import it: one in a package. */
+export const releasedServiceSeams = {
+  node: ["node/src/service/placement/choose-hosting", "destiny/src/testing/earlier-rules"],
 };
 
 /** The gateway's folders, lowest first, under the same rule. */

@@ -9,6 +9,8 @@ const BUILT_IMPORT = /import \{ (\w+)[^}]*\} from "\$\{built\("([^"]*)"\)\}"/g;
 const EXPORT = /^export (?:async |abstract )?(?:const|let|class|function\*?) (\w+)/gm;
 const SOURCE = /^.*\/packages\/(\w+)\/src\/(.*)\.ts$/;
 const PUBLIC = /\/destiny\/src\/(index|lab|testing|browser\/index)\.ts$/;
+/** These classes now serve the newest rules. Their subclasses behave as they did in the releases. */
+const RENAMED = { Realm: "UnlistedRealm", RealmProgram: "UnlistedProgram", RealmService: "EarlierService" };
 
 /** Redirects the imports of moved names in these files of `folder`. */
 export function redirectMovedImports(folder, files) {
@@ -29,7 +31,10 @@ export function redirectMovedImports(folder, files) {
   for (const file of files) {
     const redirect = (statement, list, from) => {
       const module = join(folder, pathOf(from, file));
-      const names = list.match(/\w[^,]*/g).filter((name) => !name.startsWith("type "));
+      const names = list
+        .match(/\w[^,]*/g)
+        .filter((name) => !name.startsWith("type "))
+        .map((name) => (Object.hasOwn(RENAMED, name.trim()) ? `${RENAMED[name.trim()]} as ${name}` : name));
       const moved = names.map((name) => newHomeOf(module, name.split(/\s/)[0]));
       if (moved.every((home) => home === undefined)) return statement;
       return names.map((name, at) => `import { ${name} } from "${moved[at] ?? from}";`).join(" ");

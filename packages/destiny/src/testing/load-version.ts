@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { importVersion } from "@destiny/node/service/loading/load-service";
-import { noteModules } from "@destiny/node/service/realm/placement";
+import { noteModules } from "@destiny/node/service/placement/placement";
 import { readVersion } from "@destiny/node/service/version-file/version-file";
 import type { Service } from "../define-service.ts";
 import { toDestinyError } from "../errors.ts";
@@ -18,7 +18,7 @@ export async function loadVersion<Names extends string = string>(
   try {
     const { modules } = readVersion(file instanceof URL ? fileURLToPath(file) : file);
     const service = await importVersion(modules);
-    noteModules(service, () => modules);
+    await noteModules(service, () => modules);
     return service as never;
   } catch (error) {
     throw toDestinyError(error);

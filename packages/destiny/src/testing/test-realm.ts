@@ -1,25 +1,27 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
+import { ENTERED, type ModuleSource, type Placed } from "@destiny/node/service/hosting/hosting";
 import { type ProgramModule, traceProgram } from "@destiny/node/service/loading/program-trace";
-import { type ModuleSource, needsRealm, placeTested, sourceOf } from "@destiny/node/service/realm/placement";
-import type { RealmVersion } from "@destiny/node/service/realm/realm-program";
+import { hostingOf } from "@destiny/node/service/placement/choose-hosting";
+import { sourceOf } from "@destiny/node/service/placement/placement";
 import { joinPrograms, splitProgram } from "@destiny/node/service/version-file/succession";
 import { fileOf } from "./service-file.ts";
 
 /** A trace costs a process, so all tests share its result. */
 const traces = new Map<string, ProgramModule[]>();
 const joinedModules = new WeakMap<ServiceVersion, ModuleSource>();
-const places = new WeakMap<ServiceVersion, RealmVersion | string>();
+const places = new WeakMap<ServiceVersion, Placed | string | undefined>();
 
 /**
  * The counterpart in the realm of a service that a test has imported; undefined if the test's own object is to run.
  * `realm` is the test's option. Throws a `ConfigurationError` if the service should run in the realm and cannot.
  */
-export function placeForTest(version: ServiceVersion, realm: boolean | undefined): RealmVersion | undefined {
+export function placeForTest(version: ServiceVersion, realm: boolean | undefined): Placed | undefined {
+  const hosting = hostingOf(version);
   // Tests of earlier rules may rely on spies and mocks, which do not reach the realm.
-  if (!(realm ?? (needsRealm(version) && hasModules(version)))) return undefined;
-  const place = places.get(version) ?? placeTested(() => modulesOf(version), version);
+  if (!(realm ?? (hosting.needsRealm(version) && hasModules(version)))) return undefined;
+  const place = places.get(version) ?? hosting.place(() => modulesOf(version), version, ENTERED, version);
   places.set(version, place);
   if (typeof place !== "string") return place;
   throw new ConfigurationError(

@@ -17,7 +17,6 @@ import {
 } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
-import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import type { StateView } from "@destiny/core/service/interface/state-view";
 import type { Json } from "@destiny/core/service/values/canonical-json";
 import { withOriginal } from "@destiny/core/service/values/original-error";
@@ -33,14 +32,15 @@ import type { ClientNames } from "@destiny/node/genesis/genesis";
 import { inScope, setPortable } from "@destiny/node/service/built-ins/command-scope";
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
 import { guardStoredFunctions, withDeterminismGuard } from "@destiny/node/service/guard/determinism-guard";
-import { guardBy } from "@destiny/node/service/guard/guard-rules";
 import { runConversion, tryConversion } from "@destiny/node/service/guard/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guard/guarded-invocation";
+import { ENTERED, NEW_VERSION } from "@destiny/node/service/hosting/hosting";
 import { setFunctionObserver } from "@destiny/node/service/output/function-observer";
+import { hostingOf } from "@destiny/node/service/placement/choose-hosting";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
 import { CallUpgrade } from "@destiny/node/service/upgrades/call-upgrade";
-import { DataCheck, needsFitData } from "@destiny/node/service/upgrades/data-check";
-import { onOtherNodeEnv } from "./test-node-env.ts";
+import { DataCheck } from "@destiny/node/service/upgrades/data-check";
+import { EARLIER_OPTIONS } from "./earlier-rules.ts";
 import { TestedVersion } from "./tested-version.ts";
 import { unguardConsole } from "./unguarded-console.ts";
 
@@ -161,7 +161,9 @@ export class TestReplica {
       this.#guarded(
         () =>
           tryConversion(running, next.version) ??
-          (needsFitData(next) ? new DataCheck().complete(calls.triedOn(running)) : null) ??
+          (hostingOf(next).takesUnfitData?.(next)
+            ? null
+            : new DataCheck().complete(calls.triedOn(running))) ??
           runConversion(running, next.version),
       ),
     );
@@ -228,11 +230,10 @@ export class TestReplica {
       const removePortableBuiltIns = installPortableBuiltIns();
       const wasPortable = setPortable(true);
       const { rules, allow = [] } = this.#service;
-      const realmLevel = this.#realm ? NEWEST_FEATURE_LEVEL : undefined;
-      const restoreGuard = guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, rules, realmLevel), {
-        allow,
-        onOtherNodeEnv,
-      });
+      const options = { rules, allow, ...EARLIER_OPTIONS };
+      const restoreGuard = hostingOf(options)
+        .guardOf(this.#realm ? ENTERED : NEW_VERSION, options, () => undefined)
+        .install();
       const observer = setFunctionObserver((_, error) => {
         this.#thrown = error;
       });

@@ -41,7 +41,7 @@ async function runProgram(program: string): Promise<never> {
   if (typeof edits === "string") return editedReplicaProgram(edits);
   if (typeof config === "string") {
     openTranslations(resolve(config), program);
-    prepareForProgram(modulesOf(program), present(readEpochs(resolve(config)).at(-1), "the genesis"));
+    await prepareForProgram(modulesOf(program), present(readEpochs(resolve(config)).at(-1), "the genesis"));
   }
   return replicaProgram({ service: await loadService(program) });
 }

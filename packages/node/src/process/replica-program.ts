@@ -16,8 +16,8 @@ import type { ProgramCode } from "../service/approval/approved-code.ts";
 import { inspectProgram, modulesOf } from "../service/approval/program-files.ts";
 import { EditedPrograms, type EditQuestion } from "../service/edits/edited-programs.ts";
 import { checkNoOpenEdit } from "../service/edits/edits-file.ts";
+import { noteModules } from "../service/placement/placement.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
-import { noteModules } from "../service/realm/placement.ts";
 import { openTranslations, saveTranslations } from "../service/realm/translations.ts";
 import { mayBeginOutside } from "../service/running/foreseen-places.ts";
 import { checkForFounding } from "../service/running/founding-check.ts";
@@ -187,7 +187,7 @@ async function sendServiceId(program: Program): Promise<never> {
   const continues = process.argv.includes(`--${CONTINUES_STATE}`);
   if ((!continues || process.argv.includes(`--${FROM_EXPORT}`)) && program !== STORE_PROGRAM) {
     const modules = modulesOf(present(process.argv[1], "the program's file"));
-    noteModules(program, modules);
+    await noteModules(program, modules);
     const warning = checkForFounding(program, modules);
     if (warning !== undefined) process.send?.({ warning });
     if (mayBeginOutside(program)) process.send?.(OUTSIDE_REALM);

@@ -5,7 +5,7 @@ import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
-import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import { type ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Convertible } from "@destiny/core/service/versions/convertible";
@@ -30,14 +30,15 @@ import { EditedIndexes } from "./edits/edited-indexes.ts";
 import type { EditedPrograms } from "./edits/edited-programs.ts";
 import type { ServiceEdit } from "./edits/service-edit.ts";
 import { runConversion, tryConversion } from "./guard/guarded-conversion.ts";
+import { type GuardListener } from "./hosting/hosting.ts";
+import { hostingOf } from "./placement/choose-hosting.ts";
 import { RealmService } from "./realm/realm-service.ts";
-import { checkSample, ResourceUses } from "./released/hosting.ts";
 import { type ForeseenPlaces, foreseePlaces } from "./running/foreseen-places.ts";
 import { guardForGenesis } from "./running/guard-service.ts";
 import { lastingState } from "./running/lasting-state.ts";
 import { createPlaced, evaluatedAnew, flawOfPlace } from "./running/placed-service.ts";
 import { CallUpgrade } from "./upgrades/call-upgrade.ts";
-import { DataCheck, needsFitData, type TriedChange } from "./upgrades/data-check.ts";
+import { DataCheck, type TriedChange } from "./upgrades/data-check.ts";
 
 /**
  * A trial runs a conversion of the service's data and discards the result. A failure is cached for this
@@ -73,7 +74,7 @@ interface OpenEpoch {
   readonly service: Service;
   /** The service's own state, without the replica's wrappers. */
   readonly state: PagedState;
-  readonly uses: ResourceUses;
+  readonly listener: GuardListener;
   readonly made: Service;
 }
 
@@ -173,14 +174,14 @@ export class ServiceVersions {
       parametersOf(genesis).featureLevel,
       (edits ?? programOf) !== undefined,
     );
-    const uses = this.#runningEpoch?.place === place ? this.#runningEpoch.uses : new ResourceUses(log);
+    const listener =
+      this.#runningEpoch?.place === place ? this.#runningEpoch.listener : hostingOf(made).listenerOf(log);
     let { service } = convertible;
     if (!(made instanceof KeyValue)) {
       const guarded = guardForGenesis(service, genesis, log, {
         allow: made.allow ?? [],
         rules: made.rules,
-        onUse: uses.note,
-        onCaught: uses.noteCaught,
+        ...listener.options,
         isInRealm: made instanceof RealmService,
         isDefined: made.state.view !== undefined,
       });
@@ -190,7 +191,7 @@ export class ServiceVersions {
       const readsWithSlot = made instanceof RealmService ? made.readsWithSlot : { verified: true };
       service = { ...(this.#indexes?.wrap(service, mayRefuse) ?? service), readsWithSlot };
     }
-    this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, uses, made };
+    this.#runningEpoch = { genesis, place, version, convertible, service, state: made.state, listener, made };
     this.#conversionFailure = null;
     this.#lastTrial = null;
     this.dataCheck.end();
@@ -316,8 +317,7 @@ export class ServiceVersions {
   }
 
   #checkData(change: TriedChange, epoch: Genesis): string | null {
-    if (needsFitData(change.next)) return this.dataCheck.resume(change);
-    return checkSample(this.dataCheck, change, epoch, this.#options.log);
+    return hostingOf(change.next).checkData(this.dataCheck, change, epoch, this.#options.log);
   }
 
   /**
@@ -332,7 +332,7 @@ export class ServiceVersions {
     try {
       tellLevels(this.#sharedState ?? this.#createService(place).state, levels, origin);
       return place === this.#runningEpoch?.place
-        ? this.#runningEpoch.uses.flawAt(rulesInForce(parametersOf(next), this.#line[place]?.rules))
+        ? (this.#runningEpoch.listener.flawAt?.(levels, this.#line[place]?.rules) ?? null)
         : flawOfPlace(this.#line[place], next);
     } catch (error) {
       return errorText(error);

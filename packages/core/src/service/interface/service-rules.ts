@@ -34,20 +34,16 @@ const FIRST_SET = {
   frozenValues: "0.6",
   /** An upgrade to the version waits until all entries, indexes and scheduled commands fit. */
   fitData: "0.6",
-  /** The definition promises that its queries keep no data of the state, so their text costs none of them a slot. */
-  declaredQueries: "0.7",
+  /**
+   * The realm has only listed built-ins, and the program's own files must be UTF-8. The definition promises that its
+   * queries keep no data of the state. A schema's falsy `issues` are a success. A caller gets a text for a failed
+   * assertion, and for an error whose code begins with `ERR_`.
+   */
+  currentHosting: "0.7",
   /** An object of a plain state inherits a member only at the places that the realm's compiler has marked. */
   markedMembers: "0.7",
   /** A call has a limit of work and cannot catch a limit's error, and its computing adds to its caller's debt. */
   limitedCalls: "0.7",
-  /** A schema's verdict with `issues: null`, or any other falsy value there, is a success. */
-  falsyIssues: "0.7",
-  /** The realm has only listed globals, modules and members, and none of them shows the process. */
-  listedGlobals: "0.7",
-  /** A caller gets a text for a failed assertion, and for an error whose code begins with `ERR_`. */
-  callerTexts: "0.7",
-  /** The program's own files must be UTF-8. */
-  checkedEncoding: "0.7",
   /** A version with a whole number and without `previous` follows the built version with the number before. */
   editedInPlace: "0.7",
   /** After many lookups in one command, a lookup searches only recently used values for changes in place. */

@@ -10,7 +10,7 @@ import { describeCluster } from "../../genesis/describe-cluster.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { encodePieceRequest, PIECE_BYTES, versionSource } from "../../host/history/version-source.ts";
 import { KeptVersions, keptFile, keptNameOf, saveKept } from "../../service/approval/kept-versions.ts";
-import { noteModules } from "../../service/realm/placement.ts";
+import { noteModules } from "../../service/placement/placement.ts";
 import { versionDigestOf } from "../../service/version-file/version-digest.ts";
 import { encodeVersion } from "../../service/version-file/version-file.ts";
 import { fetchVersion, type VersionReader } from "./fetch-version.ts";
@@ -68,7 +68,7 @@ test("a replica keeps only approved code under a digest, and removes the oldest 
   );
   const keep = (approved: string, running = approved): string => {
     const version = { ...STORE_PROGRAM, ...service };
-    noteModules(version, () => modulesOf(running));
+    void noteModules(version, () => modulesOf(running));
     kept.keep(approving(approved), version);
     return join(parent, keptFile(approving(approved).programDigest));
   };

@@ -7,7 +7,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SavedCode } from "../../service/edits/edits-file.ts";
 import { type FailedTrace, type ProgramModule, withContents } from "../../service/loading/program-trace.ts";
 import { builtPathOf, withPredecessor } from "../../service/version-file/built-versions.ts";
-import { digestOfModules } from "../../service/version-file/released/loaded-digest.ts";
+import { digestOfModules } from "../../service/version-file/modules-digest.ts";
 import { isVersionFile, readVersion } from "../../service/version-file/version-file.ts";
 import { TraceChild, type TraceEnd } from "./trace-child.ts";
 

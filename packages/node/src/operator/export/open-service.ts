@@ -5,7 +5,7 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
 import { inspectProgram, modulesOf } from "../../service/approval/program-files.ts";
 import { loadService } from "../../service/loading/load-service.ts";
-import { noteModules } from "../../service/realm/placement.ts";
+import { noteModules } from "../../service/placement/placement.ts";
 import { hardenWhenShared, prepareForProgram } from "../../service/running/guard-process.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { Execution } from "./replay-log.ts";
@@ -34,10 +34,10 @@ export async function openService(
   genesis: Genesis,
   { program, assumed, directory, executesCommands = true, log }: OpenServiceOptions,
 ): Promise<Execution> {
-  if (program !== undefined) prepareForProgram(modulesOf(program), genesis);
+  if (program !== undefined) await prepareForProgram(modulesOf(program), genesis);
   const loaded =
     program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);
-  if (program && loaded) noteModules(loaded, modulesOf(program));
+  if (program && loaded) await noteModules(loaded, modulesOf(program));
   const served = () => interceptReplicaProgram(loaded);
   const inspected =
     program && loaded && directory && (genesis.programDigest || rulesOf(parametersOf(genesis)).loadedDigests)

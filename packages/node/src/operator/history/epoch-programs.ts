@@ -13,7 +13,8 @@ import { keptNameOf, keptNamesOf } from "../../service/approval/kept-versions.ts
 import { modulesOf } from "../../service/approval/program-files.ts";
 import { importVersion, loadService } from "../../service/loading/load-service.ts";
 import { sourceDigestOf } from "../../service/loading/source-digest.ts";
-import { loadInRealm, noteModules } from "../../service/realm/placement.ts";
+import { loadInRealm } from "../../service/placement/choose-hosting.ts";
+import { noteModules } from "../../service/placement/placement.ts";
 import { hardenWhenShared, prepareForProgram } from "../../service/running/guard-process.ts";
 import type { ProgramModule } from "../../service/version-file/program-module.ts";
 import { programsIn } from "../../service/version-file/succession.ts";
@@ -177,18 +178,19 @@ function describeEpoch({ epoch = 0, service }: Genesis): string {
 }
 
 async function loadFile(file: string, epoch: Genesis): Promise<Program> {
-  prepareForProgram(modulesOf(file), epoch);
+  await prepareForProgram(modulesOf(file), epoch);
   const program = await Promise.race([interceptReplicaProgram(), loadService(file)]);
-  noteModules(program, modulesOf(file));
+  await noteModules(program, modulesOf(file));
   hardenWhenShared();
   return program;
 }
 
 async function loadModules(modules: Modules, epoch: Genesis): Promise<Program> {
   const source = (): Modules => modules;
-  prepareForProgram(source, epoch);
-  const program = loadInRealm(source, epoch) ?? (await importVersion(modules, interceptReplicaProgram()));
-  noteModules(program, source);
+  await prepareForProgram(source, epoch);
+  const program =
+    (await loadInRealm(source, epoch)) ?? (await importVersion(modules, interceptReplicaProgram()));
+  await noteModules(program, source);
   hardenWhenShared();
   return program;
 }

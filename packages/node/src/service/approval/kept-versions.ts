@@ -10,7 +10,7 @@ import { replaceFile } from "@destiny/system/files/replace-file";
 import { describeService, isSameService } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
-import { sourceOf } from "../realm/placement.ts";
+import { sourceOf } from "../placement/placement.ts";
 import { hasDigest } from "../version-file/version-digest.ts";
 import { decodeVersion, encodeVersion, type VersionFile } from "../version-file/version-file.ts";
 

@@ -9,8 +9,8 @@ import { importCopy } from "../loading/import-copy.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import { LOAD_MILLIS_MAX, type ProgramModule } from "../loading/program-trace.ts";
 import { tolerateTakenPorts } from "../loading/taken-ports.ts";
-import { noteModules } from "../realm/placement.ts";
-import { digestOfModules } from "../version-file/released/loaded-digest.ts";
+import { noteModules } from "../placement/placement.ts";
+import { digestOfModules } from "../version-file/modules-digest.ts";
 import { hasDigest } from "../version-file/version-digest.ts";
 import { isVersionFile } from "../version-file/version-file.ts";
 
@@ -90,7 +90,7 @@ async function serviceOf(modules: readonly ProgramModule[], given: GivenProgram)
     const found =
       definitionsIn(await importCopy(modules, given.file, served))[0] ?? definitionsIn(await served)[0];
     if (found === undefined) throw new Error("the program gives no result of defineService");
-    noteModules(found, () => modules);
+    await noteModules(found, () => modules);
     return found;
   } finally {
     restorePorts();

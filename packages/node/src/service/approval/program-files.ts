@@ -9,12 +9,13 @@ import {
   STORE_PROGRAM,
   versionsOf,
 } from "../../configuration/program.ts";
+import { type ModuleSource } from "../hosting/hosting.ts";
 import { withoutComments } from "../instrumentation/syntax.ts";
 import { type ProgramModule, traceProgram } from "../loading/program-trace.ts";
 import { sourceDigestOf } from "../loading/source-digest.ts";
-import { ChangedFileError, type ModuleSource, noteModules } from "../realm/placement.ts";
+import { ChangedFileError, noteModules, withModules } from "../placement/placement.ts";
 import { hasBuiltVersions } from "../version-file/built-versions.ts";
-import { digestOfModules } from "../version-file/released/loaded-digest.ts";
+import { digestOfModules } from "../version-file/modules-digest.ts";
 import { programsIn } from "../version-file/succession.ts";
 import { hasDigest, versionDigestOf } from "../version-file/version-digest.ts";
 import { isVersionFile, VERSION_ROOT } from "../version-file/version-file.ts";
@@ -111,7 +112,7 @@ export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode
   const { file, program, directory, mayDiffer } = loaded;
   const sourceDigest = sourceDigestIfReadable(file);
   const { traced, listed, modules, checkRunsAgain } = tracesOf(file);
-  if (program !== STORE_PROGRAM) noteModules(program, modules);
+  if (program !== STORE_PROGRAM) await noteModules(program, modules);
   // A trace costs a process, and a program with one version needs it only if an epoch names a digest.
   if (versionsOf(program).length > 1) traced();
   const loadedDigest = (): string | Error => digestIn(traced());
@@ -152,10 +153,7 @@ function versionFrom(
   const found = isInstance(program)
     ? undefined
     : lineOf(program).find((each) => isSameService(each, service));
-  if (modules === undefined || found === undefined) return undefined;
-  const version = { ...found, previous: undefined };
-  noteModules(version, () => modules);
-  return version;
+  return modules && found && withModules(found, modules);
 }
 
 function digestIn(trace: Trace): string | Error {

@@ -4,11 +4,13 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { installDeterminismGuard } from "../guard/determinism-guard.ts";
+import { useEnvironment } from "../loading/first-environment.ts";
 import { importCopy } from "../loading/import-copy.ts";
 import { definitionsIn, SERVE_MILLIS } from "../loading/load-service.ts";
 import { loadTypeScript } from "../loading/load-typescript.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
-import { loadInRealm, noteModules } from "../realm/placement.ts";
+import { loadInRealm } from "../placement/choose-hosting.ts";
+import { noteModules } from "../placement/placement.ts";
 import type { SavedCode } from "./edits-file.ts";
 
 /** One state of a service's files, as a replica has loaded it. */
@@ -35,17 +37,11 @@ export async function loadCode(code: SavedCode, options: CodeOptions): Promise<E
   const { digest, allModules } = code;
   const source = allModules && (() => allModules);
   const environment = { ...process.env };
-  const program = source && loadInRealm(source, options.epoch);
+  const program = source && (await loadInRealm(source, options.epoch));
   useEnvironment(environment);
   const loaded = program ? { program } : await loadInProcess(code, options);
-  if (source) noteModules(loaded.program, source);
+  if (source) await noteModules(loaded.program, source);
   return { digest, ...loaded };
-}
-
-/** Undoes what modules have written to `process.env`, which the realm shares with the process. */
-export function useEnvironment(variables: NodeJS.ProcessEnv): void {
-  for (const name of Object.keys(process.env)) if (!(name in variables)) delete process.env[name];
-  Object.assign(process.env, variables);
 }
 
 async function loadInProcess(code: SavedCode, options: CodeOptions): Promise<Omit<EditedCode, "digest">> {

@@ -5,11 +5,12 @@ import type { Converters } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { useEnvironment } from "../loading/first-environment.ts";
 import { describeError } from "../output/error-description.ts";
-import { placeOf } from "../realm/placement.ts";
+import { placeOf } from "../placement/placement.ts";
 import { useFeatureLevel } from "../running/guard-process.ts";
 import { flawOfPlace } from "../running/placed-service.ts";
-import { type EditedCode, loadCode, useEnvironment } from "./edited-code.ts";
+import { type EditedCode, loadCode } from "./edited-code.ts";
 import { readEdits } from "./edits-file.ts";
 import { ServiceEdit } from "./service-edit.ts";
 

@@ -6,10 +6,17 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { FUNCTION_GUARD } from "@destiny/core/service/values/function-guard";
 import { currentScope } from "../built-ins/command-scope.ts";
 import { withoutProxies } from "./clone-input.ts";
-import { agreedValues, isListableCall } from "./guarded-invocation.ts";
+import { agreedValues } from "./guarded-invocation.ts";
 import { guardResources } from "./resource-guard.ts";
 import { markRandomPool, unusableResult } from "./unusable-values.ts";
-import { isStrictRun, placeholderTime, provisionalTime, VIOLATION_GUARD, violation } from "./violations.ts";
+import {
+  clonesAll,
+  isStrictRun,
+  placeholderTime,
+  provisionalTime,
+  VIOLATION_GUARD,
+  violation,
+} from "./violations.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 /** The function that runs in place of a built-in function when a guarded service calls it. */
@@ -56,7 +63,7 @@ export function guardBuiltIns(owner: "process" | "realm"): void {
   guardLocale();
   assign(Reflect, FUNCTION_GUARD, VIOLATION_GUARD);
   replaceBuiltIn(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
-    original.call(self, withoutProxies(value, isListableCall()), ...rest),
+    original.call(self, withoutProxies(value, clonesAll()), ...rest),
   );
   syncBuiltinESMExports();
 }

@@ -1,5 +1,4 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { agreedRandom } from "@destiny/core/service/calling/agreed-random";
 import {
   cancelThrough,
@@ -14,22 +13,8 @@ let runningInvocation: GuardedInvocation | undefined;
 /**
  * The agreed values of the command or query that is running. Undefined in `initial` and outside the service.
  */
-export function agreedValues(): Pick<GuardedInvocation, "now" | "random"> | undefined {
+export function agreedValues(): Pick<GuardedInvocation, "now" | "random" | "featureLevel"> | undefined {
   return runningInvocation;
-}
-
-let hasListableValues = true;
-
-/** Says whether the running version has the rule `listableValues`. Returns what was said before. */
-export function setListableValues(isListable: boolean): boolean {
-  const before = hasListableValues;
-  hasListableValues = isListable;
-  return before;
-}
-
-/** Whether a command or query is running that has the rule `listableValues`. */
-export function isListableCall(): boolean {
-  return hasListableValues && rulesOf(runningInvocation).listableValues;
 }
 
 /**

@@ -12,7 +12,7 @@ import v8 from "node:v8";
 import workerThreads from "node:worker_threads";
 import type { Resource } from "@destiny/core/service/interface/resources";
 import type { Callee } from "@destiny/core/service/values/function-guard";
-import { currentScope, inScope } from "../built-ins/command-scope.ts";
+import { currentScope } from "../built-ins/command-scope.ts";
 import { isCalledFrom, OWN_FILE } from "./call-sites.ts";
 import { violation, withoutNoting } from "./violations.ts";
 
@@ -21,10 +21,8 @@ export interface ResourcePolicy {
   readonly allow: readonly Resource[];
   /** Called before each use of another resource. Throws to refuse the use. */
   readonly onUse: (resource: Resource, name: string) => void;
-  /** Whether the service has the rule of this name. */
-  readonly guardedNodeEnv?: boolean;
-  /** Is told the machine's `NODE_ENV` when the program's own files get "production" in its place. */
-  readonly onOtherNodeEnv?: ((value: string | undefined) => void) | undefined;
+  /** Is told when the program's own files read `NODE_ENV`, and throws to refuse that. */
+  readonly onNodeEnv?: ((trap: Callee) => void) | undefined;
 }
 
 type Assign = (owner: object, name: string, value: unknown) => void;
@@ -177,14 +175,7 @@ function isHarmless(name: string, first: unknown): boolean {
 /** What a service finds in `NODE_ENV` if it may not read variables. `trap` is the function that the read has called. */
 export function fixedNodeEnv(trap: Callee): string | undefined {
   if (!isRestricted("environment") || policy.onUse !== refuseUse) return undefined;
-  if (policy.guardedNodeEnv === true && isCalledFrom(OWN_FILE, trap)) checkVariable("NODE_ENV", trap);
-  const { onOtherNodeEnv } = policy;
-  if (onOtherNodeEnv !== undefined && isCalledFrom(OWN_FILE, trap)) {
-    inScope("replica", () => {
-      const value = process.env["NODE_ENV"];
-      if (value !== "production") onOtherNodeEnv(value);
-    });
-  }
+  if (policy.onNodeEnv !== undefined && isCalledFrom(OWN_FILE, trap)) policy.onNodeEnv(trap);
   // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
   return "production";
 }
@@ -205,7 +196,8 @@ function guardVariables(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return new Proxy(variables, { ...Object.fromEntries(traps), get });
 }
 
-function checkVariable(key: PropertyKey | undefined, trap: Callee): void {
+/** Applies the policy to a use of `process.env`. */
+export function checkVariable(key: PropertyKey | undefined, trap: Callee): void {
   // Node itself reads variables, for example to choose the colours of `console.log`.
   if (!isRestricted("environment") || typeof key === "symbol" || isCalledFrom(/^node:/, trap)) return;
   policy.onUse("environment", key === undefined ? "process.env" : `process.env.${key}`);

@@ -5,7 +5,7 @@ import type { FunctionGuard } from "@destiny/core/service/values/function-guard"
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { currentScope, inScope } from "../built-ins/command-scope.ts";
 import { isCalledFrom } from "./call-sites.ts";
-import { locateCaller } from "./released/locate-caller.ts";
+import { agreedValues } from "./guarded-invocation.ts";
 
 /** How the guard treats violations that a service catches. */
 export interface ViolationPolicy {
@@ -13,6 +13,8 @@ export interface ViolationPolicy {
   readonly isStrict: boolean;
   /** Whether the service has the rule of this name. */
   readonly falsyIssues?: boolean;
+  /** Whether `structuredClone` takes maps, sets and instances that hold parts of the state. By default, it does in calls. */
+  readonly clonesAll?: () => boolean;
   /** Is told of a violation that has not failed its function. */
   readonly onCaught?: ((violation: Error) => void) | undefined;
   /** Is given what a function has thrown. */
@@ -44,6 +46,11 @@ export function setViolationPolicy(next: ViolationPolicy): ViolationPolicy {
 /** Whether a function is running that fails even if it catches a violation. */
 export function isStrictRun(): boolean {
   return policy.isStrict && running !== undefined && currentScope() === "guarded service";
+}
+
+/** What the policy's member of this name says. */
+export function clonesAll(): boolean {
+  return policy.clonesAll?.() ?? agreedValues() !== undefined;
 }
 
 /** Notes a violation of the running function, and returns the error to throw. */
@@ -78,7 +85,6 @@ export const VIOLATION_GUARD: FunctionGuard = {
   call: (code) => (policy.runner ? policy.runner.call(code) : runChecked({}, code)),
   pure: (code) => (policy.runner ? policy.runner.pure(code) : runChecked({}, code)),
   isComparedByNode: (callee) => isCalledFrom(/^node:internal\/util\/comparisons$/, callee),
-  locateCaller,
   takesFalsyIssues: () => policy.falsyIssues === true,
 };
 

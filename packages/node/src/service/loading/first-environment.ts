@@ -11,3 +11,9 @@ export function keepFirstEnvironment(variables: NodeJS.ProcessEnv): void {
 export function firstEnvironment(): NodeJS.ProcessEnv {
   return { ...(first ?? process.env) };
 }
+
+/** Undoes what modules have written to `process.env`, which the realm shares with the process. */
+export function useEnvironment(variables: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(process.env)) if (!(name in variables)) delete process.env[name];
+  Object.assign(process.env, variables);
+}

@@ -11,9 +11,9 @@ import { types } from "node:util";
 import vm from "node:vm";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { withImportAdvice } from "./import-advice.ts";
+import { literalRequiresIn } from "./literal-requires.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 import type { FailedTrace, TracedModule, TraceGuide } from "./program-trace.ts";
-import { literalRequiresIn } from "./released/literal-requires.ts";
 import { readWithoutTypes, withoutTypes } from "./strip-types.ts";
 import { tolerateTakenPorts } from "./taken-ports.ts";
 

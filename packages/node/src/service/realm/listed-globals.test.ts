@@ -2,20 +2,22 @@ import crypto from "node:crypto";
 import { builtinModules, createRequire } from "node:module";
 import { gzipSync } from "node:zlib";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { type RulesName, serviceRulesOf } from "@destiny/core/service/interface/service-rules";
+import { type RulesName } from "@destiny/core/service/interface/service-rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { failureText } from "@destiny/core/service/values/failure-text";
-import { expect, onTestFinished, test, vi } from "vitest";
-import { guardBy } from "../guard/guard-rules.ts";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { STRICT_POLICY, setGuardPolicy } from "../guard/guard-policy.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { VIOLATION_GUARD } from "../guard/violations.ts";
+import { ENTERED, type Placed } from "../hosting/hosting.ts";
 import { describeError } from "../output/error-description.ts";
-import { placeTested } from "./placement.ts";
-import { RealmService } from "./realm-service.ts";
+import { hostingOf } from "../placement/choose-hosting.ts";
 
 const LIBRARY = "/app/node_modules/library/index.js";
 const MODULES = ["assert", "crypto", "events", "fs", "os", "path", "util", "zlib"];
 const require = createRequire(import.meta.url);
+
+beforeAll(() => hostingOf({}).load?.());
 
 /** A service whose command evaluates one of the expressions. Throws if the program cannot run. */
 function serviceOf(
@@ -30,10 +32,18 @@ function serviceOf(
     { path: "/app/service.mjs", content, exports: null, imports: { "import library": LIBRARY } },
     { path: LIBRARY, content: library, exports: [], imports: {} },
   ];
-  const placed = placeTested(() => modules, { name: "s", version: "1", rules, allow } as never);
-  if (typeof placed === "string") throw new Error(placed);
-  onTestFinished(guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, rules), { allow }));
-  const service = new RealmService(placed);
+  const placed = hostingOf({ rules }).place(
+    () => modules,
+    { name: "s", version: "1", rules, allow } as never,
+    ENTERED,
+  );
+  if (typeof placed !== "object") throw new Error(placed);
+  onTestFinished(
+    hostingOf({ rules })
+      .guardOf(ENTERED, { rules, allow }, () => undefined)
+      .install(),
+  );
+  const service = new placed.Service(placed);
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const run = (at: number, work = { units: 0 }) =>
     runGuarded(undefined, () =>
@@ -242,7 +252,9 @@ test("each version of one program has the globals of its own rules", () => {
     ["2", "0.7"],
     ["1", "0.6"],
   ].map(([version, rules]) => {
-    const service = new RealmService(placeTested(source, { name: "s", version, rules } as never) as never);
+    const wanted = { name: "s", version, rules } as never;
+    const placed = hostingOf(wanted).place(source, wanted, ENTERED) as Placed;
+    const service = new placed.Service(placed);
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
     return new TextDecoder().decode(service.apply(encodeJson(["run"])));
   });
@@ -326,7 +338,7 @@ test.each([
 });
 
 test("outside the realm, callers get an assertion's own text and none of Node's", () => {
-  onTestFinished(guardBy(serviceRulesOf(NEWEST_FEATURE_LEVEL, "0.7"), {}));
+  onTestFinished(setGuardPolicy({ ...STRICT_POLICY, allow: [] }));
   const outcomes = THROWING.map((each) =>
     outcomeOf(() => VIOLATION_GUARD.call(() => new Function("assert", each)(require("node:assert")))),
   );

@@ -5,6 +5,8 @@ import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-j
 import { WORK } from "@destiny/core/service/values/work";
 import { expect, test } from "vitest";
 import { queryRemarksOf } from "../../observability/query-report.ts";
+import { UnlistedProgram } from "../released/realm/earlier-places.ts";
+import { EarlierService } from "../released/realm/earlier-service.ts";
 import { RealmProgram } from "./realm-program.ts";
 import { LOCAL_UNITS_MAX, RealmService } from "./realm-service.ts";
 
@@ -15,8 +17,10 @@ function serviceOf(rules: string) {
       previous: first, convert: (state) => state, fromPrevious: { calls: { old: { name: "cached" } } },
       commands: { add: (state) => [(state.count += 1), kept ?? null] },
       queries: { plain: (state) => state.count, cached: (state) => (kept ??= state.count) } });`;
-  const program = new RealmProgram([{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
-  const service = new RealmService({
+  const [Program, Service] =
+    rules === "0.7" ? [RealmProgram, RealmService] : [UnlistedProgram, EarlierService];
+  const program = new Program([{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
+  const service = new Service({
     program,
     place: 1,
     rules: { isStrict: true, allowsEnvironment: false },

@@ -1,9 +1,9 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { ENTERED } from "../hosting/hosting.ts";
 import { instrument } from "../instrumentation/instrument.ts";
-import { placeTested } from "./placement.ts";
-import { RealmService } from "./realm-service.ts";
+import { hostingOf } from "../placement/choose-hosting.ts";
 
 /** Expressions over the stored objects `table` and `cars`, which are true for every `key`. */
 const COMPUTED = [
@@ -76,15 +76,18 @@ function serviceOf(uses: readonly string[], rules: string): (use: number, key: s
     { path: "/app/service.mjs", content, exports: null, imports: { "import library": path } },
     { path, content: library, exports: [], imports: {} },
   ];
-  const placed = placeTested(() => modules, { name: "s", version: "1", rules } as never);
-  if (typeof placed === "string") throw new Error(placed);
-  const service = new RealmService(placed);
+  const version = { name: "s", version: "1", rules } as never;
+  const placed = hostingOf(version).place(() => modules, version, ENTERED);
+  if (typeof placed !== "object") throw new Error(placed);
+  const service = new placed.Service(placed);
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   return (...given) => {
     service.apply(encodeJson(["reset"]));
     return decodeJson(service.apply(encodeJson(["run", given])));
   };
 }
+
+beforeAll(() => hostingOf({}).load?.());
 
 test("only code that spells a member's name inherits it, and the inspector is not asked", () => {
   const connect = vi.spyOn(process.getBuiltinModule("node:inspector").Session.prototype, "connect");

@@ -1,5 +1,3 @@
-import { readFileSync } from "node:fs";
-import { createRequire, isBuiltin } from "node:module";
 import { pathToFileURL } from "node:url";
 import { present } from "@destiny/core/kernel/invariant";
 import { IS_OWN_MODULE } from "../guard/call-sites.ts";
@@ -29,13 +27,13 @@ const compiledByPath = new Map<string, CompiledModule & { readonly content: stri
 /** The compiled modules of a program, and what their imports lead to. */
 export class ModuleGraph {
   readonly entry: string;
-  readonly #modules: Map<string, ProgramModule & CompiledModule>;
+  readonly #modules = new Map<string, ProgramModule & CompiledModule>();
   readonly #bindings = new Map<string, ReadonlyMap<string, Binding>>();
 
   /** The first module is the entry. Throws if a module cannot be compiled. */
   constructor(modules: readonly ProgramModule[]) {
     this.entry = present(modules[0], "the entry of a program").path;
-    this.#modules = new Map(modules.map((module) => [module.path, { ...module, ...compiled(module) }]));
+    for (const module of modules) this.add(module);
     this.#noteOwnModules();
   }
 
@@ -60,15 +58,9 @@ export class ModuleGraph {
     return imports[`${kind} ${name}`] ?? name;
   }
 
-  /** As {@link resolve}, for a command of 0.4.0, which may require a file that no module has loaded before. */
-  resolveLate(importer: string, name: string): string {
-    const id = this.resolve(importer, "require", name);
-    if (this.#modules.has(id) || isBuiltin(id) || DESTINY.test(id)) return id;
-    const path = createRequire(importer).resolve(name);
-    if (this.#modules.has(path)) return path;
-    const module = { path, content: readFileSync(path, "latin1"), exports: [], imports: {} };
-    this.#modules.set(path, { ...module, ...compiled(module) });
-    return path;
+  /** Compiles a module. */
+  add(module: ProgramModule): void {
+    this.#modules.set(module.path, { ...module, ...compiled(module) });
   }
 
   /** Follows an import through the modules that pass it on. `namesOf` lists the exports of Node and Destiny. */

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { traceProgram } from "../loading/program-trace.ts";
+import { UnlistedRealm } from "../released/realm/unlisted-realm.ts";
 import { ModuleGraph } from "./module-graph.ts";
 import { ModuleInstances } from "./module-instances.ts";
-import { Realm } from "./realm.ts";
 
 const LIBRARY: Record<string, string> = {
   "count.mjs": `export let count = 0, { a: [first] } = { a: [7] }
@@ -64,7 +64,7 @@ const CASES: Record<string, string> = {
 };
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "destiny-modules-")));
-const realm = new Realm(false);
+const realm = new UnlistedRealm(false);
 let graph: ModuleGraph;
 let inNode: unknown[];
 

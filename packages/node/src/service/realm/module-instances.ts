@@ -1,22 +1,22 @@
-import { createRequire, isBuiltin } from "node:module";
+import { isBuiltin } from "node:module";
 import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
 import { OWN_FILE } from "../guard/call-sites.ts";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
-import { currentLoading, refuseAction } from "./loading.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
+import { type ModulePaths } from "./module-paths.ts";
 import type { Compilation, ModuleScript } from "./module-script.ts";
-import { ShownPaths } from "./shown-paths.ts";
 
 type Exports = Record<string, unknown>;
 
 /** The realm in which modules run. */
 export interface ModuleRealm {
   readonly global: Pick<typeof globalThis, "Object" | "Promise">;
-  /** Whether the realm follows the rule `listedGlobals`. */
-  readonly isListed?: boolean;
+  pathsOf(graph: ModuleGraph): ModulePaths;
+  /** Whether a provided module has a value for every name. */
+  hasPlaceholders(id: string): boolean;
   /** The function that a module's script gives in this realm. */
   functionOf(script: Script): (...args: unknown[]) => unknown;
   /** A module of Node or Destiny. Throws for any other name. */
@@ -52,12 +52,13 @@ export class ModuleInstances {
       : Object.getOwnPropertyNames(Object(this.#exportsOf(id)));
   /** Node copies the named exports of a CommonJS module when an ES module first imports that module. */
   readonly #copied = new Map<string, PropertyDescriptorMap>();
-  readonly #paths = new ShownPaths();
+  readonly #paths: ModulePaths;
 
   constructor(graph: ModuleGraph, realm: ModuleRealm, compilation: Compilation = {}) {
     this.compilation = compilation;
     this.#graph = graph;
     this.#realm = realm;
+    this.#paths = realm.pathsOf(graph);
   }
 
   /** Evaluates a module after those that it imports, and returns its namespace. */
@@ -71,33 +72,18 @@ export class ModuleInstances {
     const path = this.#paths.real(shown);
     const require = (name: string): unknown => {
       if (!isBuiltin(name)) this.#realm.checkRequire();
-      const id = currentLoading()
-        ? this.#graph.resolve(path, "require", name)
-        : this.#graph.resolveLate(path, name);
+      const id = this.#paths.required(path, name);
       if (this.#graph.at(id)?.es === undefined)
         return this.#exportsOf(id, this.#commonJs.get(path) ?? { id: shown, filename: shown });
       const namespace = this.import(id);
       const marked = "default" in namespace ? { __proto__: null, __esModule: true, ...namespace } : namespace;
       return namespace["module.exports"] ?? marked;
     };
-    const main = this.#commonJs.get(
-      this.#realm.isListed ? this.#graph.entry : (process.mainModule?.filename ?? ""),
-    );
     return Object.assign(require, {
-      main,
+      main: this.#commonJs.get(this.#paths.main("require")),
       cache: {},
-      resolve: (name: string) => this.#fileOf(path, name),
+      resolve: (name: string) => this.#paths.fileOf(path, name),
     });
-  }
-
-  #shown(path: string): string {
-    return this.#realm.isListed ? this.#paths.shown(path) : path;
-  }
-
-  #fileOf(importer: string, name: string): string {
-    return this.#realm.isListed
-      ? refuseAction("require.resolve() or import.meta.resolve()")
-      : createRequire(importer).resolve(name);
   }
 
   #evaluate(id: string): void {
@@ -150,12 +136,12 @@ export class ModuleInstances {
 
   #accessOf(id: string, { imports }: EsModule, linked: Linked): ModuleAccess {
     let meta: object | undefined;
-    const path = this.#shown(id);
-    const main = id === (this.#realm.isListed ? this.#graph.entry : process.argv[1]);
+    const path = this.#paths.shown(id);
+    const main = id === this.#paths.main("import");
     const resolve = (name: string): string =>
       (/^(\.|\/|\w+:)/.test(name)
         ? new URL(name, pathToFileURL(path))
-        : pathToFileURL(this.#fileOf(id, name))
+        : pathToFileURL(this.#paths.fileOf(id, name))
       ).href;
     return {
       link: (getters) => {
@@ -183,19 +169,14 @@ export class ModuleInstances {
     let value: unknown;
     if (member === null) return () => (value ??= this.#namespaceOf(id));
     const isProvided = member !== "default" && this.#graph.at(id) === undefined;
-    if (isProvided && !this.#hasPlaceholders(id) && !(member in this.#exportsOf(id)))
+    if (isProvided && !this.#realm.hasPlaceholders(id) && !(member in this.#exportsOf(id)))
       throw new SyntaxError(`a module imports ${member} from ${id}, which a service cannot use`);
     if (member === "default") return () => (value ??= this.#exportsOf(id));
     return () => (value ??= this.#copied.get(id)?.[member]?.value ?? this.#exportsOf(id)[member]);
   }
 
-  /** Such a module has a value for every name. */
-  #hasPlaceholders(id: string): boolean {
-    return this.#realm.isListed === true && isBuiltin(id);
-  }
-
   #namespaceOf(id: string): Exports {
-    if (this.#hasPlaceholders(id)) return this.#exportsOf(id);
+    if (this.#realm.hasPlaceholders(id)) return this.#exportsOf(id);
     const known = this.#namespaces.get(id);
     if (known !== undefined) return known;
     const bindings = this.#graph.at(id)?.es
@@ -215,7 +196,7 @@ export class ModuleInstances {
     const compiled = this.#graph.at(id);
     if (compiled === undefined) return this.#realm.provided(id);
     const exports = new this.#realm.global.Object() as Exports;
-    const filename = this.#shown(id);
+    const filename = this.#paths.shown(id);
     const module = {
       id: filename,
       filename,

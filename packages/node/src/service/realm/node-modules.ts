@@ -1,16 +1,10 @@
 import nodeCrypto from "node:crypto";
 import { builtinModules, isBuiltin } from "node:module";
-import nodePath from "node:path";
-import { checkUse } from "../guard/resource-guard.ts";
-import { pending, withoutCallbacks, zlibModule } from "./late-callbacks.ts";
 import { fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
 import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from "./machine-modules.ts";
 
 export type Members = Record<string, unknown>;
 
-/** The modules of Node that a realm shares with the process, because they only compute. */
-const SHARED_MODULE =
-  /^(assert|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;
 const TIMERS = ["Timeout", "Interval", "Immediate"];
 const OTHER_RANDOM = [
   "randomFill",
@@ -25,25 +19,23 @@ const OTHER_RANDOM = [
  * copies, on which the realm installs its guard.
  */
 export class NodeModules {
-  readonly #copies: Map<string, Members>;
+  /** The modules that the realm takes from the process, because they only compute. */
+  protected readonly shared: RegExp = /^(buffer|path|url|util|zlib)\b/;
+  protected readonly copies: Map<string, Members>;
 
   /** `requireAt` gives the `require` of a module, for `createRequire`. */
   constructor(requireAt: (path: string | URL) => unknown) {
-    const path = pathModule();
     const starting = TIMERS.map((name) => `set${name}`);
     const clearing = Object.fromEntries(TIMERS.map((name) => [`clear${name}`, () => undefined]));
     const performance = { now: () => 0, timeOrigin: 0, mark() {}, measure() {} };
-    this.#copies = new Map<string, Members>([
+    this.copies = new Map<string, Members>([
       ["console", quietWhileLoading(console) as never],
       ["crypto", cryptoModule()],
       ["module", { createRequire: requireAt, builtinModules, isBuiltin, syncBuiltinESMExports() {} }],
-      ["path", path],
-      ["path/posix", path["posix"] as Members],
       ["perf_hooks", { performance }],
       ["process", { ...processObject(), getBuiltinModule: (name: string) => this.get(name) }],
       ["timers", { ...refusing(starting), ...clearing }],
       ["timers/promises", refusing(starting)],
-      ["zlib", zlibModule()],
     ]);
   }
 
@@ -62,35 +54,21 @@ export class NodeModules {
   /** Throws for a module that a realm lacks. */
   get(specifier: string): Members {
     const name = specifier.replace(/^node:/, "");
-    if (SHARED_MODULE.test(name)) return process.getBuiltinModule(name) as Members;
-    if (MACHINE_MODULES.has(name) && !this.#copies.has(name))
-      this.#copies.set(name, Object.freeze(machineModule(name)));
-    return this.#copies.get(name) ?? refuseAction(`node:${name}`);
+    if (this.shared.test(name)) return process.getBuiltinModule(name) as Members;
+    if (MACHINE_MODULES.has(name) && !this.copies.has(name))
+      this.copies.set(name, Object.freeze(machineModule(name)));
+    return this.copies.get(name) ?? refuseAction(`node:${name}`);
   }
 
   /** Called once the guard is installed, so that no module keeps a value in a copy. */
   freeze(): void {
-    for (const [name, copy] of this.#copies) if (name !== "console") Object.freeze(copy);
+    for (const [name, copy] of this.copies) if (name !== "console") Object.freeze(copy);
   }
 }
 
 /** Functions with these names that always throw. */
 function refusing(names: readonly string[], prefix = ""): Members {
   return Object.fromEntries(names.map((name) => [name, () => refuseAction(`${prefix}${name}()`)]));
-}
-
-/** Node's own functions read the working directory from the process, which has no guard. */
-function pathModule(original = nodePath): Members {
-  const resolve = (...paths: string[]): string => {
-    const resolved = original.resolve(...paths);
-    if (!paths.some((each) => typeof each === "string" && original.isAbsolute(each)))
-      checkUse("environment", "process.cwd()");
-    return resolved;
-  };
-  const relative = (from: string, to: string) =>
-    from === to ? "" : original.relative(resolve(from), resolve(to));
-  const copy: Members = { ...original, resolve, relative };
-  return Object.assign(copy, { posix: original === original.posix ? copy : pathModule(original.posix) });
 }
 
 /** Packages draw seeds and markers while they load, and get the same bytes in every evaluation. */
@@ -104,19 +82,11 @@ function cryptoModule(): Members {
     "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replaceAll("x", () => Math.floor(16 * fixedRandom()).toString(16)),
   );
   const getRandomValues = drawing("getRandomValues", fill);
-  const subtle = new Proxy(nodeCrypto.subtle, {
-    get: (original, name) =>
-      typeof Reflect.get(original, name) === "function" && !(name in Object.prototype)
-        ? pending
-        : Reflect.get(original, name),
-  });
-  const webcrypto = Object.create({ randomUUID, getRandomValues, subtle });
+  const webcrypto = Object.create({ randomUUID, getRandomValues });
   return {
     ...nodeCrypto,
-    ...withoutCallbacks(nodeCrypto, "crypto"),
     ...refusing(OTHER_RANDOM, "crypto."),
     webcrypto,
-    subtle,
     randomUUID,
     getRandomValues: (view: ArrayBufferView) => webcrypto.getRandomValues(view),
     randomFillSync: drawing("randomFillSync", fill),

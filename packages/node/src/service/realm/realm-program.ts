@@ -5,8 +5,10 @@ import { isDefinition, isSameService } from "../../configuration/program.ts";
 import { inScope } from "../built-ins/command-scope.ts";
 import { withoutProcessData } from "../guard/process-data.ts";
 import { firstEnvironment } from "../loading/first-environment.ts";
+import { isEsModule } from "../loading/import-copy.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
+import { describeError } from "../output/error-description.ts";
 import { type Loading, whileLoading } from "./loading.ts";
 import { widenStack } from "./metering/stack-room.ts";
 import { ModuleGraph } from "./module-graph.ts";
@@ -33,58 +35,63 @@ export interface RealmVersion {
   readonly rules: LoadingRules;
 }
 
-type Loaded = Evaluation & { readonly serves: boolean };
-
-export const LENIENT: LoadingRules = { isStrict: false, allowsEnvironment: true };
-
-let processRealm: Realm | undefined;
-let listedRealm: Realm | undefined;
+type Loaded = Evaluation & { readonly mayWait: boolean };
 
 /** A program whose modules can be evaluated any number of times, with the same outcome. */
 export class RealmProgram {
-  readonly realm: Realm;
-  /** Whether the program imports a module of Node that reaches the machine. */
-  readonly hasMachineModule: boolean;
   readonly modules: readonly ProgramModule[];
   readonly #graph: ModuleGraph;
   readonly #wanted: ServiceId | undefined;
   readonly #readings = new Map<string, unknown>();
-  #listed: RealmProgram | undefined;
+  readonly #lines = new Map<string, Evaluation["line"] | string>();
+  #realm: Realm | undefined;
 
-  /** Throws, with the cause, for a program that cannot run in a realm. A test names the `wanted` service. */
-  constructor(modules: readonly ProgramModule[] | RealmProgram, wanted?: ServiceId) {
-    this.#wanted = wanted;
-    if (modules instanceof RealmProgram) {
-      this.#graph = modules.#graph;
-      this.modules = modules.modules;
-      this.hasMachineModule = modules.hasMachineModule;
-      listedRealm ??= new Realm(false, true);
-      this.realm = listedRealm;
-      return;
-    }
-    this.#graph = new ModuleGraph(modules);
+  /** Throws if a module cannot be compiled. A test names the `wanted` service. */
+  constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
     this.modules = modules;
-    // Outside strict mode, a change to a frozen built-in would be lost without an error.
-    const trial = new Realm(true);
-    withOwnPromises(trial, () => this.#evaluateIn(trial, LENIENT));
-    trial.checkBuiltIns();
-    if (trial.lastingGlobal !== undefined)
-      throw new Error(`a module defines the global ${String(trial.lastingGlobal)} for good`);
-    this.hasMachineModule = trial.unlisted?.hasMachineModule === true;
-    processRealm ??= new Realm(false);
-    this.realm = processRealm;
+    this.#graph = new ModuleGraph(modules);
+    this.#wanted = wanted;
   }
 
-  /** The same program for those of its versions that have the rule `listedGlobals`. They run in another realm. */
-  get listed(): RealmProgram {
-    this.#listed ??= new RealmProgram(this, this.#wanted);
-    return this.#listed;
+  /** The program's own realm, so a program that is refused leaves nothing for another one. */
+  get realm(): Realm {
+    this.#realm ??= new Realm(false);
+    return this.#realm;
   }
 
   /** Runs the program's modules from their beginnings. Throws what a module throws, or what the rules refuse. */
   evaluate(rules: LoadingRules): Evaluation {
     if (rules.isCounted === true) widenStack();
     return withOwnPromises(this.realm, () => this.#evaluateIn(this.realm, rules));
+  }
+
+  /** The program's versions, the oldest first, or why the program cannot run under these rules. */
+  lineUnder(rules: LoadingRules): Evaluation["line"] | string {
+    const key = `${rules.isStrict} ${rules.allowsEnvironment}`;
+    const line = this.#lines.get(key) ?? resultOrCause(() => this.evaluateFirst(rules).line);
+    this.#lines.set(key, line);
+    return line;
+  }
+
+  protected evaluateFirst(rules: LoadingRules): Evaluation {
+    // Outside strict mode, a change to a frozen built-in would be lost without an error.
+    if (this.modules.some((each) => !(isEsModule(each) || each.path.endsWith(".json"))))
+      this.tryIn(new Realm(true), rules);
+    const evaluation = this.evaluate(rules);
+    this.realm.refuseChanges();
+    return evaluation;
+  }
+
+  /** Throws if the program changes a realm whose built-ins are not frozen. */
+  protected tryIn(trial: Realm, rules: LoadingRules): void {
+    // In the trial, Node may load modules of its own for the first time, and those leave promises too.
+    withOwnPromises(trial, () => ({ ...this.#evaluateIn(trial, rules), mayWait: true }));
+    trial.refuseChanges();
+  }
+
+  /** The variables that loading modules can list. */
+  protected variablesUnder({ allowsEnvironment }: LoadingRules): NodeJS.ProcessEnv {
+    return allowsEnvironment ? inScope("replica", firstEnvironment) : {};
   }
 
   #serviceOf(exports: Record<string, unknown>, { defined, served }: Loading): unknown {
@@ -97,7 +104,7 @@ export class RealmProgram {
 
   #evaluateIn(realm: Realm, rules: LoadingRules): Loaded {
     const instances = new ModuleInstances(this.#graph, realm, rules);
-    const variables = realm.isListed && !rules.allowsEnvironment ? {} : inScope("replica", firstEnvironment);
+    const variables = this.variablesUnder(rules);
     const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
     const load = (): unknown => {
       try {
@@ -115,7 +122,11 @@ export class RealmProgram {
     );
     const service = loading.served ?? exported;
     if (!isDefinition(service)) throw new Error("the program gives no result of defineService");
-    return { line: lineOf(service), enter: () => realm.enter(instances), serves: service === loading.served };
+    return {
+      line: lineOf(service),
+      enter: () => realm.enter(instances),
+      mayWait: service === loading.served,
+    };
   }
 }
 
@@ -134,13 +145,24 @@ function withOwnPromises(realm: Realm, evaluate: () => Loaded): Evaluation {
   });
   try {
     const evaluation = evaluate();
-    // In the trial, Node may load modules of its own for the first time, and those leave promises too.
-    if (pending.size > 0 && !evaluation.serves && (realm === processRealm || realm === listedRealm))
+    if (pending.size > 0 && !evaluation.mayWait)
       throw new Error("a module goes on working after it has loaded");
     return evaluation;
   } finally {
     stop();
     for (const promise of made) promise.catch(realm.global.Object);
     realm.runMicrotasks();
+  }
+}
+
+/** The result of a function, or the message and the place of what it throws. */
+export function resultOrCause<Result extends object>(run: () => Result): Result | string {
+  try {
+    return run();
+  } catch (error) {
+    return describeError(error)
+      .replace(/^\w*Error: /, "")
+      .split(/\s*\n\s*/, 2)
+      .join(" ");
   }
 }

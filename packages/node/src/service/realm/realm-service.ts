@@ -1,11 +1,10 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { BackgroundWork } from "@destiny/core/service/interface/background-work";
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { OrderedReads, PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
 import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
-import { type ServiceLevels, serviceRulesOf } from "@destiny/core/service/interface/service-rules";
+import { type ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { WORK } from "@destiny/core/service/values/work";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -14,7 +13,6 @@ import type { QueryReport } from "../../observability/query-report.ts";
 import { describeError } from "../output/error-description.ts";
 import { runCall, runStep } from "./metering/budgets.ts";
 import type { Evaluation, RealmVersion } from "./realm-program.ts";
-import { EarlierVersion } from "./released/earlier-version.ts";
 import { StaleQueries } from "./stale-queries.ts";
 
 /** `ordered` runs only what all replicas run, in the same order. `local` runs everything else. */
@@ -34,8 +32,8 @@ export class RealmService implements Service {
   readonly state: PagedState;
   readonly contract: Contract;
   /** Whether the version's rules promise that its queries keep no data of the state. */
-  readonly hasDeclaredQueries: boolean;
-  readonly readsWithSlot: OrderedReads;
+  readonly hasDeclaredQueries: boolean = true;
+  readonly readsWithSlot: OrderedReads = { verified: false, includes: () => false };
   /** How many checkpoints the replica has taken or continued from. */
   checkpoints = 0;
   /** Undefined if the service's code is not counted. */
@@ -49,9 +47,7 @@ export class RealmService implements Service {
   readonly #inner: Service;
   #evaluations: Partial<Record<Role, Evaluation>>;
   #used: Evaluation;
-  /** Undefined under the newest rules. */
-  readonly #earlier: EarlierVersion | undefined;
-  readonly #stale: StaleQueries | undefined;
+  protected readonly stale: StaleQueries | undefined;
   /** The work of the reads in the local evaluation. */
   #localUnits = 0;
 
@@ -65,52 +61,51 @@ export class RealmService implements Service {
     this.allow = this.#inner.allow;
     this.rules = this.#inner.rules;
     this.contract = present(this.#versionIn(this.#used).contract, "the contract of a defined service");
-    this.hasDeclaredQueries = serviceRulesOf(NEWEST_FEATURE_LEVEL, this.rules).declaredQueries;
-    if (!(this.hasDeclaredQueries && version.rules.isStrict))
-      this.#earlier = new EarlierVersion(this, this.#inner.state);
-    this.readsWithSlot = this.#earlier?.readsWithSlot ?? { verified: false, includes: () => false };
-    this.#stale = this.hasDeclaredQueries ? new StaleQueries(this.contract) : undefined;
+    this.stale = new StaleQueries(this.contract);
     this.state = this.#wrapState(this.#inner.state);
   }
 
   get queryReport(): QueryReport {
-    return { ordered: this.#earlier?.orderedQueries ?? [], stale: [...(this.#stale?.names ?? [])] };
+    return { ordered: [], stale: [...(this.stale?.names ?? [])] };
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
-    return this.#change(() => this.#inner.apply(operation, invocation), invocation ?? {});
+    return this.change(() => this.#inner.apply(operation, invocation), invocation ?? {});
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
     const run = (): Uint8Array => this.#inner.query(question, invocation);
     const call = invocation ?? {};
     if (invocation?.isOrdered === true) return this.#run("ordered", run, call);
-    if (this.#localUnits >= LOCAL_UNITS_MAX || this.#earlier?.isOutdatedFor(question)) this.#endLocal();
+    if (this.mustEndLocal(question)) this.endLocal();
     const before = invocation?.work?.units ?? 0;
     try {
       const result = this.#run("local", run, call);
       this.#localUnits += result.length / WORK.scannedBytesPerUnit;
-      this.#stale?.compare(question, result, (ended) => this.#runIn(ended, run, call));
+      this.stale?.compare(question, result, (ended) => this.#runIn(ended, run, call));
       return result;
     } finally {
       this.#localUnits += (invocation?.work?.units ?? 0) - before;
     }
   }
 
-  #endLocal(): void {
+  /** Whether a query, or without `question` another read of the state, needs a new local evaluation. */
+  protected mustEndLocal(question?: Uint8Array): boolean {
+    return question !== undefined && this.#localUnits >= LOCAL_UNITS_MAX;
+  }
+
+  protected endLocal(): void {
     const { local } = this.#evaluations;
-    if (local !== undefined && this.#localUnits > 0) this.#stale?.onEnded(local);
+    if (local !== undefined && this.#localUnits > 0) this.stale?.onEnded(local);
     delete this.#evaluations.local;
     this.#localUnits = 0;
-    if (this.#earlier) this.#earlier.hasChanged = false;
   }
 
   describe(): ServiceDescription {
     return this.#run("local", () => present(this.#inner.describe?.(), "a description"));
   }
 
-  #change<Result>(run: () => Result, call?: Partial<Invocation>): Result {
-    if (this.#earlier) this.#earlier.hasChanged = true;
+  protected change<Result>(run: () => Result, call?: Partial<Invocation>): Result {
     return this.#run("ordered", run, call);
   }
 
@@ -148,12 +143,15 @@ export class RealmService implements Service {
   /** New modules, as they are after a checkpoint. */
   evaluate(): Evaluation {
     try {
-      const evaluation = this.version.program.evaluate(this.version.rules);
-      return this.#earlier?.repeatInitial(evaluation) === false ? this.evaluate() : evaluation;
+      return this.loadModules();
     } catch (error) {
       // Any other error would become the outcome of a command at this replica alone.
       throw new DamagedStateError(`the service's modules cannot be loaded again: ${describeError(error)}`);
     }
+  }
+
+  protected loadModules(): Evaluation {
+    return this.version.program.evaluate(this.version.rules);
   }
 
   #versionIn({ line }: Evaluation): ServiceVersion {
@@ -165,13 +163,12 @@ export class RealmService implements Service {
     const own: Partial<PagedState> = {
       onCheckpoint: () => {
         this.checkpoints += 1;
-        this.#endLocal();
+        this.endLocal();
         this.#evaluations = {};
       },
       load: this.#local(state.load.bind(state)),
       setFeatureLevel: (featureLevel, founding, continues, ...[serviceLevel, realmLevel = featureLevel]) => {
         this.levels = { featureLevel, serviceLevel, realmLevel };
-        if (this.#earlier) this.#earlier.founding = founding;
         this.#run("local", () =>
           setFeatureLevel?.(featureLevel, founding, continues, serviceLevel, realmLevel),
         );
@@ -185,14 +182,14 @@ export class RealmService implements Service {
   #wrapBackground(background: BackgroundWork): BackgroundWork {
     return {
       ...background,
-      step: (onError) => this.#change(() => this.#inStep(() => background.step(onError))),
+      step: (onError) => this.change(() => this.#inStep(() => background.step(onError))),
       checkIndexes: this.#local((check) => this.#inStep(() => background.checkIndexes?.(check) ?? [])),
     };
   }
 
   #local<Given extends unknown[], Result>(run: (...given: Given) => Result): (...given: Given) => Result {
     return (...given) => {
-      if (this.#earlier?.isOutdatedFor()) this.#endLocal();
+      if (this.mustEndLocal()) this.endLocal();
       return this.#run("local", () => run(...given));
     };
   }

@@ -1,25 +1,87 @@
-// biome-ignore-all lint/performance/noBarrelFile: other folders reach this folder only through this file.
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+// The entry of this folder, which has what only rules before "0.7" need.
+
+import { present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { rulesInForce } from "@destiny/core/service/interface/service-rules";
-import { isInstance, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
+import { type ServiceVersion } from "@destiny/core/service/versions/versions";
+import { isInstance, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import type { HostLog } from "../../observability/host-log.ts";
-import type { DataCheck, TriedChange } from "../upgrades/data-check.ts";
+import { inScope } from "../built-ins/command-scope.ts";
+import { runGuarded } from "../guard/guarded-invocation.ts";
+import { flawOfAllowed, type Hosting, type ModuleSource, NEW_VERSION } from "../hosting/hosting.ts";
+import { resultOrCause } from "../realm/realm-program.ts";
+import { collectionsOf } from "../upgrades/data-check.ts";
+import { guardBy } from "./guard-rules.ts";
+import { nodeEnvWarner } from "./other-node-env.ts";
+import type * as InRealm from "./realm/earlier-places.ts";
+import { ResourceUses } from "./resource-uses.ts";
 
-export { hasOptionalEffects } from "./optional-effects.ts";
-export { describeOtherNodeEnv, nodeEnvWarner } from "./other-node-env.ts";
-export { ResourceUses } from "./resource-uses.ts";
+let inRealm: typeof InRealm | undefined;
 
-/** Whether a version's rules keep it outside the realm until `destiny upgrade --enter-realm`. */
-export function isBeforeRealm(version: Program, serviceLevel?: number): boolean {
-  if (version === STORE_PROGRAM || (isInstance(version) && version.state.view === undefined)) return false;
-  return !rulesInForce({ featureLevel: NEWEST_FEATURE_LEVEL, serviceLevel }, version.rules).serviceRealm;
+/** The folder `realm` is loaded only for a program that has such rules. Code that cannot wait imports it itself. */
+export function useEarlierRealm(loaded: typeof InRealm): typeof InRealm {
+  inRealm = loaded;
+  return loaded;
 }
 
-/** An upgrade without the rule `fitData` must not wait, so it gets one slice of the check, and only a warning. */
-export function checkSample(check: DataCheck, change: TriedChange, epoch: Genesis, log: HostLog): null {
-  const why = rulesOf(parametersOf(epoch)).serviceRealm ? check.resume(change) : null;
-  check.end();
-  if (why !== null) log("warn", "stored data does not fit the next version", { why });
-  return null;
+const load = async () => inRealm ?? useEarlierRealm(await import("./realm/earlier-places.ts"));
+const loaded = () => present(inRealm, "the realm of earlier rules");
+
+/** How a version with rules before "0.7" is hosted. */
+export const EARLIER_HOSTING: Hosting = {
+  load,
+  needsRealm: (version) =>
+    rulesInForce(NEW_VERSION, version.rules).strictLoading && flawOfAllowed(version) === undefined,
+  place: (...given) => loaded().placeEarlier(...given),
+  fitsEverywhere: (...given) => loaded().fitsEverywhere(...given),
+  isBeforeRealm(version, serviceLevel) {
+    if (version === STORE_PROGRAM || (isInstance(version) && version.state.view === undefined)) return false;
+    return !rulesInForce({ ...NEW_VERSION, serviceLevel }, version.rules).serviceRealm;
+  },
+  guardOf(levels, given, log) {
+    const rules = rulesInForce(levels, given.rules);
+    const options = { onOtherNodeEnv: nodeEnvWarner((message) => log("warn", message, {})), ...given };
+    const scope = rules.guardedCommands ? "guarded service" : "unguarded service";
+    return {
+      scope,
+      enter: rules.guardedCommands
+        ? runGuarded
+        : (invocation, call) => inScope(scope, () => call(invocation)),
+      install: (hasEqualCaches) =>
+        guardBy(rules, rules.noGuesses && hasEqualCaches ? { ...options, runner: undefined } : options),
+    };
+  },
+  listenerOf(log) {
+    const uses = new ResourceUses(log);
+    const options = { onUse: uses.note, onCaught: uses.noteCaught };
+    return { options, flawAt: (levels, rules) => uses.flawAt(rulesInForce(levels, rules)) };
+  },
+  takesUnfitData,
+  checkData(check, change, epoch, log) {
+    if (!takesUnfitData(change.next)) return check.resume(change);
+    // Such an upgrade must not wait, so it gets one slice of the check, and only a warning.
+    const why = rulesOf(parametersOf(epoch)).serviceRealm ? check.resume(change) : null;
+    check.end();
+    if (why !== null) log("warn", "stored data does not fit the next version", { why });
+    return null;
+  },
+};
+
+function takesUnfitData(version: ServiceVersion): boolean {
+  const hasSchema = [...collectionsOf(version).values()].some(({ schema }) => schema !== undefined);
+  return !(hasSchema || rulesInForce(NEW_VERSION, version.rules).fitData);
 }
+
+/**
+ * Only an evaluation tells a program's rules. This answer chooses the realm of that evaluation, so that a released
+ * program loads as it always has. After a wrong answer, each version still runs in the realm of its own rules.
+ */
+export function isLikelyEarlier(source: ModuleSource, epoch: Genesis): boolean {
+  const modules = rulesOf(parametersOf(epoch)).countedCalls ? resultOrCause(source) : [];
+  return typeof modules === "string" || !modules.some(({ content }) => /["'`]0\.7["'`]/.test(content));
+}
+
+/** As `loadInRealm`, for a program with a version of earlier rules. */
+export const loadEarlier = async (
+  ...given: Parameters<typeof InRealm.newestThatFits>
+): Promise<ServiceVersion | undefined> => (await load()).newestThatFits(...given);

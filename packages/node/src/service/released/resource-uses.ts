@@ -2,7 +2,7 @@ import type { Resource } from "@destiny/core/service/interface/resources";
 import type { ServiceRules } from "@destiny/core/service/interface/service-rules";
 import type { HostLog } from "../../observability/host-log.ts";
 import { inScope } from "../built-ins/command-scope.ts";
-import { describeError } from "../output/error-description.ts";
+import { caughtWarner } from "../guard/guard-policy.ts";
 
 /**
  * Records what a service with the rules of 0.4.0 or earlier uses of its machine, and whether it catches errors of the
@@ -30,11 +30,8 @@ export class ResourceUses {
   };
 
   readonly noteCaught = (violation: Error): void => {
-    if (this.#caught !== undefined) return;
-    this.#caught = violation;
-    this.#log("warn", "the service has gone on after an error of the guard, so a result may be wrong", {
-      error: describeError(violation),
-    });
+    if (this.#caught === undefined) caughtWarner(this.#log)(violation);
+    this.#caught ??= violation;
   };
 
   /**

@@ -3,8 +3,8 @@
 import { isInstance, type Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { keptServiceLevel } from "../../genesis/service-level.ts";
-import { ENTERED, needsRealm, placeOf, sourceOf } from "../realm/placement.ts";
-import { hasOptionalEffects, isBeforeRealm } from "../released/hosting.ts";
+import { hostingOf } from "../placement/choose-hosting.ts";
+import { sourceOf } from "../placement/placement.ts";
 
 /** The fields of the same names in a `MachineReport`. */
 export interface ForeseenPlaces {
@@ -19,7 +19,7 @@ export function foreseePlaces(versions: readonly Program[], epoch: Genesis): For
       .filter((each, at) => matches(each, at === 0 ? keptServiceLevel(epoch) : undefined))
       .flatMap((each) => (isInstance(each) ? each.id : each)?.version ?? []);
   return {
-    outsideRealm: list((each, level) => isUnknown(each) || mayNotFit(each, level)),
+    outsideRealm: list((each, level) => mayNotFit(each, level, false)),
     beforeRealm: list(isBeforeRealm),
   };
 }
@@ -29,15 +29,14 @@ export function mayBeginOutside(version: Program): boolean {
   return isBeforeRealm(version) || mayNotFit(version);
 }
 
-/** Whether only a run of the program would tell, for which a replica that serves cannot wait. */
-function isUnknown(version: Program): boolean {
-  return !(isInstance(version) || needsRealm(version)) && sourceOf(version)?.needsRun?.() === true;
+function isBeforeRealm(version: Program, serviceLevel?: number): boolean {
+  return hostingOf(version).isBeforeRealm?.(version, serviceLevel) === true;
 }
 
-/** A version that needs the realm runs there or not at all, so nothing is estimated about it. */
-function mayNotFit(version: Program, serviceLevel?: number): boolean {
+/** A version that needs the realm runs there or not at all. A replica that serves cannot wait for a run of the program. */
+function mayNotFit(version: Program, serviceLevel?: number, canWait = true): boolean {
   if (isInstance(version)) return version.state.view !== undefined;
-  const source = sourceOf(version);
-  if (source === undefined || needsRealm(version)) return false;
-  return typeof placeOf(version, { ...ENTERED, serviceLevel }) === "string" || hasOptionalEffects(source());
+  const [source, hosting] = [sourceOf(version), hostingOf(version)];
+  if (source === undefined || hosting.needsRealm(version)) return false;
+  return (!canWait && source.needsRun?.()) || !hosting.fitsEverywhere?.(source, version, serviceLevel);
 }

@@ -1,7 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isInstance, type Program } from "../../configuration/program.ts";
+import { type ModuleSource } from "../hosting/hosting.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
-import type { ModuleSource } from "../realm/placement.ts";
 import { warningOfRepeatedConversion } from "../upgrades/repeated-conversions.ts";
 import { splitProgram } from "../version-file/succession.ts";
 import { flawOfPlace } from "./placed-service.ts";

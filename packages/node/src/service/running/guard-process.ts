@@ -10,29 +10,29 @@ import { freezeBuiltIns } from "../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../built-ins/list-built-ins.ts";
 import { installDeterminismGuard, useUtc } from "../guard/determinism-guard.ts";
 import { hideProcessData } from "../guard/process-data.ts";
+import { type ModuleSource } from "../hosting/hosting.ts";
+import { loadInRealm } from "../placement/choose-hosting.ts";
 import { installPortableBuiltIns, installPortableMethods } from "../portable/portable-built-ins.ts";
 import { usePortablePowers } from "../portable/portable-powers.ts";
-import { loadInRealm, type ModuleSource } from "../realm/placement.ts";
 
 let hardening: "off" | "when shared" | "done" = "off";
 let hasPortableMethods = false;
 
-/** Selects the time zone and the arithmetic of an epoch's version. Returns whether commands are guarded. */
-export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): boolean {
+/** Selects the time zone and the arithmetic of an epoch's version. */
+export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): void {
   const { portableBuiltIns, guardedCommands } = rulesInForce(parameters, named);
   setPortable(portableBuiltIns);
   if (portableBuiltIns) usePortablePowers();
   if (guardedCommands) useUtc();
-  return guardedCommands;
 }
 
 /**
  * To be called before a program is loaded, because a module may compute a local date or keep a reference to
  * `Date.now`. The built-ins stay as they are if the program will run in the realm.
  */
-export function prepareForProgram(modules: ModuleSource, epoch: Genesis): void {
+export async function prepareForProgram(modules: ModuleSource, epoch: Genesis): Promise<void> {
   useFeatureLevel(parametersOf(epoch));
-  if (loadInRealm(modules, epoch) === undefined) installDeterminismGuard();
+  if ((await loadInRealm(modules, epoch)) === undefined) installDeterminismGuard();
 }
 
 /**

@@ -1,6 +1,6 @@
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
-import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import { type ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { type StateOrigin, tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { originalOf } from "@destiny/core/service/values/original-error";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
@@ -8,44 +8,37 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import { inScope } from "../built-ins/command-scope.ts";
 import { noteRefusedChange } from "../built-ins/refused-changes.ts";
-import { type GuardOptions, guardBy } from "../guard/guard-rules.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { repeatThrough, SECOND_RUN } from "../guard/second-run.ts";
+import { type GuardOptions } from "../hosting/hosting.ts";
 import { framesOf } from "../output/error-description.ts";
 import { BACKGROUND_STEP, observed } from "../output/function-observer.ts";
 import { surviveLateErrors } from "../output/late-errors.ts";
-import { nodeEnvWarner } from "../released/hosting.ts";
+import { hostingOf } from "../placement/choose-hosting.ts";
 import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
 
-type Policy = Omit<GuardOptions, "runner"> & Pick<Service, "rules"> & { readonly isInRealm?: boolean };
+type Policy = Partial<Omit<GuardOptions, "runner">> & { readonly isInRealm?: boolean };
 
 /**
  * Tells a service the feature level and the founding data of its cluster, and returns the service that the
- * replica runs. From level 3 on, `Date` and `Math.random` give the agreed values inside commands and queries;
- * other clocks and random sources, timers and the locale throw; and the process uses UTC. From the rules "0.5" on,
- * resources that are not allowed throw too; before, `onUse` is told of them. Throws a
+ * replica runs. `Date` and `Math.random` give the agreed values inside commands and queries; other clocks and random
+ * sources, timers, the locale and resources that are not allowed throw; and the process uses UTC. Throws a
  * `ConfigurationError` if the service cannot run at this level or with this data.
  */
 export function guardService(
   service: Service,
   { founding, continues, ...levels }: ServiceLevels & StateOrigin,
   log: HostLog,
-  { allow = service.allow ?? [], rules: named = service.rules, isInRealm, ...listeners }: Policy = {},
+  { allow = service.allow ?? [], rules = service.rules, isInRealm, ...listeners }: Policy = {},
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
-  const isGuarded = useFeatureLevel(levels, named);
+  useFeatureLevel(levels, rules);
   if (isInRealm !== true) shareBuiltIns();
-  const rules = rulesInForce(levels, named);
-  const onOtherNodeEnv = nodeEnvWarner((message) => log("warn", message, {}));
-  const twice = { allow, onOtherNodeEnv, ...listeners, runner: SECOND_RUN };
-  // Outside the realm, the caches of modules differ between replicas under all rules.
-  guardBy(rules, rules.noGuesses && isInRealm === true ? { ...twice, runner: undefined } : twice);
-  const scope = isGuarded ? "guarded service" : "unguarded service";
+  const options = { ...listeners, allow, rules, runner: SECOND_RUN };
+  const { scope, enter, install } = hostingOf(options).guardOf(levels, options, log);
+  install(isInRealm);
   runInitial(() => inScope(scope, () => tellLevels(service.state, levels, { founding, continues })));
-  const enter: typeof runGuarded = isGuarded
-    ? runGuarded
-    : (invocation, call) => inScope(scope, () => call(invocation));
   const run: typeof runGuarded = (invocation, call) => {
     repeatThrough(invocation);
     try {
@@ -66,7 +59,7 @@ export function guardService(
           inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
         ),
     }),
-    state: withUnguardedStore(service.state, () => guardBy(rules, twice)),
+    state: withUnguardedStore(service.state, install),
     apply: (operation, invocation) => run(invocation, (own) => service.apply(operation, own)),
     query: (question, invocation) => run(invocation, (own) => service.query(question, own)),
   };

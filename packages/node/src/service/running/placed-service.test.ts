@@ -1,14 +1,16 @@
 import { defineService } from "@destiny/core/service/define-service";
 import type { Service } from "@destiny/core/service/interface/service";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { removeDeterminismGuard } from "../guard/determinism-guard.ts";
-import { noteModules } from "../realm/placement.ts";
+import { hostingOf } from "../placement/choose-hosting.ts";
+import { noteModules } from "../placement/placement.ts";
 import { RealmService } from "../realm/realm-service.ts";
 import { ServiceVersions } from "../service-versions.ts";
 import { foreseePlaces, mayBeginOutside } from "./foreseen-places.ts";
 import { createPlaced } from "./placed-service.ts";
 
+beforeAll(() => hostingOf({}).load?.());
 afterAll(removeDeterminismGuard);
 
 type Members = Partial<{ [Name in "rules" | "allow"]: NonNullable<Service[Name]> }>;
@@ -25,7 +27,7 @@ function versionOf(top: string, members: Members) {
   const version = defineService({ name: "any", initial: () => ({}), commands: {}, ...members });
   const content = `import { defineService } from "destiny"; ${top}
     export default defineService({ name: "any", initial: () => ({}), commands: {}, ...${JSON.stringify(members)} });`;
-  noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
+  void noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
   return version;
 }
 
@@ -76,7 +78,7 @@ test("a replica foresees the place under the rules that a raise keeps, and runs 
     versionsOutside([version], { parameters: { featureLevel } } as Genesis);
   expect([4, 5].map(outsideAfter)).toEqual([["1"], []]);
   const run = vi.fn();
-  noteModules(version, Object.assign(run, { needsRun: () => true }));
+  void noteModules(version, Object.assign(run, { needsRun: () => true }));
   expect([outsideAfter(5), run.mock.calls]).toEqual([["1"], []]);
 });
 
@@ -94,7 +96,7 @@ test.each<[Members, object, "realm" | "process"]>([
 test('the rules decide the place of "0.5" and "0.7", whatever the text', () => {
   const [older, newest] = [versionOf("", { rules: "0.5" }), versionOf("", { rules: "0.7" })];
   const run = vi.fn();
-  noteModules(newest, Object.assign(run, { needsRun: () => true }));
+  void noteModules(newest, Object.assign(run, { needsRun: () => true }));
   expect([older, newest].map(mayBeginOutside)).toEqual([true, false]);
   expect(foreseePlaces([older, newest], seventh({}))).toEqual({ outsideRealm: [], beforeRealm: ["1"] });
   expect(run).not.toHaveBeenCalled();

@@ -9,10 +9,11 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
+import { NEW_VERSION } from "../hosting/hosting.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
+import { hostingOf } from "../placement/choose-hosting.ts";
+import { ChangedFileError, placeOf, sourceOf } from "../placement/placement.ts";
 import { warnOfSmallStack } from "../realm/metering/stack-room.ts";
-import { ChangedFileError, ENTERED, needsRealm, placeOf, sourceOf } from "../realm/placement.ts";
-import { RealmService } from "../realm/realm-service.ts";
 import { shareBuiltIns, shareMethods, useFeatureLevel } from "./guard-process.ts";
 
 const GIVEN_INSTANCE = "the program gives an instance: pass the definition itself, without create()";
@@ -33,7 +34,7 @@ export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Se
     if (placed.rules.isCounted === true) warnOfSmallStack(log);
     const why = flawOfEncoding(placed.program.modules);
     if (why !== undefined) log("warn", "a text of the service is misread", { why });
-    return new RealmService(placed);
+    return new placed.Service(placed);
   }
   if (placed !== undefined) warnOfPlace(placed, epoch, log);
   shareBuiltIns();
@@ -51,8 +52,8 @@ function warnOfPlace(why: string, epoch: Genesis, log: HostLog): void {
 
 /** Why a version whose rules need the realm cannot run there, in an epoch or a new cluster; null if it can, or need not. */
 export function flawOfPlace(version: ServiceVersion | undefined, epoch?: Genesis): string | null {
-  if (version === undefined || !needsRealm(version)) return null;
-  const why = placeOf(version, epoch ? parametersOf(epoch) : ENTERED);
+  if (version === undefined || !hostingOf(version).needsRealm(version)) return null;
+  const why = placeOf(version, epoch ? parametersOf(epoch) : NEW_VERSION);
   if (typeof why !== "string") return null;
   const advice = hasChangedFile(version)
     ? "start the process again when nothing changes the program's files, or their owners, modes or links"

@@ -1,6 +1,5 @@
 import { RELEASED_CALL_LIMITS } from "@destiny/core/service/interface/call-limits";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
-import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import type { EntryMap } from "@destiny/core/service/storage/entry-map";
 import { rulesIn } from "@destiny/core/service/versions/conversion";
 import type { StoreRead, Trial } from "@destiny/core/service/versions/convertible";
@@ -22,12 +21,6 @@ export interface TriedChange {
   readonly next: ServiceVersion;
   readonly trial: Trial;
   readonly scheduled: PendingCommands | undefined;
-}
-
-/** Whether an upgrade to this version is refused for unfit data. Released versions took such upgrades. */
-export function needsFitData(version: ServiceVersion): boolean {
-  const hasSchema = [...collectionsOf(version).values()].some(({ schema }) => schema !== undefined);
-  return hasSchema || serviceRulesOf(undefined, version.rules).fitData;
 }
 
 /**
@@ -123,7 +116,7 @@ export class DataCheck {
   }
 }
 
-function collectionsOf({ succession }: ServiceVersion): ReturnType<typeof rulesIn> {
+export function collectionsOf({ succession }: ServiceVersion): ReturnType<typeof rulesIn> {
   return succession === undefined ? new Map() : rulesIn(succession.form);
 }
 

@@ -1,8 +1,8 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import { digestOfModules } from "./modules-digest.ts";
 import { digestOfOutline, outlineOf } from "./outline.ts";
 import type { ProgramModule } from "./program-module.ts";
-import { digestOfModules } from "./released/loaded-digest.ts";
 
 /** The digest of the version file with these modules, in hex. */
 export function versionDigestOf(modules: readonly ProgramModule[]): string {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { describeModuleDifference } from "./module-difference.ts";
+import { digestOfModules } from "./modules-digest.ts";
 import { outlineOf } from "./outline.ts";
 import type { ProgramModule } from "./program-module.ts";
-import { digestOfModules } from "./released/loaded-digest.ts";
 import { joinPrograms, programsIn } from "./succession.ts";
 import { digestAt, hasDigest, versionDigestOf } from "./version-digest.ts";
 import { decodeVersion, encodeVersion } from "./version-file.ts";

@@ -3,17 +3,10 @@ import { freezeBuiltIns } from "../../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../guard/determinism-guard.ts";
-import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
 import { countingGuard } from "../metering/budgets.ts";
-import { prepareErrors } from "./listed/errors.ts";
-import { guardLocaleAlways } from "./listed/intl.ts";
-import { keepListedLanguage } from "./listed/language.ts";
-import { type GuardedModules, listedGlobals } from "./listed/node-parts.ts";
-import { structuredClone } from "./listed/structured-clone.ts";
 import { findCostlyBuiltIns } from "./metering/counted-built-ins.ts";
 import { instrumentGeneratedFunctions } from "./metering/generated-functions.ts";
-import { ownNodeClasses } from "./released/node-classes.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;
@@ -30,27 +23,27 @@ const ERRORS = [
 /** The further classes of the values that Node's modules return. */
 const RETURNED = ["Object", "Function", "Array", "ArrayBuffer", "Uint8Array"] as const;
 
+/** The steps in which realms differ. */
+interface OwnBuiltIns {
+  /** Replaces what differs between machines and versions of Node. */
+  hideMachine(): void;
+  /** The globals that stand in for Node's. They must be frozen, except in a trial. */
+  nodeGlobals(): object;
+}
+
 /**
  * Makes the built-ins of this realm deterministic, and freezes them unless the realm is for a trial. `outer` is
  * the global object of the process. Returns a function that throws if a built-in has changed.
- * With `listedFrom`, the realm follows the rule `listedGlobals`.
  */
-export function prepareBuiltIns(outer: Global, isTrial: boolean, listedFrom?: GuardedModules): () => void {
-  if (listedFrom) keepListedLanguage();
+export function prepareBuiltIns(outer: Global, isTrial: boolean, own: OwnBuiltIns): () => void {
   const replaced = [...listBuiltIns()];
   fixClock();
   addOwnMembers(outer);
   guardBuiltIns("realm");
   replaced.push(...listBuiltIns());
-  if (listedFrom) hideMachine();
-  else installPortableBuiltIns();
+  own.hideMachine();
   installMetering();
   for (const name of [...ERRORS, ...RETURNED]) acceptInstances(globalThis[name], outer[name]);
-  const classes: Record<string, object> = listedFrom ? {} : ownNodeClasses(outer);
-  for (const [name, own] of Object.entries(classes)) {
-    acceptInstances(own, Reflect.get(outer, name));
-    if (!isTrial) freezeBuiltIns([own, Reflect.get(own, "prototype")]);
-  }
   printPlainly(outer);
   // The guard leads to objects of the process, which must stay as they are.
   const builtIns = [...new Set([...replaced, ...listBuiltIns()])].filter(
@@ -63,11 +56,11 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean, listedFrom?: Gu
   );
   // The replica then recognises what a service throws.
   for (const name of ERRORS) Object.setPrototypeOf(globalThis[name].prototype, outer[name].prototype);
-  Object.assign(globalThis, listedFrom ? listedGlobals(outer, listedFrom) : classes);
+  Object.assign(globalThis, own.nodeGlobals());
   if (isTrial)
     return watchChanges([
       ...builtIns,
-      ...Object.values(classes).flatMap((each) => [each, Reflect.get(each, "prototype")]),
+      ...[TextEncoder, URL, URLSearchParams].flatMap((each) => [each, each.prototype]),
     ]);
 
   freezeBuiltIns(builtIns, true);
@@ -89,14 +82,6 @@ function addOwnMembers(outer: Global): void {
 function fixGlobals(): void {
   for (const [name, { writable }] of Object.entries(Object.getOwnPropertyDescriptors(globalThis)))
     Object.defineProperty(globalThis, name, { configurable: false, ...(writable && { writable: false }) });
-}
-
-/** A loading module finds the same built-ins as a call, so a package chooses the same code on every Node. */
-function hideMachine(): void {
-  installPortableBuiltIns(() => true);
-  guardLocaleAlways();
-  prepareErrors();
-  Object.assign(globalThis, { structuredClone });
 }
 
 function installMetering(): void {
@@ -198,7 +183,7 @@ function printPlainly(outer: Global): void {
 }
 
 /** Makes `instanceof` true for the process's instances of a class too, such as a `Buffer` for `Uint8Array`. */
-function acceptInstances(own: object, outer: object): void {
+export function acceptInstances(own: object, outer: object): void {
   const inherits = Function.prototype[Symbol.hasInstance];
   Object.defineProperty(own, Symbol.hasInstance, {
     value(this: object, value: unknown): boolean {

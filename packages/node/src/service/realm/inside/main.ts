@@ -1,75 +1,38 @@
+// biome-ignore-all lint/performance: the script exports all that a `Realm` calls.
 // The code that runs inside a realm. tools/bundle-realm.mjs makes one script of it, with the modules that it imports.
 
-import { command, internal, query } from "@destiny/core/service/calling/checked-function";
-import { event } from "@destiny/core/service/calling/event-kinds";
-import { collection } from "@destiny/core/service/collections/collection";
-import { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
-import { type AnyDefinition, buildService } from "@destiny/core/service/defining/define-service";
-import { defineModel } from "@destiny/core/service/defining/model";
-import { revertedDefinition } from "@destiny/core/service/defining/reverted-definition";
-import { freezeClass } from "@destiny/core/service/values/freeze-class";
-import { refusal } from "@destiny/core/service/values/refusal";
-import type { Contract } from "@destiny/core/service/versions/contract";
-import { convertCollections, convertSnapshot } from "@destiny/core/service/versions/conversion";
-import { entryInspector } from "@destiny/core/service/versions/entry-inspector";
-import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands";
-import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { currentLoading, refuseAction } from "../loading.ts";
-import { afterCall, prepareBuiltIns } from "./built-ins.ts";
-import { listedModule } from "./listed/node-parts.ts";
-import { METERING_RUNTIME } from "./metering/runtime.ts";
+import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
+import { prepareBuiltIns } from "./built-ins.ts";
+import { prepareErrors } from "./listed/errors.ts";
+import { guardLocaleAlways } from "./listed/intl.ts";
+import { keepListedLanguage } from "./listed/language.ts";
+import { type GuardedModules, nodeGlobals } from "./listed/node-parts.ts";
+import { structuredClone } from "./listed/structured-clone.ts";
 
-export {
-  afterCall,
-  convertCollections,
-  convertSnapshot,
-  entryInspector,
-  flawOfCommand,
-  listedModule,
-  METERING_RUNTIME,
-  prepareBuiltIns,
-};
+export { listedModule } from "./listed/node-parts.ts";
+export * from "./packages.ts";
 
-/** After a failed match, `RegExp.$1` would show what an earlier call has matched, perhaps at this replica alone. */
-export function forgetLastMatch(): void {
-  /^/.test("");
-}
+const STACK_FRAMES = 10;
 
-/** A module may import these functions for its clients. */
-const CLIENT_FUNCTIONS = ["connect", "verifyProof", "verifyReceipt"];
-
-const definitions = new WeakMap<object, AnyDefinition>();
-
-function define(definition: AnyDefinition, sameAs?: Contract): ServiceVersion {
-  const service: ServiceVersion = buildService(definition, sameAs, (joined) => {
-    const defined = currentLoading()?.defined;
-    defined?.splice(defined.indexOf(service), 1);
-    return define(joined);
+/** As `prepareBuiltIns`, with only the listed built-ins. */
+export function prepareRealm(outer: typeof globalThis, isTrial: boolean, node: GuardedModules): () => void {
+  keepListedLanguage();
+  return prepareBuiltIns(outer, isTrial, {
+    hideMachine,
+    nodeGlobals: () => nodeGlobals(outer, node, isTrial),
   });
-  definitions.set(service, definition);
-  currentLoading()?.defined.push(service);
-  return service;
 }
 
-function serve(service: unknown): Promise<never> {
-  (currentLoading() ?? refuseAction("serve()")).served ??= service;
-  return new Promise(() => undefined);
+/** A loading module finds the same built-ins as a call, so a package chooses the same code on every Node. */
+function hideMachine(): void {
+  installPortableBuiltIns(() => true);
+  guardLocaleAlways();
+  prepareErrors();
+  Object.assign(globalThis, { structuredClone });
 }
 
-const defineService = (definition: AnyDefinition): ServiceVersion => define(definition);
-
-/** What a program in a realm can import from Destiny's packages. */
-export const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
-  destiny: {
-    ...{ collection, command, defineService, event, internal, query, refusal, serve },
-    ...{ defineModel, duplicateKey, indexBuilding },
-    ...Object.fromEntries(CLIENT_FUNCTIONS.map((name) => [name, () => refuseAction(`${name}()`)])),
-    revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
-      define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),
-  },
-  "@destiny/core/service/define-service": { defineService },
-  "@destiny/node/process/replica-program": {
-    replicaProgram: ({ service }: { service?: unknown } = {}) => serve(service),
-  },
-};
-freezeClass(PACKAGES);
+/** Resets what an earlier call may have left, perhaps at this replica alone: `RegExp.$1`, and the depth of stacks. */
+export function forgetLastCall(): void {
+  /^/.test("");
+  Error.stackTraceLimit = STACK_FRAMES;
+}

@@ -3,7 +3,7 @@ import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";
 import { framesOf } from "../../output/error-description.ts";
-import { LENIENT, RealmProgram } from "../realm-program.ts";
+import { LENIENT, UnlistedProgram } from "../../released/realm/earlier-places.ts";
 import { RealmService } from "../realm-service.ts";
 
 /** A service with one command for each body, outside strict mode. A call also increments `state.calls`. */
@@ -13,7 +13,7 @@ function serviceOf(bodies: readonly string[], members = 'rules: "0.7"', isCounte
     const bodies = [${bodies.map((body) => `function (n, state) { ${body} }`).join(",\n")}];
     module.exports = defineService({ name: "s", ${members}, initial: () => ({ calls: 0, list: [{}] }),
       commands: { run: (state, [at, n]) => (state.calls += 1, bodies[at](n, state)) }, queries: { calls: (state) => state.calls } });`;
-  const program = new RealmProgram([{ path: "/app/service.cjs", content, exports: [], imports: {} }]);
+  const program = new UnlistedProgram([{ path: "/app/service.cjs", content, exports: [], imports: {} }]);
   const service = new RealmService({ program, place: 0, rules: { ...LENIENT, isCounted } });
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const work = { units: 0 };

@@ -33,7 +33,7 @@ export function listedModule(specifier: string): Members {
 }
 
 /** Makes the modules, and returns the globals. `outer` is the global object of the process. */
-export function listedGlobals(outer: typeof globalThis, guarded: GuardedModules): Members {
+export function nodeGlobals(outer: typeof globalThis, guarded: GuardedModules, isTrial: boolean): Members {
   const [buffer, url, timers] = [bufferModule(), urlModule(), forwarding(guarded("timers"), TIMERS)];
   const own = {
     console: withUnlisted("console", consoleObject(console, outer)),
@@ -75,7 +75,7 @@ export function listedGlobals(outer: typeof globalThis, guarded: GuardedModules)
     ...membersNamed("URL URLSearchParams", (name) => url[name]),
     ...membersNamed(PLACEHOLDERS, placeholder),
   };
-  freezeAll([globals, Object.getPrototypeOf(globalThis), ...modules.values()], process.env);
+  if (!isTrial) freezeAll([globals, Object.getPrototypeOf(globalThis), ...modules.values()], process.env);
   return globals;
 }
 

@@ -5,7 +5,7 @@ import type { OrderedQuery } from "../../../observability/query-report.ts";
 import { IS_OWN_MODULE } from "../../guard/call-sites.ts";
 import { isEsModule, sourceOf } from "../../loading/import-copy.ts";
 import type { ProgramModule } from "../../loading/program-trace.ts";
-import { DESTINY } from "../module-graph.ts";
+import { DESTINY } from "../../realm/module-graph.ts";
 import { ProgramText, type Use } from "./program-text.ts";
 import { doubtsIn } from "./stateless-queries.ts";
 

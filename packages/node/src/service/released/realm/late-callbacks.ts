@@ -1,9 +1,10 @@
 // Node's asynchronous functions as a realm has them. At each replica, their callbacks would run between other
 // commands, so these callbacks never run.
 
+import nodeCrypto from "node:crypto";
 import { Transform } from "node:stream";
 import zlib from "node:zlib";
-import { currentLoading, refuseAction } from "./loading.ts";
+import { currentLoading, refuseAction } from "../../realm/loading.ts";
 
 type Members = Record<string, unknown>;
 
@@ -11,7 +12,7 @@ type Members = Record<string, unknown>;
 export const pending = (): Promise<never> => new Promise(() => undefined);
 
 /** The functions of a module that can work in another thread. */
-export function withoutCallbacks(module: Members, prefix: string): Members {
+function withoutCallbacks(module: Members, prefix: string): Members {
   const names = Object.keys(module).filter((name) => `${name}Sync` in module || /^(sign|verify)$/.test(name));
   const guarded = (name: string): object =>
     new Proxy(module[name] as () => unknown, {
@@ -21,6 +22,18 @@ export function withoutCallbacks(module: Members, prefix: string): Members {
       },
     });
   return Object.fromEntries(names.map((name) => [name, guarded(name)]));
+}
+
+/** Stops the asynchronous functions in the realm's copy of `node:crypto`. `randomFill` stays refused. */
+export function stopCryptoCallbacks(copy: Members): void {
+  const subtle = new Proxy(nodeCrypto.subtle, {
+    get: (original, name) =>
+      typeof Reflect.get(original, name) === "function" && !(name in Object.prototype)
+        ? pending
+        : Reflect.get(original, name),
+  });
+  Object.assign(copy, withoutCallbacks(nodeCrypto, "crypto"), { subtle, randomFill: copy["randomFill"] });
+  Object.assign(Object.getPrototypeOf(copy["webcrypto"]), { subtle });
 }
 
 /** `node:zlib` with streams that process nothing. */

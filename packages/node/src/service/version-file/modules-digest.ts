@@ -1,11 +1,12 @@
 import { createHash } from "node:crypto";
 import { dirname, relative } from "node:path";
-import { normalContentOf, type ProgramModule } from "../program-module.ts";
+import { normalContentOf, type ProgramModule } from "./program-module.ts";
 
 const ABSOLUTE_IMPORT = /^(import|require) (\/|file:).*/s;
 
 /**
- * The digest of feature levels 5 and 6: SHA-256, in hex, over the content of each module and over which import leads to which module. The program's
+ * The checksum of a saved program, and the digest of feature levels 5 and 6:
+ * SHA-256, in hex, over the content of each module and over which import leads to which module. The program's
  * place, the order of loading, a byte order mark and the kind of line ends have no effect.
  */
 export function digestOfModules(modules: readonly ProgramModule[]): string {

@@ -3,9 +3,9 @@
 import type * as Inspector from "node:inspector";
 import type { Callee, SourcePlace } from "@destiny/core/service/values/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { inScope } from "../../built-ins/command-scope.ts";
-import { withoutInsertions } from "../../instrumentation/insertions.ts";
-import { callersOf } from "../call-sites.ts";
+import { inScope } from "../built-ins/command-scope.ts";
+import { callersOf } from "../guard/call-sites.ts";
+import { withoutInsertions } from "../instrumentation/insertions.ts";
 
 /** Characters on each side of a place. */
 const PLACE_LENGTH = 120;

@@ -1,5 +1,5 @@
-import { OWN_FILE } from "../guard/call-sites.ts";
-import type { ProgramModule } from "../loading/program-trace.ts";
+import { OWN_FILE } from "../../guard/call-sites.ts";
+import type { ProgramModule } from "../../loading/program-trace.ts";
 
 const importOf = (names: string): RegExp =>
   new RegExp(String.raw`\b(from|import|require|getBuiltinModule)[\s(]*["'](node:)?(${names})["']`);

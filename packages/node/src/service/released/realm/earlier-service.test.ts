@@ -4,10 +4,11 @@ import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, onTestFinished, test } from "vitest";
-import { guardBy } from "../guard/guard-rules.ts";
-import { runGuarded } from "../guard/guarded-invocation.ts";
-import { LENIENT, type LoadingRules, RealmProgram } from "./realm-program.ts";
-import { RealmService } from "./realm-service.ts";
+import { runGuarded } from "../../guard/guarded-invocation.ts";
+import { type LoadingRules } from "../../realm/realm-program.ts";
+import { guardBy } from "../guard-rules.ts";
+import { LENIENT, UnlistedProgram } from "./earlier-places.ts";
+import { EarlierService } from "./earlier-service.ts";
 
 const STRICT: LoadingRules = { isStrict: true, allowsEnvironment: false };
 const LIBRARY = "/app/node_modules/library/index.js";
@@ -19,12 +20,12 @@ function serviceOf(top: string, result = "0", rules = LENIENT, library = "", fou
     const run = (state) => ${result};
     const service = defineService({ name: "s", initial: () => ({}), commands: { write: run }, ...globalThis.members, queries: { read: run } });
     ${top.includes("serves") ? "await serve(service)" : "export default service"}`;
-  const program = new RealmProgram([
+  const program = new UnlistedProgram([
     { path: "/app/service.mjs", content, exports: null, imports: { "import library": LIBRARY } },
     { path: LIBRARY, content: library, exports: [], imports: { "require other": "/app/other.cjs" } },
     { path: "/app/other.cjs", content: "module.exports = module.parent?.filename", exports: [], imports: {} },
   ]);
-  const service = new RealmService({ program, place: 0, rules });
+  const service = new EarlierService({ program, place: 0, rules });
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding);
   return {
     write: () => decodeJson(service.apply(encodeJson(["write"]))),
@@ -151,7 +152,7 @@ test("a required module has a parent, and the symbols of `using` exist", () => {
 });
 
 test("a command without a guard of files requires a new module, which also begins anew", () => {
-  const file = fileURLToPath(new URL("../../../package.json", import.meta.url));
+  const file = fileURLToPath(new URL("../../../../package.json", import.meta.url));
   const library = `module.exports = () => require(${JSON.stringify(file)}).name += "!"`;
   const { write, checkpoint } = serviceOf("", "library()", LENIENT, library);
   expect([write(), write()]).toEqual(["@destiny/node!", "@destiny/node!!"]);

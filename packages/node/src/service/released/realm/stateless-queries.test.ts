@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ModuleGraph } from "../module-graph.ts";
+import { ModuleGraph } from "../../realm/module-graph.ts";
 import { orderedQueriesOf } from "./ordered-queries.ts";
 
 /** The ordered ones of the queries `read` and `size`, with their causes. `queries` begins on line 2. */

@@ -3,9 +3,9 @@ import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { StateOutsideCommandError } from "@destiny/core/service/values/data-errors";
 import { expect, test } from "vitest";
-import { runGuarded } from "../guard/guarded-invocation.ts";
-import { RealmProgram } from "./realm-program.ts";
-import { RealmService } from "./realm-service.ts";
+import { runGuarded } from "../../guard/guarded-invocation.ts";
+import { UnlistedProgram } from "./earlier-places.ts";
+import { EarlierService } from "./earlier-service.ts";
 
 /** A linked package is outside `node_modules`. */
 const LIBRARY = "/app/packages/library/index.js";
@@ -24,11 +24,11 @@ function callerOf(rules: "0.6" | undefined, top = "") {
         isPackageStrict: require("library"),
       } });`;
   const library = "module.exports = () => (function () { return !this; })()";
-  const program = new RealmProgram([
+  const program = new UnlistedProgram([
     { path: "/app/service.cjs", content, exports: [], imports: { "require library": LIBRARY } },
     { path: LIBRARY, content: library, exports: [], imports: {} },
   ]);
-  const service = new RealmService({
+  const service = new EarlierService({
     program,
     place: 0,
     rules: { isStrict: rules === "0.6", allowsEnvironment: true },

@@ -1,10 +1,11 @@
 import asyncHooks, { AsyncLocalStorage } from "node:async_hooks";
+import nodePath from "node:path";
 import v8 from "node:v8";
-import type * as Inside from "../inside/main.ts";
-import { pending } from "../late-callbacks.ts";
-import { MACHINE_MODULES } from "../machine-modules.ts";
-import { type Members, NodeModules } from "../node-modules.ts";
+import { MessageChannel, moveMessagePortToContext, receiveMessageOnPort } from "node:worker_threads";
+import { checkUse } from "../../guard/resource-guard.ts";
+import { type Members, NodeModules } from "../../realm/node-modules.ts";
 import { adopterInto } from "./adopt-value.ts";
+import { pending, stopCryptoCallbacks, zlibModule } from "./late-callbacks.ts";
 
 type Class = new (...args: unknown[]) => object;
 
@@ -16,30 +17,27 @@ const SHARED_GLOBALS = [
 ];
 const READS_BODY = ["arrayBuffer", "blob", "bytes", "formData", "json", "text"];
 
-/** What a program gets of Node under rules without `listedGlobals`, and before its rules are known. */
+/** What a program gets of Node's modules under rules without `listedGlobals`. */
 export class UnlistedModules extends NodeModules {
-  /** Whether a program has imported a module of Node that reaches the machine. */
-  hasMachineModule = false;
-  readonly #inside: typeof Inside;
+  protected override readonly shared: RegExp =
+    /^(assert|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;
+  readonly #global: typeof globalThis;
   readonly #adopt: (value: unknown) => unknown;
   readonly #asyncHooks = Object.freeze({ ...asyncHooks, AsyncLocalStorage: CallLocalStorage });
   #v8: Members | undefined;
-  #hasStreams = false;
-  /** How many calls of {@link run} are under way. */
-  #depth = 0;
 
-  constructor(requireAt: (path: string | URL) => unknown, global: typeof globalThis, inside: typeof Inside) {
+  constructor(requireAt: (path: string | URL) => unknown, global: typeof globalThis) {
     super(requireAt);
-    this.#inside = inside;
+    this.#global = global;
     this.#adopt = adopterInto(global);
+    const path = pathModule();
+    this.copies.set("path", path).set("zlib", zlibModule());
+    this.copies.set("path/posix", path["posix"] as Members);
+    stopCryptoCallbacks(this.get("crypto"));
   }
 
-  /** Getters, because Node loads some of these globals only when they are read. */
-  get sharedGlobals(): PropertyDescriptorMap {
-    const made: Members = {};
-    return Object.fromEntries(
-      SHARED_GLOBALS.map((name) => [name, { get: () => (made[name] ??= sharedGlobal(name)) }]),
-    );
+  override get copiedGlobals(): Members {
+    return { ...super.copiedGlobals, structuredClone: clonerInto(this.#global) };
   }
 
   override get(specifier: string): Members {
@@ -51,32 +49,40 @@ export class UnlistedModules extends NodeModules {
     this.#v8 = Object.freeze(copy);
     return copy;
   }
+}
 
-  provided(name: string): Members {
-    const plain = name.replace(/^node:/, "");
-    // With `createRequire`, a command can read files that are not among the program's modules.
-    this.hasMachineModule ||= MACHINE_MODULES.has(plain) || plain === "module";
-    if (/^stream\b/.test(plain)) this.#takeTicks();
-    return this.get(name);
-  }
+/** Node's own functions read the working directory from the process, which has no guard. */
+function pathModule(original = nodePath): Members {
+  const resolve = (...paths: string[]): string => {
+    const resolved = original.resolve(...paths);
+    if (!paths.some((each) => typeof each === "string" && original.isAbsolute(each)))
+      checkUse("environment", "process.cwd()");
+    return resolved;
+  };
+  const relative = (from: string, to: string) =>
+    from === to ? "" : original.relative(resolve(from), resolve(to));
+  const copy: Members = { ...original, resolve, relative };
+  return Object.assign(copy, { posix: original === original.posix ? copy : pathModule(original.posix) });
+}
 
-  /** Runs code of a program. Streams schedule their callbacks by the process's `nextTick`, and get the realm's. */
-  run<Result>(run: () => Result): Result {
-    const { nextTick } = process;
-    this.#depth += 1;
-    if (this.#hasStreams) this.#takeTicks();
-    try {
-      return run();
-    } finally {
-      this.#depth -= 1;
-      if (this.#hasStreams) process.nextTick = nextTick;
-    }
-  }
+/** The process's `structuredClone` would give objects that inherit from the process's built-ins. */
+function clonerInto(context: object): (value: unknown) => unknown {
+  // Node prepares a context for ports by copying its built-ins, so that must happen before they are frozen.
+  const { port1, port2 } = new MessageChannel();
+  const inside = moveMessagePortToContext(port2, context);
+  inside.unref();
+  return (value) => {
+    port1.postMessage(value);
+    return receiveMessageOnPort(inside)?.message;
+  };
+}
 
-  #takeTicks(): void {
-    this.#hasStreams = true;
-    if (this.#depth > 0) process.nextTick = this.#inside.afterCall;
-  }
+/** Getters, because Node loads some of these globals only when they are read. */
+export function sharedGlobals(): PropertyDescriptorMap {
+  const made: Members = {};
+  return Object.fromEntries(
+    SHARED_GLOBALS.map((name) => [name, { get: () => (made[name] ??= sharedGlobal(name)) }]),
+  );
 }
 
 /** A global of the process. A web stream ignores its source or sink, and a body is never read. */

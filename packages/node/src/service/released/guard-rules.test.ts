@@ -3,8 +3,8 @@ import { defineService } from "@destiny/core/service/define-service";
 import type { RulesName, ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { removeDeterminismGuard } from "../guard/determinism-guard.ts";
 import { guardService } from "../running/guard-service.ts";
-import { removeDeterminismGuard } from "./determinism-guard.ts";
 
 afterAll(removeDeterminismGuard);
 

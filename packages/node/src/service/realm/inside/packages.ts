@@ -1,0 +1,60 @@
+// Destiny's code for services, as a realm has it.
+
+import { command, internal, query } from "@destiny/core/service/calling/checked-function";
+import { event } from "@destiny/core/service/calling/event-kinds";
+import { collection } from "@destiny/core/service/collections/collection";
+import { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
+import { type AnyDefinition, buildService } from "@destiny/core/service/defining/define-service";
+import { defineModel } from "@destiny/core/service/defining/model";
+import { revertedDefinition } from "@destiny/core/service/defining/reverted-definition";
+import { freezeClass } from "@destiny/core/service/values/freeze-class";
+import { refusal } from "@destiny/core/service/values/refusal";
+import type { Contract } from "@destiny/core/service/versions/contract";
+import { convertCollections, convertSnapshot } from "@destiny/core/service/versions/conversion";
+import { entryInspector } from "@destiny/core/service/versions/entry-inspector";
+import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { currentLoading, refuseAction } from "../loading.ts";
+import { afterCall } from "./built-ins.ts";
+import { METERING_RUNTIME } from "./metering/runtime.ts";
+
+export { afterCall, convertCollections, convertSnapshot, entryInspector, flawOfCommand, METERING_RUNTIME };
+
+/** A module may import these functions for its clients. */
+const CLIENT_FUNCTIONS = ["connect", "verifyProof", "verifyReceipt"];
+
+const definitions = new WeakMap<object, AnyDefinition>();
+
+function define(definition: AnyDefinition, sameAs?: Contract): ServiceVersion {
+  const service: ServiceVersion = buildService(definition, sameAs, (joined) => {
+    const defined = currentLoading()?.defined;
+    defined?.splice(defined.indexOf(service), 1);
+    return define(joined);
+  });
+  definitions.set(service, definition);
+  currentLoading()?.defined.push(service);
+  return service;
+}
+
+function serve(service: unknown): Promise<never> {
+  (currentLoading() ?? refuseAction("serve()")).served ??= service;
+  return new Promise(() => undefined);
+}
+
+const defineService = (definition: AnyDefinition): ServiceVersion => define(definition);
+
+/** What a program in a realm can import from Destiny's packages. */
+export const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
+  destiny: {
+    ...{ collection, command, defineService, event, internal, query, refusal, serve },
+    ...{ defineModel, duplicateKey, indexBuilding },
+    ...Object.fromEntries(CLIENT_FUNCTIONS.map((name) => [name, () => refuseAction(`${name}()`)])),
+    revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
+      define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),
+  },
+  "@destiny/core/service/define-service": { defineService },
+  "@destiny/node/process/replica-program": {
+    replicaProgram: ({ service }: { service?: unknown } = {}) => serve(service),
+  },
+};
+freezeClass(PACKAGES);
