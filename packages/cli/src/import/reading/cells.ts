@@ -10,6 +10,8 @@ export type CellReader = (cell: string) => unknown;
 
 const TRUE = /^(true|yes|y|t|1|wahr|vrai|verdadero)$/i;
 const FALSE = /^(false|no|n|f|0|falsch|faux|falso)$/i;
+const NO_TYPE =
+  "could be misread, because the schema names no type for this column: write a date like 2030-12-31, and import other values as JSON Lines";
 
 /** The reader for a column of this shape. It undoes what `csvCell` does. */
 export function cellReaderOf(shape: Shape, options: ReadingOptions): CellReader {
@@ -23,7 +25,7 @@ export function cellReaderOf(shape: Shape, options: ReadingOptions): CellReader 
     const marked = markedText(cell) ?? /^="([^"]*)"$/.exec(cell)?.[1];
     if (marked !== undefined) return readMarked(marked);
     if ((takesText ? cell : cell.trim()) === "") return emptyValueOf(shape);
-    return cell === "null" && types.has("null") ? null : read(cell);
+    return cell === "null" && shape.states("null") ? null : read(cell);
   };
 }
 
@@ -44,10 +46,10 @@ function tryJson(text: string): unknown {
   }
 }
 
-function emptyValueOf({ isRequired, types }: Shape): unknown {
-  if (!isRequired) return undefined;
-  if (types.has("null")) return null;
-  if (types.has("string")) return "";
+function emptyValueOf(shape: Shape): unknown {
+  if (!shape.isRequired) return undefined;
+  if (shape.states("null")) return null;
+  if (shape.states("string")) return "";
   throw new CellError("is empty, and the command needs a value");
 }
 
@@ -73,8 +75,11 @@ function mixedReaderOf(shape: Shape, options: ReadingOptions): CellReader {
   const { types } = shape;
   const readText = textReaderOf(shape, options);
   const takesNumber = types.has("number") || types.has("integer");
+  // The service may convert a value of such a type: a spreadsheet's day 45000 would become 45 seconds after 1970.
+  const unstated = ["number", "boolean", "null"].filter((type) => types.has(type) && !shape.states(type));
   return (cell) => {
     const value = tryJson(cell);
+    if (unstated.includes(value === null ? "null" : typeof value)) throw new CellError(NO_TYPE);
     if (typeof value === "number" && takesNumber) return readNumber(cell.trim(), options.decimal, false);
     if (value !== null && types.has(Array.isArray(value) ? "array" : typeof value)) return readJson(cell);
     // A schema that converts texts would read such a cell in its own notation.

@@ -44,6 +44,11 @@ export class Shape {
     return found.length === 1 ? found[0] : undefined;
   }
 
+  /** Whether an alternative states this type. A schema such as `z.coerce.date()` allows all types, and states none. */
+  states(type: string): boolean {
+    return this.#ofType(type).some((choice) => typesOf(choice) !== ALL_TYPES);
+  }
+
   get memberNames(): string[] {
     return [...new Set(this.#choices.flatMap(({ properties = {} }) => Object.keys(properties)))];
   }
