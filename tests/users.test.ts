@@ -146,8 +146,10 @@ test("a revocation ends all keys of one user until it is reinstated, and a misty
   const devices = [await open(first), await open(await issue(acme, BOB))];
   expect(await destiny("users", "revoke", `${BOB}x`, ...AS_ACME, "--dir", directory)).toMatchObject({
     stdout: expect.stringMatching(/^0 keys ended/),
-    stderr: expect.stringMatching(/^warning: .* Check the spelling/),
+    stderr: expect.stringMatching(/has ended no key.* Check the spelling/),
+    code: 1,
   });
+  expect(await acme.statusOf({ subject: `${BOB}x` })).toMatchObject({ isRevoked: true });
   expect(await run("users", "revoke", "--user", acme.userOf(BOB), ...AS_ACME)).toMatch(/^2 keys ended/);
   for (const db of devices) await refused(staff(db).enter(), "REVOKED");
   await refused(enter(await issue(acme, BOB)), "REVOKED");

@@ -12,7 +12,7 @@ export async function recoverConsortium(page: FoundingPage, hosts: Hosts): Promi
   const [staff, thief] = [new Staff(page), new Thief(hosts.named("admin4"), page)];
   await page.run("Prepare now");
   await staff.destiny("key new bea.key");
-  await staff.destiny("users revoke leaver --dir keys");
+  await staff.destiny("users revoke leaver --allow-no-keys --dir keys");
   expectSeparateSecrets(hosts);
 
   await page.renew("db2");

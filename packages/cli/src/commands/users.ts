@@ -2,7 +2,7 @@ import { quoteName } from "@destiny/node/genesis/client-names";
 import { Command, InvalidArgumentError } from "commander";
 import type { OrganisationIssuer, UserChoice } from "destiny";
 import { readClientIds } from "../change/client-ids.ts";
-import { UsageError } from "../output/failure.ts";
+import { Failure, UsageError } from "../output/failure.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { contentOf, writeCertificateFile } from "../users/certificate-file.ts";
@@ -60,7 +60,9 @@ export function usersCommand(): Command {
     .description("certify, revoke or reinstate the users and programs of your organisation")
     .addCommand(withIssuerOptions(certifying).action(certify));
   for (const command of [
-    forUser("revoke", "end a user's keys at once, and refuse its new certificates").action(revoke),
+    forUser("revoke", "end a user's keys at once, and refuse its new certificates")
+      .option("--allow-no-keys", "succeed also if the user has no valid key, as for a mistyped subject")
+      .action(revoke),
     forUser("reinstate", "accept new certificates of a revoked user").action(reinstate),
     forUser("status", "count the valid keys of a user, or of the organisation").action(status),
   ])
@@ -96,16 +98,16 @@ function certify(subject: string | undefined, options: CertifyOptions): Promise<
   });
 }
 
-function revoke(subject: string | undefined, options: UserOptions): Promise<void> {
+function revoke(subject: string | undefined, options: UserOptions & { allowNoKeys?: true }): Promise<void> {
   const who = choiceOf(subject, options);
   return useIssuer(options, async (issuer) => {
     const result = await issuer.revoke(who);
     const verb = result.wasRevoked ? "was revoked already" : "is revoked";
     if (options.json) printJson(result);
     else printLine(`${counted(result.endedKeys, "key")} ended. ${nameOf(who, issuer)} ${verb}.`);
-    if (result.endedKeys === 0 && !result.wasRevoked)
-      note(
-        `warning: the cluster knew no valid key of this user, so this may not be the user whom you mean. ${SPELLING}`,
+    if (result.endedKeys === 0 && !options.allowNoKeys)
+      throw new Failure(
+        `the revocation is recorded, but has ended no key, so this may not be the user whom you mean. ${SPELLING} For a user who is not signed in, give --allow-no-keys.`,
       );
   });
 }
