@@ -1,4 +1,13 @@
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { CertifiedReader } from "@destiny/client/reads/certified-reader";
@@ -66,7 +75,21 @@ export default defineService({
   );
 }
 
+/** Saves a program whose versions have the same names, and other code. */
+function saveOtherProgram(): void {
+  save(
+    "other/registry.mjs",
+    `import { collection, defineService } from "destiny";
+const next = (previous, version) => defineService({
+  name: "registry", rules: "0.7", version, previous, collections: { fees: collection() }, commands: { transfer: () => 0 },
+});
+export default [1, 2, 3].reduce(next, undefined);`,
+  );
+  symlinkSync(join(CURRENT, "node_modules"), at("other/node_modules"));
+}
+
 beforeAll(async () => {
+  saveOtherProgram();
   edit(1);
   symlinkSync(join(CURRENT, "packages/destiny"), at("team/node_modules/destiny"));
   const installed = at("team/installed.json");
@@ -136,19 +159,25 @@ test("a client gets no code of a closed history", () => {
 });
 
 test("other code in the place of an epoch's own is named, and no certified result is called wrong", async () => {
-  save(
-    "other/registry.mjs",
-    `import { collection, defineService } from "destiny";
-const next = (previous, version) => defineService({
-  name: "registry", rules: "0.7", version, previous, collections: { fees: collection() }, commands: { transfer: () => 0 },
-});
-export default [1, 2, 3].reduce(next, undefined);`,
-  );
-  symlinkSync(join(CURRENT, "node_modules"), at("other/node_modules"));
   expect(await destiny("audit", history, ...trusted, "--program", at("other/registry.mjs"))).toMatchObject({
     ...{ code: 2, stdout: "" },
     stderr: expect.stringMatching(/cannot be checked: in epoch 0 .* other code has run in its place/),
   });
+});
+
+test("without carried code, a mirror compares its program with the approved digest before it writes", async () => {
+  const texts = readExportedVersions(backup);
+  const state = readFileSync(backup).subarray(0, -encodeVersions(texts).length);
+  writeFileSync(at("bare.export"), Buffer.concat([state, encodeVersions(new Map())]));
+  save("given.json", [...texts.values()][0] ?? "");
+  const mirror = (file: string) =>
+    destiny("mirror", at("bare.export"), "--program", at(file), "--to", at("bare.db"));
+  expect(await mirror("other/registry.mjs")).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/version 3.* with other code than .* the digest [0-9a-f]{64}/),
+  });
+  expect(existsSync(at("bare.db"))).toBe(false);
+  expect(await mirror("given.json")).toMatchObject({ code: 0 });
 });
 
 test("changed code is refused in a history and in an export, also if its checksums match", async () => {

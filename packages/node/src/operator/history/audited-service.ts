@@ -28,7 +28,7 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
   return {
     async prepare(...epochs) {
       await programs.load(epochs);
-      if (options.showsEntries) programs.refuseOtherCode();
+      if (options.showsEntries) programs.refuseOtherCode(epochs, options.log);
     },
     get current() {
       return versions?.current ?? null;

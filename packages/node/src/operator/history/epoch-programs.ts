@@ -50,7 +50,7 @@ export class EpochPrograms {
   /** Both are by kept name. */
   readonly #own = new Map<string | null, Program>();
   readonly #unallowed = new Map<string | null, Unallowed>();
-  /** The kept names whose carried code equals the named program. */
+  /** The kept names that `refuseOtherCode` has accepted. */
   readonly #compared = new Set<string | null>();
 
   constructor(options: CodeChoice & CodePlaces) {
@@ -69,16 +69,32 @@ export class EpochPrograms {
       throw new ConfigurationError(this.#consentText());
   }
 
-  /** Throws {@link ConfigurationError} if the named program would run in the place of other, carried code. */
-  refuseOtherCode(): void {
-    for (const [name, { epoch, modules }] of this.#unallowed) {
-      if (this.#compared.has(name)) continue;
-      if (!this.#givenPrograms().some((each) => hasSameSources(each, modules)))
+  /**
+   * Throws {@link ConfigurationError} if one of these loaded epochs would run other code than its carried code or
+   * its approved digest. Warns of an epoch that has neither.
+   */
+  refuseOtherCode(epochs: readonly Genesis[], warn: (line: string) => void): void {
+    const program = this.#choice.program ?? "the allowed code";
+    for (const [name, epoch] of keptNamesOf(epochs)) {
+      if (this.#own.has(name) || this.#compared.has(name) || this.find(epoch) === undefined) continue;
+      const isSame = this.#isGivenCodeOf(epoch);
+      if (isSame === false)
         throw new ConfigurationError(
-          `${describeEpoch(epoch)} with other code than ${this.#choice.program}, which could give wrong values; ${this.#consentText()}`,
+          `${describeEpoch(epoch)} with other code than ${program}, which could give wrong values; ${this.#unallowed.has(name) ? this.#consentText() : `name the code with the digest ${epoch.programDigest} as --program, or begin with a later export`}`,
+        );
+      if (isSame === undefined)
+        warn(
+          `warning: ${describeEpoch(epoch)} without carried code or a digest: values may be wrong unless it ran ${program}`,
         );
       this.#compared.add(name);
     }
+  }
+
+  /** Undefined if the epoch has nothing with which the named program can be compared. */
+  #isGivenCodeOf(epoch: Genesis): boolean | undefined {
+    const carried = this.#unallowed.get(keptNameOf(epoch));
+    if (carried) return this.#givenPrograms().some((each) => hasSameSources(each, carried.modules));
+    return epoch.programDigest === undefined ? undefined : this.#isGivenFor(epoch);
   }
 
   /** The loaded program that runs an epoch. */
