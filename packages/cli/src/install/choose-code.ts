@@ -3,11 +3,12 @@ import { sep } from "node:path";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { type BuiltVersion, buildVersion } from "@destiny/node/operator/local/build-version";
-import { mayLoadAtRunTime, modulesOf } from "@destiny/node/service/approval/program-files";
+import { modulesOf } from "@destiny/node/service/approval/program-files";
 import { programsIn, splitProgram } from "@destiny/node/service/version-file/succession";
 import { hasDigest } from "@destiny/node/service/version-file/version-digest";
 import { isVersionFile } from "@destiny/node/service/version-file/version-file";
 import { type Code, PACKAGES } from "./code.ts";
+import { mayLoadLater } from "./late-loading.ts";
 import { ownPackagesIn } from "./own-packages.ts";
 import { projectCopyOf } from "./released/project-copy.ts";
 
@@ -45,7 +46,7 @@ function obstacleOf(built: BuiltVersion, program: string, { programDigest }: Gen
   if (programDigest && !programsIn(built.modules).some((each) => hasDigest(each, programDigest)))
     return "that file would not contain the approved version";
   const late = splitProgram(modulesOf(program)()).own.find(
-    ({ path, content }) => !path.split(sep).includes(PACKAGES) && mayLoadAtRunTime(content),
+    ({ path, content }) => !path.split(sep).includes(PACKAGES) && mayLoadLater({ path, content }),
   );
   return late && `${late.path} may load further modules later`;
 }
