@@ -1,64 +1,8 @@
-export type { SigningKey } from "@destiny/client/keys/signing-key";
-export type { Receipt, VerifiedReceipt } from "@destiny/client/proofs/receipt";
-export type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
 export type { CertifyOptions, IssuerParts, UserChoice } from "@destiny/client/users/issuer";
-export { command, internal, query } from "@destiny/core/service/calling/checked-function";
-export type {
-  CallingUser,
-  CommandContext,
-  Context,
-  NamedCaller,
-  NamedCommandContext,
-  QueryContext,
-  RisingId,
-} from "@destiny/core/service/calling/context";
-export { type EventKind, event } from "@destiny/core/service/calling/event-kinds";
-export {
-  type CollectionDeclaration,
-  type CollectionOf,
-  collection,
-  type IndexDeclaration,
-  type IndexedCollectionOf,
-  type IndexedDeclaration,
-} from "@destiny/core/service/collections/collection";
-export { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
-export {
-  type ContextOf,
-  defineModel,
-  type Model,
-  type ServicePart,
-  type StateOf,
-} from "@destiny/core/service/defining/model";
-export type {
-  Collection,
-  CollectionIndex,
-  CollectionPage,
-  IndexedCollection,
-  IndexKey,
-  IndexRange,
-  KeyType,
-  OrderedCollection,
-  OrderedIndex,
-  Range,
-} from "@destiny/core/service/interface/collection-types";
-export type { ServiceDescription } from "@destiny/core/service/interface/service-description";
-export type { Json } from "@destiny/core/service/values/canonical-json";
-export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/values/refusal";
-export type { StandardSchema } from "@destiny/core/service/values/standard-schema";
-export type { Call, Proven } from "./call.ts";
 export type { ClusterSource } from "./cluster.ts";
+export * from "./common-exports.ts";
 export { type ConnectOptions, connect, verifyProof, verifyReceipt } from "./connect.ts";
-export type { ConnectedUser } from "./connected-user.ts";
-export type { Connection } from "./connection.ts";
-export { type Calls, defineService, revertTo, type Service } from "./define-service.ts";
-export type { EmittedEvent } from "./emitted-event.ts";
-export { DestinyError, type ErrorCode } from "./errors.ts";
-export type { EventOptions } from "./events.ts";
 export { openIssuer } from "./issuer/open-issuer.ts";
 export type { IssuerOptions, OrganisationIssuer, ReplaceKeyOptions } from "./issuer/types.ts";
-export type { CursorQueries, LiveQueries, LiveQuery, LiveSnapshot } from "./live/types.ts";
 export { openSignIn } from "./page-only.ts";
-export type { AnyProof, Proof } from "./proof.ts";
 export { type Servable, serve } from "./serve.ts";
-export type * from "./store/index.ts";
-export type { CallOptions } from "./transport.ts";

@@ -1,16 +1,15 @@
 import type { IncomingMessage } from "node:http";
 import { LiveStream } from "@destiny/client/live/live-stream";
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { UNSTATED, versionOf, withVersion } from "@destiny/core/service/interface/version-tag";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
-import { parseJson } from "@destiny/system/files/read-json";
 import type { RouteContext } from "./backend/backend.ts";
 import type { StreamedEvent } from "./backend/event-streams.ts";
 import { callError, encodeCall, factsFor, functionOf } from "./call-routes.ts";
 import { type Answer, methodNotAllowedError } from "./http/answer.ts";
 import { HttpError } from "./http/http-error.ts";
+import { jsonIn } from "./http/read-json.ts";
 import { queryOf } from "./http/target.ts";
 import { statedVersionOf } from "./http/version-header.ts";
 
@@ -30,7 +29,10 @@ export async function subscribeRoute(
   const stated = version || statedVersionOf(request);
   if (functionOf(await factsFor(name, context), name, stated).kind === "command")
     throw new HttpError(404, "no-such-call", `${name} is a command, and only a query can be subscribed to.`);
-  const call = withVersion(encodeCall(name, parseArgument(argument)), stated ?? UNSTATED);
+  const call = withVersion(
+    encodeCall(name, jsonIn(argument ?? "", "The parameter argument")),
+    stated ?? UNSTATED,
+  );
 
   const operation = encodeOperation(OperationKind.Query, call);
   const { streams, subscriptions } = context.backend;
@@ -39,15 +41,6 @@ export async function subscribeRoute(
     read: (signal) =>
       new LiveStream({ signal, present, subscribe: (each) => subscriptions.subscribe(operation, each) }),
   });
-}
-
-function parseArgument(text = ""): unknown {
-  try {
-    return text.trim() === "" ? undefined : parseJson(text, "The parameter argument");
-  } catch (error) {
-    if (error instanceof ConfigurationError) throw new HttpError(400, "bad-json", `${error.message}.`);
-    throw error;
-  }
 }
 
 /** A failure that a change of the state can end is an event. Any other failure ends the stream. */

@@ -54,22 +54,13 @@ export interface Subject {
 }
 
 /** A subject that processes can tell each other, and a command line can say. */
-export interface NamedSubject {
+export interface NamedSubject
+  extends Omit<Subject, "protocol" | "behaviours" | "clientBehaviours" | "permanent"> {
   /** Name of a protocol of the catalogue. */
   readonly protocol: string;
-  readonly n: number;
   readonly slow: number;
-  readonly replies?: ReplyStyle | undefined;
-  readonly applications?: boolean | undefined;
-  readonly changes?: boolean | undefined;
-  readonly connections?: boolean | undefined;
-  readonly links?: boolean | undefined;
   /** Whether the seeds are those of `callers-campaign.ts`, which takes none of the other options. */
   readonly callers?: boolean | undefined;
-  /** Only with `callers`. */
-  readonly users?: boolean | undefined;
-  readonly signers?: Subject["signers"];
-  readonly intruder?: boolean | undefined;
 }
 
 /** The subject for a protocol's name: the unchanged protocol, with all kinds of fault. */
@@ -134,4 +125,10 @@ export function compared(seed: number, outcome: RunResult, again: RunResult): Se
 /** Plays a plan, drawn or shrunk. */
 export function playPlan({ protocol }: Subject, plan: Plan): RunResult {
   return (plan.changes === true ? runWithChanges : run)({ plan, protocol });
+}
+
+/** The options of a subject that choose the kind of its plans. */
+export function variantOf(subject: Partial<NamedSubject>): Omit<NamedSubject, "protocol" | "n" | "slow"> {
+  const { replies, applications, changes, connections, links, callers, users, signers, intruder } = subject;
+  return { replies, applications, changes, connections, links, callers, users, signers, intruder };
 }

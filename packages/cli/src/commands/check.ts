@@ -1,7 +1,7 @@
 import { runCampaign, type Seeds } from "@destiny/check/campaign/campaign";
 import { recordPlan } from "@destiny/check/campaign/record-plan";
 import { describeFinding, type Replayed, replay } from "@destiny/check/campaign/replay";
-import { type NamedSubject, subjectOf } from "@destiny/check/campaign/subject";
+import { type NamedSubject, subjectOf, variantOf } from "@destiny/check/campaign/subject";
 import { missingIn } from "@destiny/check/campaign/vacuity";
 import { faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
 import { Command, Option } from "commander";
@@ -49,19 +49,8 @@ shrunk to the few events that matter. Exit status 1 if any seed shows a violatio
 
 const JOBS_MAX = 256;
 
-interface CheckOptions extends TraceOptions {
+interface CheckOptions extends TraceOptions, Omit<NamedSubject, "n"> {
   readonly replicas: number;
-  readonly protocol: string;
-  readonly slow: number;
-  readonly replies?: NamedSubject["replies"];
-  readonly applications?: true;
-  readonly changes?: true;
-  readonly connections?: true;
-  readonly links?: true;
-  readonly callers?: true;
-  readonly users?: true;
-  readonly signers?: NamedSubject["signers"];
-  readonly intruder?: true;
   readonly seeds: Seeds;
   readonly jobs: number;
   readonly replay?: number;
@@ -157,37 +146,10 @@ async function replayOf(subject: NamedSubject, seed: number): Promise<Replayed> 
 }
 
 async function check(options: CheckOptions): Promise<void> {
-  const {
-    protocol,
-    replicas,
-    slow,
-    replies,
-    applications,
-    changes,
-    connections,
-    links,
-    callers,
-    signers,
-    intruder,
-    replay: seed,
-    json,
-  } = options;
+  const { protocol, replicas, slow, replay: seed, json } = options;
   // Throws if no cluster can have this protocol, size and `--slow`.
   if (slow > 0) faultsOf(protocol, replicas, slow);
-  const subject = {
-    protocol,
-    n: replicas,
-    slow,
-    replies,
-    applications,
-    changes,
-    connections,
-    links,
-    callers,
-    users: options.users,
-    signers,
-    intruder,
-  };
+  const subject = { protocol, n: replicas, slow, ...variantOf(options) };
   checkSignerOptions(subject);
   checkOwnProtocol(subject);
   const trace = traceOf(options);

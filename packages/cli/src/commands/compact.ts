@@ -2,7 +2,7 @@ import { compactReplica } from "@destiny/node/operator/offline/compact-replica";
 import { Command } from "commander";
 import { replicasIn } from "../cluster/replica-folders.ts";
 import { UsageError } from "../output/failure.ts";
-import { printJson, printLine } from "../output/print.ts";
+import { inMegabytes, printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
 
 const EXAMPLES = `
@@ -31,11 +31,9 @@ async function compact(folder: string, { json }: { readonly json?: true }): Prom
     const { bytesBefore, bytesAfter } = await compactReplica(configuration);
     replicas.push({ replica: configuration.member, bytesBefore, bytesAfter });
     if (!json)
-      printLine(`replica ${configuration.member}: ${inMb(bytesBefore)} before, ${inMb(bytesAfter)} now`);
+      printLine(
+        `replica ${configuration.member}: ${inMegabytes(bytesBefore)} before, ${inMegabytes(bytesAfter)} now`,
+      );
   }
   if (json) printJson({ replicas });
-}
-
-function inMb(bytes: number): string {
-  return `${(bytes / 1e6).toFixed(1)} MB`;
 }

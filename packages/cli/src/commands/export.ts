@@ -26,10 +26,10 @@ import {
   seedOf,
   withClusterOptions,
 } from "../cluster/find-cluster.ts";
-import { factsOfExport, inMegabytes, rowsOfExport, withProgress } from "../export/describe-export.ts";
+import { factsOfExport, rowsOfExport, withProgress } from "../export/describe-export.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
-import { formatPairs, note, printJson, printLine } from "../output/print.ts";
+import { formatPairs, inMegabytes, note, printJson, printLine } from "../output/print.ts";
 import { decimal, jsonOption, whole } from "./options.ts";
 
 const EXAMPLES = `

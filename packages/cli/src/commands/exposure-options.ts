@@ -1,4 +1,6 @@
+import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { KEYLESS_ACCESS } from "@destiny/node/configuration/keyless-access";
+import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { Option } from "commander";
 import { note } from "../output/print.ts";
 
@@ -33,4 +35,24 @@ export function warnOfKeylessAccess(options: {
 }): void {
   if (options.origin === undefined || options.relayOnly !== undefined) return;
   note(`warning: ${KEYLESS_ACCESS}. Pages need only --relay-only, or "relayOnly": true in replica.json`);
+}
+
+/** The options of `init` and `keys` that say how a replica is reached. */
+export interface ExposureOptions {
+  readonly basePort?: number;
+  readonly http: HttpExposure;
+  readonly status?: HttpExposure;
+  readonly origin?: readonly string[];
+  readonly relayOnly?: boolean;
+}
+
+/** These options under their names in the plan of a cluster or a machine. */
+export function exposureOf({
+  basePort,
+  http,
+  status,
+  origin,
+  relayOnly,
+}: ExposureOptions): Pick<ClusterPlan, "basePort" | "http" | "status" | "origins" | "relayOnly"> {
+  return { basePort, http, status, origins: origin, relayOnly };
 }

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { initCluster } from "@destiny/node/operator/init/init-cluster";
@@ -11,6 +10,8 @@ import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import {
+  type ExposureOptions,
+  exposureOf,
   httpOption,
   noRelayOnlyOption,
   relayOnlyOption,
@@ -66,18 +67,13 @@ The default protocol needs 2f + 1 replicas and, as init makes the cluster, survi
 const DEALER =
   "This machine has seen the keys of all replicas, so whoever controls it can forge anything. Founding from cards avoids that: see destiny assemble --help.";
 
-interface InitOptions extends TermsOptions {
+interface InitOptions extends TermsOptions, ExposureOptions {
   readonly replicas: number;
   readonly protocol: string;
   readonly dir: string;
   readonly admins?: readonly string[];
   readonly threshold?: number;
   readonly hostTemplate?: string;
-  readonly basePort?: number;
-  readonly http: HttpExposure;
-  readonly status?: HttpExposure;
-  readonly origin?: readonly string[];
-  readonly relayOnly?: boolean;
   readonly certificates?: Certificates;
   readonly json?: true;
 }
@@ -136,8 +132,7 @@ export function initCommand(): Command {
 }
 
 async function init(options: InitOptions, command: Command): Promise<void> {
-  const { replicas, protocol, dir, hostTemplate, basePort } = options;
-  const { http, status, origin, certificates, json, from } = options;
+  const { replicas, protocol, dir, hostTemplate, certificates, json, from } = options;
   if (options.pinProgram && options.program === undefined)
     throw new UsageError("--pin-program needs a program: name it with --program FILE");
   const schemes = schemesOf(certificates);
@@ -147,11 +142,7 @@ async function init(options: InitOptions, command: Command): Promise<void> {
     directory: dir,
     administrators: readAdministrators(options.admins ?? [], options.threshold),
     hostTemplate,
-    basePort,
-    http,
-    status,
-    origins: origin,
-    relayOnly: options.relayOnly,
+    ...exposureOf(options),
     schemes,
   };
   const complete = { ...plan, ...(await termsOf(options, command)) };

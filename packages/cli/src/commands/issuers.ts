@@ -9,16 +9,10 @@ import { runChange } from "../change/run-change.ts";
 import { descriptionPath, withClusterOptions } from "../cluster/find-cluster.ts";
 import { remoteEpoch } from "../cluster/remote-epoch.ts";
 import { UsageError } from "../output/failure.ts";
-import { note, printJson, printLine } from "../output/print.ts";
+import { counted, note, printJson, printLine } from "../output/print.ts";
 import { ISSUER_FORMS, readIssuers } from "../users/issuer-arguments.ts";
 import { issuerFactsOf, issuerTable } from "../users/issuer-table.ts";
-import {
-  counted,
-  type IssuerFlags,
-  issuerPath,
-  useIssuer,
-  withIssuerCallOptions,
-} from "../users/use-issuer.ts";
+import { type IssuerFlags, issuerPath, useIssuer, withIssuerCallOptions } from "../users/use-issuer.ts";
 import { jsonOption } from "./options.ts";
 
 const EXAMPLES = `

@@ -3,20 +3,20 @@ import { join, relative } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { ServiceId } from "@destiny/core/service/interface/service";
-import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { fingerprintOfCard, type MemberCard } from "@destiny/node/configuration/member-card";
 import { describeService } from "@destiny/node/configuration/program";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { readSignerCard } from "@destiny/node/configuration/signer-card";
 import { quoteName, readName } from "@destiny/node/genesis/client-names";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { fingerprintOfNamed } from "@destiny/node/operator/changes/known-signers";
 import { createFounder } from "@destiny/node/operator/founding/create-founder";
 import { createOrganisation } from "@destiny/node/operator/founding/create-organisation";
 import type { FoundingScheme } from "@destiny/node/operator/founding/founding-cards";
 import { createMachine, type DrawnKeys, drawNextKeys } from "@destiny/node/operator/init/create-machine";
 import { fetchCluster } from "@destiny/node/operator/init/fetch-cluster";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
-import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
+import { SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { Command, Option } from "commander";
 import { idsOf } from "../change/administrators.ts";
 import { shellWord } from "../output/command-name.ts";
@@ -25,6 +25,8 @@ import { interruption } from "../output/interruption.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { readIssuers } from "../users/issuer-arguments.ts";
 import {
+  type ExposureOptions,
+  exposureOf,
   httpOption,
   noRelayOnlyOption,
   relayOnlyOption,
@@ -54,15 +56,10 @@ same --protocol and --certificates. Lists of signatures serve up to 32 replicas 
 
 const KEYS_FOLDER = "keys";
 
-interface KeysOptions {
+interface KeysOptions extends ExposureOptions {
   readonly dir: string;
   readonly host?: string;
   readonly cluster?: string;
-  readonly basePort?: number;
-  readonly http: HttpExposure;
-  readonly status?: HttpExposure;
-  readonly origin?: readonly string[];
-  readonly relayOnly?: boolean;
   readonly program?: string;
   readonly signer?: string;
   readonly founding?: true;
@@ -137,14 +134,14 @@ function keys(options: KeysOptions, command: Command): Promise<void> {
 }
 
 async function founder(options: KeysOptions): Promise<void> {
-  const { dir: directory, host, basePort, http, status, origin: origins, protocol, certificates } = options;
+  const { dir: directory, host, protocol, certificates } = options;
   if (host === undefined)
     throw new UsageError("say with --host under which name the others reach this machine");
   const [administrator, ...more] = options.admin === undefined ? [] : idsOf(options.admin);
   if (more.length > 0) throw new UsageError("a card names one administrator: give --admin one id");
-  const place = { directory, host, basePort, http, status, origins, signer: signerOf(options) };
-  const { organisation, relayOnly, keysDir = KEYS_FOLDER } = options;
-  const plan = { ...place, relayOnly, protocol, certificates, administrator };
+  const place = { directory, host, ...exposureOf(options), signer: signerOf(options) };
+  const { organisation, keysDir = KEYS_FOLDER } = options;
+  const plan = { ...place, protocol, certificates, administrator };
   const drawn = await (organisation === undefined
     ? createFounder(plan)
     : createOrganisation(
@@ -161,7 +158,7 @@ async function founder(options: KeysOptions): Promise<void> {
   printLine(
     formatPairs([
       ["Fingerprint:", fingerprintOfCard(card)],
-      ["Signer:", card.signer.external ? signerFingerprint(card) : "embedded"],
+      ["Signer:", card.signer.external ? fingerprintOfNamed(card) : "embedded"],
       ["Administrator:", card.administrator ?? "none"],
       ...organisationRows(card, options),
       ["Give everybody:", `${pathOf(drawn)}, and tell them the fingerprint in another way`],
@@ -195,7 +192,7 @@ function organisationRows({ organisation }: MemberCard, options: KeysOptions): [
 }
 
 async function newMachine(options: KeysOptions): Promise<void> {
-  const { dir: directory, host, basePort, http, status, origin: origins, program, json } = options;
+  const { dir: directory, host, program, json } = options;
   if (host === undefined || options.cluster === undefined) {
     throw new UsageError(
       `${directory} is no replica's folder: for a new machine, also give --host HOST and either --cluster client.json or --founding`,
@@ -205,18 +202,7 @@ async function newMachine(options: KeysOptions): Promise<void> {
   const signer = signerOf(options);
   const cluster = await fetchCluster(description, interruption());
   if (program !== undefined) checkService(cluster.genesis, await describeLaterProgram(program));
-  const drawn = await createMachine({
-    directory,
-    cluster,
-    host,
-    basePort,
-    http,
-    status,
-    origins,
-    relayOnly: options.relayOnly,
-    program,
-    signer,
-  });
+  const drawn = await createMachine({ directory, cluster, host, ...exposureOf(options), program, signer });
   warnOfKeylessAccess(options);
   if (json) return printJson(jsonOf(drawn, null));
   const { mesh, client } = drawn.card;
@@ -228,7 +214,7 @@ async function newMachine(options: KeysOptions): Promise<void> {
   );
   printLine(`Fingerprint:             ${fingerprintOfCard(drawn.card)}`);
   if (signer !== undefined) {
-    printLine(`Signer:                  ${signerFingerprint(drawn.card)}`);
+    printLine(`Signer:                  ${fingerprintOfNamed(drawn.card)}`);
     printLine(`At the signer:           ${bindingOf(drawn)}`);
   }
   printLine(
@@ -257,7 +243,7 @@ async function nextKeys(options: KeysOptions, command: Command): Promise<void> {
   printLine(`Fingerprint:       ${fingerprintOfCard(drawn.card)}`);
   const { external } = drawn.card.signer;
   if (external) {
-    printLine(`Signer:            ${signerFingerprint(drawn.card)}`);
+    printLine(`Signer:            ${fingerprintOfNamed(drawn.card)}`);
     printLine(`At the signer:     ${bindingOf(drawn)}`);
   }
   const flag = signerFlag(external ? { signer: join(where, SIGNER_CARD_FILE) } : {});
@@ -270,10 +256,6 @@ function signerOf({ signer }: KeysOptions): SignerCard | undefined {
 
 function signerFlag({ signer }: Pick<KeysOptions, "signer">): string {
   return signer === undefined ? "" : `--signer ${shellWord(signer)} `;
-}
-
-function signerFingerprint({ signer, commitKey }: MemberCard): string {
-  return fingerprintOfSigner({ ...signer, shareKey: commitKey.publicKey });
 }
 
 function bindingOf(drawn: DrawnKeys): string {

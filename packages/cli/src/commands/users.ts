@@ -3,11 +3,10 @@ import { Command, InvalidArgumentError } from "commander";
 import type { OrganisationIssuer, UserChoice } from "destiny";
 import { readClientIds } from "../change/client-ids.ts";
 import { Failure, UsageError } from "../output/failure.ts";
-import { note, printJson, printLine } from "../output/print.ts";
+import { counted, note, printJson, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { contentOf, writeCertificateFile } from "../users/certificate-file.ts";
 import {
-  counted,
   type IssuerFlags,
   useIssuer,
   withIssuerCallOptions,

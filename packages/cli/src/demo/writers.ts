@@ -10,8 +10,9 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import type { Latencies } from "@destiny/experiments/run/run-result";
 import { clientSeeds } from "../load/client-seeds.ts";
-import { type Latencies, Tally } from "../load/tally.ts";
+import { Tally } from "../load/tally.ts";
 import { Failure } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 

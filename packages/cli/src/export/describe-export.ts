@@ -3,6 +3,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import type { OnProgress } from "@destiny/node/operator/export/export-reader";
 import type { ExportHead } from "@destiny/node/operator/export/header-check";
+import { inMegabytes } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 
 const TERMINAL_MILLIS = 100;
@@ -32,11 +33,6 @@ export function rowsOfExport(head: ExportHead): [string, string][] {
     ["proof", proof],
     ...(toHex(genesisDigest) === cluster ? [] : [unproven]),
   ];
-}
-
-/** A size in megabytes. */
-export function inMegabytes(bytes: number): string {
-  return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
 /**

@@ -2,8 +2,8 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ExportError } from "@destiny/node/host/export/format";
 import { readExportFile } from "@destiny/node/operator/export/export-file";
 import { EXIT } from "../output/failure.ts";
-import { formatPairs, printJson, printLine } from "../output/print.ts";
-import { factsOfExport, inMegabytes, rowsOfExport, withProgress } from "./describe-export.ts";
+import { formatPairs, inMegabytes, printJson, printLine } from "../output/print.ts";
+import { factsOfExport, rowsOfExport, withProgress } from "./describe-export.ts";
 
 /** `destiny verify` for an export: reads the whole file, and says what it proves. */
 export async function verifyExport(file: string, cluster: ClusterDescription, json: boolean): Promise<void> {

@@ -1,8 +1,8 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import type { Latencies } from "@destiny/experiments/run/run-result";
 import { formatPairs, mebibytes, round } from "../output/print.ts";
 import type { ReplicaUse } from "./cluster-use.ts";
 import type { Measurement } from "./measurement.ts";
-import type { Latencies } from "./tally.ts";
 
 /** The results of a load, in the format that `bench`, `load` and `sim` share. */
 export interface LoadReport {

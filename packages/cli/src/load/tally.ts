@@ -1,14 +1,6 @@
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
+import type { Latencies } from "@destiny/experiments/run/run-result";
 import type { LoadSample } from "./protocol.ts";
-
-/** Latencies in milliseconds, with three significant digits. */
-export interface Latencies {
-  readonly mean: number;
-  readonly p50: number;
-  readonly p90: number;
-  readonly p99: number;
-  readonly max: number;
-}
 
 /** An hour, in microseconds: more than any deadline. */
 const LATENCY_MAX = 3_600_000_000;

@@ -1,6 +1,6 @@
 import type { CampaignResult } from "@destiny/check/campaign/campaign";
 import { describeFinding, type Replayed } from "@destiny/check/campaign/replay";
-import type { NamedSubject } from "@destiny/check/campaign/subject";
+import { type NamedSubject, variantOf } from "@destiny/check/campaign/subject";
 import { protocolArguments } from "../commands/protocol-options.ts";
 import { formatPairs } from "./print.ts";
 
@@ -17,8 +17,7 @@ export interface CheckReport {
 
 /** The report for `--json`. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
-  const { protocol, n, slow, replies, applications, changes, connections, links, signers, intruder } =
-    subject;
+  const { protocol, n, slow } = subject;
   const { seeds, tally, failures } = result;
   const { counts, faults } = tally;
   const violations = failures.length;
@@ -26,15 +25,7 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
     protocol,
     replicas: n,
     slow,
-    replies,
-    applications,
-    changes,
-    connections,
-    links,
-    callers: subject.callers,
-    users: subject.users,
-    signers,
-    intruder,
+    ...variantOf(subject),
     seeds,
     seconds,
     counts,

@@ -1,6 +1,5 @@
 import { resolve } from "node:path";
 import { fingerprintOfCard, readMemberCard } from "@destiny/node/configuration/member-card";
-import { formatAddress } from "@destiny/node/operator/changes/difference";
 import {
   bindArguments,
   bindingInCluster,
@@ -9,6 +8,7 @@ import {
 } from "@destiny/node/operator/signers/signer-binding";
 import { runSignerProgram } from "@destiny/node/operator/signers/signer-program";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
+import { formatAddress } from "@destiny/signer/connection/address";
 import { Command, Option } from "commander";
 import { memberNumber } from "../change/change-options.ts";
 import { jsonOption } from "../commands/options.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { dropLeftIgnoreFile, ignoreFolder } from "@destiny/node/files/git-ignore";
-import { formatAddress } from "@destiny/node/operator/changes/difference";
 import { runSignerProgram } from "@destiny/node/operator/signers/signer-program";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
+import { formatAddress } from "@destiny/signer/connection/address";
 import { Command } from "commander";
 import { jsonOption } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";

@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
 import { readSignerCard } from "@destiny/node/configuration/signer-card";
-import { formatAddress } from "@destiny/node/operator/changes/difference";
 import { SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
+import { formatAddress } from "@destiny/signer/connection/address";
 import { isThere } from "@destiny/system/files/read-text";
 import { Option } from "commander";
 import { parseAddress } from "../change/moved-addresses.ts";

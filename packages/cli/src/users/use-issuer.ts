@@ -65,8 +65,3 @@ export async function useIssuer(
     throw error instanceof DestinyError ? failureOf(error, error.message) : error;
   }
 }
-
-/** A number with its noun, such as "1 key" or "0 keys". */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
-}

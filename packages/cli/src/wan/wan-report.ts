@@ -1,6 +1,7 @@
 import type { Placement } from "@destiny/experiments/calibrate/placement";
+import type { Latencies } from "@destiny/experiments/run/run-result";
 import type { StatusReport } from "@destiny/node/observability/status-report";
-import type { Latencies, Tally } from "../load/tally.ts";
+import type { Tally } from "../load/tally.ts";
 import { formatPairs, formatTable } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 

@@ -196,7 +196,7 @@ test("a full client table takes new clients, and an evicted client's request doe
   for (const [index, name] of ["a", "b", "c"].entries()) stage.submit(clientOf(name), 10 + index);
   expect(stage.replica.status()).toMatchObject({ commands: 3, clients: 2 });
   expect(code(stage.submit(clientOf("a"), 10))).toBe(RefusalCode.Expired);
-  stage.submit(clientOf("a"), stage.replica.latestOf(clientOf("a")) + 1);
+  stage.submit(clientOf("a"), stage.replica.notices.of(clientOf("a")).latest + 1);
   expect(code(stage.submit(clientOf("a"), 10))).toBe(RefusalCode.Expired);
   expect(code(stage.submit(clientOf("d"), 2 ** 48 - 1))).toBe(RefusalCode.TooFarAhead);
   expect(stage.replica.status()).toMatchObject({ commands: 4, clients: 2 });

@@ -299,11 +299,6 @@ export class Replica {
     return this.#handler.coordinatorOf(client);
   }
 
-  /** The timestamp above which the client should sign: at least its latest executed timestamp or nonce. */
-  latestOf(client: Digest): number {
-    return this.notices.of(client).latest;
-  }
-
   /** Whether clients can be reassigned to other coordinators. False if one replica proposes all commands. */
   get assigns(): boolean {
     return this.#orderer.routing.partitioned;

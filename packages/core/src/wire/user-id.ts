@@ -46,13 +46,13 @@ export function userIdOf(organisation: string, user: string, hash: Hash): Digest
 }
 
 /** Whether the id is that of a user or organisation, and no key. */
-export function isUserId(id: Digest): boolean {
+export function isUserOrOrganisation(id: Digest): boolean {
   return id.endsWith(MARK);
 }
 
 /** The id against whose limits a caller counts: a user's organisation, and otherwise the caller itself. */
 export function accountOf(caller: Digest): Digest {
-  return isUserId(caller) ? NO_USER + caller.slice(USER_BYTES) : caller;
+  return isUserOrOrganisation(caller) ? NO_USER + caller.slice(USER_BYTES) : caller;
 }
 
 /** Throws `RangeError` for a user beyond {@link USER_SIZES}. */

@@ -1,4 +1,5 @@
 import { kneeOf } from "../statistics/knee.ts";
+import type { Setting } from "../statistics/line.ts";
 import type { Course } from "./course.ts";
 import { type Plan, plannedCourse } from "./plan.ts";
 import { exists, shownAs } from "./protocols.ts";
@@ -6,12 +7,7 @@ import { crashedReplicas } from "./scenarios.ts";
 import { search, TYPICAL_SEARCH } from "./search.ts";
 import type { Grid, SweepSpecification } from "./specification.ts";
 
-interface Line {
-  readonly protocol: string;
-  readonly replicas: number;
-  readonly batch: number;
-  readonly payloadBytes: number;
-}
+type Line = Omit<Setting, "crashed">;
 
 /** The courses of a sweep, for the protocols that exist. */
 export function sweepCourses(specification: SweepSpecification): Course[] {

@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http2";
-import type { GrpcError } from "./errors.ts";
+import type { AddressShares } from "../http/address-shares.ts";
+import { etcdError, type GrpcError } from "./errors.ts";
+import { GRPC_LIMITS } from "./limits.ts";
 
 /** What a method knows of its call, which has come over gRPC or as JSON. */
 export interface Call {
@@ -32,4 +34,13 @@ export function closingOf(call: Call): AbortSignal {
   const closed = new AbortController();
   call.onClose(() => closed.abort());
   return closed.signal;
+}
+
+/** Counts bytes against an address's share, and returns the function that frees them. Throws a {@link GrpcError}. */
+export function takeBytes(held: AddressShares, address: string, bytes: number): () => void {
+  if (held.hasRoom(address, bytes)) return held.take(address, bytes);
+  throw etcdError(
+    "busy",
+    `this address has reached its share of ${GRPC_LIMITS.heldBytesMax} bytes under way`,
+  );
 }

@@ -11,10 +11,14 @@ import { readBody } from "./read-body.ts";
  * {@link HttpError}.
  */
 export async function readJsonBody(request: IncomingMessage): Promise<unknown> {
-  const body = await readBody(request, LIMITS.operationBytesMax, "A body");
+  return jsonIn(await readBody(request, LIMITS.operationBytesMax, "A body"), "The body");
+}
+
+/** The value in a part of a request; undefined if that part is empty. Throws an {@link HttpError}. */
+export function jsonIn(part: Uint8Array | string, name: string): unknown {
   try {
-    const text = decodeText(body, "The body");
-    return text.trim() === "" ? undefined : parseJson(text, "The body");
+    const text = typeof part === "string" ? part : decodeText(part, name);
+    return text.trim() === "" ? undefined : parseJson(text, name);
   } catch (error) {
     if (error instanceof ConfigurationError) throw new HttpError(400, "bad-json", `${error.message}.`);
     throw error;

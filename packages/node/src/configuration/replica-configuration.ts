@@ -20,12 +20,16 @@ import { standbyKeyOf } from "./machine-keys.ts";
 import { listenAfterMoves } from "./moved-listeners.ts";
 import { removalOf } from "./removal.ts";
 import { FILES } from "./replica-files.ts";
-import { type ListenAddresses, type LogLevel, type ReplicaLimits, readSettings } from "./replica-settings.ts";
+import { type ReplicaSettings, readSettings } from "./replica-settings.ts";
 
 export { FILES };
 
 /** A replica's complete configuration, read from its folder and checked for consistency. */
-export interface ReplicaConfiguration {
+export interface ReplicaConfiguration
+  extends Pick<
+    ReplicaSettings,
+    "listen" | "origins" | "relayOnly" | "trustedProxies" | "refuseOldClients" | "logLevel" | "limits"
+  > {
   /** The replica's folder, absolute. */
   readonly directory: string;
   /** The replica's position in `genesis`. */
@@ -46,25 +50,14 @@ export interface ReplicaConfiguration {
   readonly preamble: Preamble;
   /** This replica's entry in the genesis. */
   readonly self: GenesisReplica;
-  readonly listen: ListenAddresses;
-  /** As {@link ReplicaSettings.origins}. */
-  readonly origins: readonly string[];
-  /** As {@link ReplicaSettings.relayOnly}. */
-  readonly relayOnly?: boolean | undefined;
-  /** As {@link ReplicaSettings.trustedProxies}. */
-  readonly trustedProxies?: readonly string[] | undefined;
   /** As {@link ReplicaSettings.hostNames}. */
   readonly hostNames: readonly string[];
   /** As {@link ReplicaSettings.tokenFile}, absolute. */
   readonly tokenFile?: string | undefined;
-  /** As {@link ReplicaSettings.refuseOldClients}. */
-  readonly refuseOldClients?: boolean | undefined;
   readonly dataDirectory: string;
   /** Present if the description marks this replica's signer as external. `signerDirectory` is then unused. */
   readonly externalSigner?: ExternalSigner | undefined;
   readonly signerDirectory: string;
-  readonly logLevel: LogLevel;
-  readonly limits: ReplicaLimits;
   readonly secrets: ReplicaSecrets;
   /** The private key of the certificate in `self`. */
   readonly tlsKeyPem: string;

@@ -12,10 +12,7 @@ export function collectionRows(views: ReadonlyMap<string, CollectionView>, asked
   const [name, key] = path;
   if (name === undefined) return { rows: [] };
   const view = views.get(name);
-  if (view === undefined)
-    throw new Error(
-      `there is no collection ${JSON.stringify(name)}: the service has ${[...views.keys()].join(", ")}`,
-    );
+  if (view === undefined) throw new Error(noCollection(views, name));
   if (path.length > 2) throw new Error("name a collection and at most one key");
   if (key !== undefined) {
     if (!view.collection.has(keyIn(view, key)))
@@ -77,4 +74,9 @@ function indexRows({ collection, indexes }: CollectionView, index: string, asked
     })),
     next,
   };
+}
+
+/** Says that a name is not among these collections. */
+export function noCollection(views: ReadonlyMap<string, CollectionView>, name: string | undefined): string {
+  return `there is no collection ${JSON.stringify(name)}: the service has ${[...views.keys()].join(", ")}`;
 }

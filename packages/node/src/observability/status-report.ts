@@ -10,22 +10,12 @@ import type { CacheUsage } from "@destiny/core/state-tree/hot-nodes";
 import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";
-import type { HostPort } from "../genesis/genesis.ts";
+import type { ListenAddresses } from "../configuration/replica-settings.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 import type { LinkReport, ThroughputLimit } from "./link-report.ts";
 import type { NodeStatus, SignerInForce } from "./node-status.ts";
 import type { QueryReport } from "./query-report.ts";
-
-/** Where a running replica listens. */
-export interface NodeAddresses {
-  readonly mesh: HostPort;
-  readonly client: HostPort;
-  /** Null if it has no gateway. */
-  readonly http: HostPort | null;
-  /** Null if it has no status listener. */
-  readonly status: HostPort | null;
-}
 
 /** The state of a peer, as one replica sees it. */
 export interface PeerReport {
@@ -120,7 +110,7 @@ export interface StatusReport
   readonly keyValue: boolean;
   readonly pid: number;
   readonly uptimeSeconds: number;
-  readonly addresses: NodeAddresses;
+  readonly addresses: ListenAddresses;
   /** Peers with a live link. */
   readonly links: readonly ReplicaId[];
   /** Each peer, as this replica sees it. */
@@ -181,7 +171,7 @@ export type ConversionReport = Omit<CollectionProgress, "failures">;
 /** The fields of a status report that do not come from the replica's `NodeStatus`. */
 export interface StatusSurroundings {
   readonly cluster: Digest;
-  readonly addresses: NodeAddresses;
+  readonly addresses: ListenAddresses;
   readonly keyValue: boolean;
   readonly silentSeconds: (peer: ReplicaId) => number;
   readonly checkpointPeriod: number;

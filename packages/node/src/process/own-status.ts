@@ -1,6 +1,7 @@
 import type { Role } from "@destiny/core/replica/machine/machine-ports";
 import type { StatusBackend } from "@destiny/gateway/backend/backend";
 import { runningMillis } from "@destiny/system/time/running-time";
+import type { ListenAddresses } from "../configuration/replica-settings.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { RunningReplica } from "../host/running-replica.ts";
 import { unreadinessOf } from "../live/cluster-view.ts";
@@ -10,7 +11,7 @@ import type { Metrics } from "../observability/metrics.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import { ProgressWatch } from "../observability/progress-watch.ts";
 import { type QueryReport, queryRemarksOf } from "../observability/query-report.ts";
-import { type NodeAddresses, type StatusReport, statusReport } from "../observability/status-report.ts";
+import { type StatusReport, statusReport } from "../observability/status-report.ts";
 import { ConversionLog } from "./conversion-log.ts";
 
 const UNREADY_REASONS_BY_ROLE: Record<Exclude<Role, "member">, string> = {
@@ -54,7 +55,7 @@ export class OwnStatus implements StatusBackend {
   }
 
   /** The addresses at which a running replica listens, with the ports that are really bound. */
-  addressesOf({ ports, configuration: { listen } }: RunningReplica): NodeAddresses {
+  addressesOf({ ports, configuration: { listen } }: RunningReplica): ListenAddresses {
     const { http, status } = this.#ports;
     return {
       mesh: { host: listen.mesh.host, port: ports.mesh },

@@ -1,9 +1,9 @@
+import type { ListenAddresses } from "../configuration/replica-settings.ts";
 import type { RunningReplica } from "../host/running-replica.ts";
-import type { NodeAddresses } from "../observability/status-report.ts";
 
 /** A replica that serves, its gateway included. */
 export interface Serving {
-  readonly addresses: NodeAddresses;
+  readonly addresses: ListenAddresses;
   /** Set if the replica has started only to report that it disagrees with its peers. */
   readonly disagrees?: true;
   /** Stops cleanly. */

@@ -1,4 +1,5 @@
 import { runCampaign, type Seeds } from "@destiny/check/campaign/campaign";
+import { variantOf } from "@destiny/check/campaign/subject";
 import type { Finding } from "@destiny/check/run/run";
 import { SILENCE_MILLIS, withPatch } from "./patch.ts";
 import type { Edit, PlantedBug } from "./planted-bug.ts";
@@ -30,7 +31,7 @@ export function firstObjection(
   seeds: Seeds,
   played: (seed: number) => void = () => undefined,
 ): Promise<Objection | null> {
-  const { protocol, replicas: n, applications, changes, connections, links, callers, oracle = "" } = bug;
+  const { protocol, replicas: n, oracle = "" } = bug;
   const stopsAt = (finding: Finding): boolean => finding.oracle.startsWith(oracle);
   return withPatch(edits, async (env) => {
     const hang = new AbortController();
@@ -39,17 +40,7 @@ export function firstObjection(
       watchdog.refresh();
       played(seeds.first + done - 1);
     };
-    const subject = {
-      protocol,
-      n,
-      slow: 0,
-      applications,
-      changes,
-      connections,
-      links,
-      callers,
-      users: bug.users,
-    };
+    const subject = { protocol, n, slow: 0, ...variantOf(bug) };
     const campaign = runCampaign({ ...subject, seeds, jobs: 1, signal: hang.signal, onSeed, stopsAt, env });
     const { failures } = await campaign.finally(() => clearTimeout(watchdog));
     const last = failures.at(-1);

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { UsageError } from "../../output/failure.ts";
+import { counted } from "../../output/print.ts";
 import type { Argument } from "./argument.ts";
 import { CsvTable } from "./csv-table.ts";
 import { JsonTable } from "./json-table.ts";
@@ -57,11 +58,6 @@ export async function checkFile(
   if (wrong === 0) return { table, count, digest: hash.digest("hex"), rows };
   const shown = wrong > SHOWN_MAX ? `, of which ${SHOWN_MAX} are shown` : "";
   throw new UsageError(`${path} has ${counted(wrong, "mistake")}${shown}. Nothing was sent`);
-}
-
-/** A number with its noun, such as "1 row" or "2 rows". */
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 async function openTable(file: SourceFile, { row }: Argument, options: ReadingOptions): Promise<Table> {

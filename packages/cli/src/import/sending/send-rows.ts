@@ -1,5 +1,6 @@
+import { counted } from "../../output/print.ts";
 import type { Argument } from "../reading/argument.ts";
-import { type CheckedFile, counted, type Reporter } from "../reading/check-file.ts";
+import type { CheckedFile, Reporter } from "../reading/check-file.ts";
 import { reasonHeadingOf } from "../reading/table.ts";
 import type { ImportCalls, RowCall } from "./import-calls.ts";
 import type { ProgressFile, Saved } from "./progress-file.ts";

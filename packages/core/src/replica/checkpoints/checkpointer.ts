@@ -3,7 +3,7 @@ import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
-import { InvariantViolation, invariant, present } from "../../kernel/invariant.ts";
+import { invariant, present } from "../../kernel/invariant.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer, Saved } from "../../ordering/orderer.ts";
@@ -13,7 +13,6 @@ import type { NodeStore } from "../../state-tree/node-store.ts";
 import { Anchor } from "../../wire/anchor.ts";
 import type { Message } from "../../wire/messages.ts";
 import { CheckpointProof, CheckpointSig } from "../../wire/progress.ts";
-import { DecodeError } from "../../wire/reader.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
 import type { HistoryObserver } from "../base/history-observer.ts";
 import { Anchors } from "./anchors.ts";
@@ -374,7 +373,7 @@ export class Checkpointer {
   #install(anchor: Anchor, collected: Collecting): void {
     const { seq, proof, part } = anchor;
     this.#pending = null;
-    const taken = this.#installState(anchor, collected);
+    const taken = this.#forms.install(anchor, collected);
     invariant(taken.root === proof.root, `the state installed at slot ${seq} is not the certified one`);
     this.#options.history?.onInstalled(seq);
     this.#save(seq, taken, true);
@@ -383,16 +382,6 @@ export class Checkpointer {
     this.#anchors.onTaken(seq, { part, ...taken.opening }, proof);
     this.#retireLog(this.#options.orderer().stabilise(anchor, null));
     this.#checkpoints.onInstalled(proof);
-  }
-
-  #installState(anchor: Anchor, collected: Collecting): TakenState {
-    try {
-      return this.#forms.of(anchor).install(anchor, collected);
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      // f + 1 replicas certified these bytes, so the fault is in this software.
-      throw new InvariantViolation(`a certified state that this replica cannot read: ${error.message}`);
-    }
   }
 
   #retireLog(watermarks: readonly Watermark[]): void {

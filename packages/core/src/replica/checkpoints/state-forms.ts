@@ -1,14 +1,17 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { SequenceNumber } from "../../kernel/ids.ts";
+import { InvariantViolation } from "../../kernel/invariant.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { HotNodes } from "../../state-tree/hot-nodes.ts";
 import type { Anchor } from "../../wire/anchor.ts";
+import { DecodeError } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import type { StateParts } from "../execution/execution-state.ts";
-import type { RestoredState, StateForm } from "./forms/state-form.ts";
+import type { RestoredState, StateForm, TakenState } from "./forms/state-form.ts";
 import { TREE_LEAVES, TreeForm } from "./forms/tree-form.ts";
 import { FlatForm } from "./released/flat-form.ts";
 import { JoinedPages } from "./released/joined-pages.ts";
+import type { Collecting } from "./transfer/collecting.ts";
 
 /** Number of checkpoint periods before `treeFrom` during which the state is copied into the tree. */
 const PREPARED_PERIODS = 16;
@@ -64,11 +67,18 @@ export class StateForms {
   }
 
   /**
-   * The form in which an anchor's state is installed. The anchor's page count also decides, because a replica
+   * Installs a fetched state. The anchor's page count also decides the form, because a replica
    * that is behind does not know yet that the epoch has ended.
    */
-  of(anchor: Anchor): StateForm {
-    return this.isTreeAt(anchor) ? this.#switchToTreeForm() : this.#current;
+  install(anchor: Anchor, collected: Collecting): TakenState {
+    const form = this.isTreeAt(anchor) ? this.#switchToTreeForm() : this.#current;
+    try {
+      return form.install(anchor, collected);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      // f + 1 replicas certified these bytes, so the fault is in this software.
+      throw new InvariantViolation(`a certified state that this replica cannot read: ${error.message}`);
+    }
   }
 
   isTreeAt({ seq, pageCount }: Anchor): boolean {

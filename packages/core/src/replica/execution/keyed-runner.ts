@@ -3,7 +3,7 @@ import { encodeOperation, OperationKind } from "../../service/interface/operatio
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { Reader, unlessMalformed } from "../../wire/reader.ts";
 import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
-import { isUserId } from "../../wire/user-id.ts";
+import { isUserOrOrganisation } from "../../wire/user-id.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { CallMark } from "../state/idempotency/call-mark.ts";
@@ -105,7 +105,8 @@ export class KeyedRunner {
     // Earlier libraries would take the receipt of a success with a position for that of a failure.
     if (command?.asksPosition && (isForReceipt || !this.#rules.keyedPositions)) return null;
     // A user's keys have no secret salt, so anybody could guess them and get their outcomes.
-    if (this.#rules.certifiedUsers && command?.former.some(({ identity }) => isUserId(identity))) return null;
+    if (this.#rules.certifiedUsers && command?.former.some(({ identity }) => isUserOrOrganisation(identity)))
+      return null;
     return this.#time.isAvailable ? command : null;
   }
 

@@ -1,3 +1,5 @@
+import { USERS_KIND } from "../../wire/user-operations.ts";
+
 /** The first byte of an operation, which tells the executor how to handle the remaining bytes. */
 export const OperationKind = {
   /** `Service.apply`: may change the state. */
@@ -22,7 +24,7 @@ export const OperationKind = {
   /** A query whose result also names the newest event (`wire/cursor-result.ts`). From feature level 6 on. */
   Cursor: 12,
   /** An operation on the table of users (`wire/user-operations.ts`). From feature level 7 on. */
-  Users: 13,
+  Users: USERS_KIND as typeof USERS_KIND,
   /**
    * Takes a position in the order for reads. Every version answers it as malformed, without calling the
    * service.

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http2";
 import protobuf from "protobufjs";
 import type { AddressShares } from "../../http/address-shares.ts";
+import { takeBytes } from "../call.ts";
 import { etcdError, GrpcError, Status } from "../errors.ts";
 import { ErrorCode } from "../http2/frames.ts";
 import { encodeHeaders } from "../http2/header-codec.ts";
@@ -81,7 +82,7 @@ export class GrpcCall {
    * exceed the share.
    */
   hold(bytes: number): void {
-    this.onClose(this.#take(bytes));
+    this.onClose(takeBytes(this.#heldBytes, this.address, bytes));
   }
 
   /**
@@ -214,14 +215,6 @@ export class GrpcCall {
     this.#dueAt = performance.now() + GRPC_LIMITS.stallMillis;
   }
 
-  #take(bytes: number): () => void {
-    if (this.#heldBytes.hasRoom(this.address, bytes)) return this.#heldBytes.take(this.address, bytes);
-    throw etcdError(
-      "busy",
-      `this address has reached its share of ${GRPC_LIMITS.heldBytesMax} bytes under way`,
-    );
-  }
-
   /** Appends the messages that a chunk completes. */
   #split(chunk: Buffer, messages: Buffer[]): void {
     for (let rest = chunk; rest.length > 0; ) {
@@ -249,7 +242,7 @@ export class GrpcCall {
     if (length === 0) messages.push(isPrefix ? Buffer.alloc(0) : partial.bytes);
     else
       this.#partial = {
-        free: length > SMALL_BYTES ? this.#take(length) : ignore,
+        free: length > SMALL_BYTES ? takeBytes(this.#heldBytes, this.address, length) : ignore,
         bytes: Buffer.alloc(length),
         filled: 0,
       };

@@ -5,7 +5,7 @@ import type { AddressShares } from "../../http/address-shares.ts";
 import { HttpError } from "../../http/http-error.ts";
 import { readBody } from "../../http/read-body.ts";
 import { destroyWhenStalled } from "../../http/stall.ts";
-import type { Call } from "../call.ts";
+import { type Call, takeBytes } from "../call.ts";
 import { etcdError, GrpcError, Status } from "../errors.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { LongResponse } from "../long-response.ts";
@@ -88,13 +88,13 @@ export class JsonCall implements Call {
   }
 
   hold(bytes: number): void {
-    this.onClose(this.#take(bytes));
+    this.onClose(takeBytes(this.#heldBytes, this.address, bytes));
   }
 
   /** Resolves with the whole body. Rejects with a {@link GrpcError}. */
   async receive(): Promise<string> {
     const declared = Number(this.#request.headers["content-length"] ?? BODY_BYTES_MAX);
-    const free = this.#take(Math.min(declared, BODY_BYTES_MAX));
+    const free = takeBytes(this.#heldBytes, this.address, Math.min(declared, BODY_BYTES_MAX));
     this.#expectClient();
     try {
       const body = await readBody(this.#request, BODY_BYTES_MAX);
@@ -119,7 +119,7 @@ export class JsonCall implements Call {
     try {
       while (!this.isOver) {
         if (splitter.rest.length > BODY_BYTES_MAX) throw etcdError("too large");
-        const free = this.#take(splitter.rest.length);
+        const free = takeBytes(this.#heldBytes, this.address, splitter.rest.length);
         const next = await parts
           .next()
           .catch(() => undefined)
@@ -219,14 +219,6 @@ export class JsonCall implements Call {
   #expectClient(): void {
     clearTimeout(this.#stallTimer);
     this.#stallTimer = destroyWhenStalled(this.#response, GRPC_LIMITS.stallMillis);
-  }
-
-  #take(bytes: number): () => void {
-    if (this.#heldBytes.hasRoom(this.address, bytes)) return this.#heldBytes.take(this.address, bytes);
-    throw etcdError(
-      "busy",
-      `this address has reached its share of ${GRPC_LIMITS.heldBytesMax} bytes under way`,
-    );
   }
 }
 

@@ -3,7 +3,7 @@ import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { type Check, isLater } from "@destiny/core/wire/check";
 import type { Message } from "@destiny/core/wire/messages";
-import { DecodeError } from "@destiny/core/wire/reader";
+import { unlessMalformed } from "@destiny/core/wire/reader";
 import type { Hash } from "@destiny/core/wire/value";
 import { applyVerdicts, type Verdicts } from "@destiny/core/wire/verdicts";
 import { TimeSlices } from "@destiny/system/time/time-slices";
@@ -144,7 +144,7 @@ export class Ingress {
   /** The message in a frame, with the checks that it needs; null if the frame is dropped. */
   #decode(from: ReplicaId, bytes: Uint8Array): UnverifiedMessage | null {
     const { admits, report, frames } = this.#options;
-    const frame = tryDecodeFrame(bytes, this.#options.hash);
+    const frame = unlessMalformed(() => decodeFrame(bytes, this.#options.hash));
     if (frame === null) report(from, Misbehaviour.BadFrame);
     if (frame === null || !admits(from, frame.instance, frame.message)) return null;
     const { instance, message } = frame;
@@ -201,14 +201,5 @@ export class Ingress {
       this.#loads.set(from, load);
     }
     return load;
-  }
-}
-
-function tryDecodeFrame(bytes: Uint8Array, hash: Hash): ReturnType<typeof decodeFrame> | null {
-  try {
-    return decodeFrame(bytes, hash);
-  } catch (error) {
-    if (error instanceof DecodeError) return null;
-    throw error;
   }
 }

@@ -6,29 +6,20 @@ import {
   type HostClaim,
   isTrusted,
   type RequestClaim,
-  schemeOf,
   statementOf,
   type VouchClaim,
 } from "@destiny/core/wire/claim";
 import { sameBytes } from "@destiny/core/wire/reply";
-import type { Preamble } from "@destiny/core/wire/statement";
-import type { CertificateScheme, Combined, Share, ShareSigner } from "@destiny/crypto/certificates/scheme";
+import type { Combined, Share, ShareSigner } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { type CertifyOutcome, type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import { SampledTimer, secondsSince } from "../../observability/sampled-timer.ts";
-import type { KeyTables } from "./key-tables.ts";
+import { type EpochSchemes, schemeFor } from "./key-tables.ts";
 
-export interface JobRunnerOptions {
-  /** The prefix of all statements that are signed in this epoch. */
-  readonly preamble: Preamble;
-  readonly keys: KeyTables;
-  /** The scheme of the certificates on results and checkpoints. */
-  readonly pi: CertificateScheme;
-  /** The scheme of the fast path's certificates. Absent if the protocol has no fast path. */
-  readonly sigma?: CertificateScheme | undefined;
+export interface JobRunnerOptions extends EpochSchemes {
   /** Makes the host's own shares of scheme pi. */
   readonly shareSigner: ShareSigner;
   /** Makes the host's own shares of scheme sigma. */
@@ -96,7 +87,7 @@ export class JobRunner {
     if (isTrusted(claim))
       return this.#askSubsystem({ job, request: requestOfClaim(claim), shareCertifies: false });
     const share = { job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) };
-    if (this.#schemeFor(claim).kind === "list") return this.#certifyShareAtOnce(share);
+    if (schemeFor(claim, this.#options).kind === "list") return this.#certifyShareAtOnce(share);
     this.#hostShares.push(share);
     this.#schedule();
   }
@@ -114,15 +105,12 @@ export class JobRunner {
       const isVerified = verified?.signer === signer && sameBytes(verified.share, share);
       marked.push({ signer, share, own: isVerified || this.#ownShares.has(share) });
     }
-    const combined = this.#schemeFor(claim).combine(verified?.statement ?? this.#statementOf(claim), marked);
+    const combined = schemeFor(claim, this.#options).combine(
+      verified?.statement ?? this.#statementOf(claim),
+      marked,
+    );
     if (combined instanceof Promise) this.#failOnRejection(combined.then(complete));
     else complete(combined);
-  }
-
-  #schemeFor(claim: Claim): CertificateScheme {
-    const scheme = schemeOf(claim);
-    if (scheme === "tau") return this.#options.keys.tauOf(claim);
-    return present(this.#options[scheme], "a scheme that the protocol asks for");
   }
 
   #askSubsystem(trusted: TrustedJob): void {

@@ -1,8 +1,9 @@
 import { type Configuration, configurationOf } from "@destiny/core/kernel/configurations";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { type Claim, viewNamedBy } from "@destiny/core/wire/claim";
+import { type Claim, schemeOf, viewNamedBy } from "@destiny/core/wire/claim";
 import { GENESIS_ROSTER, type Roster } from "@destiny/core/wire/roster";
+import type { Preamble } from "@destiny/core/wire/statement";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import type { ShareCertificates } from "./share-certificates.ts";
 
@@ -103,4 +104,23 @@ function asIdentity({
   identityKey: Uint8Array;
 }): TrustedIdentity {
   return { bootEpoch, publicKey: identityKey };
+}
+
+/** The public keys of an epoch, by scheme. */
+export interface EpochSchemes {
+  /** The prefix of all statements that are signed in this epoch. */
+  readonly preamble: Preamble;
+  /** The trusted subsystems' keys, for commit certificates and individual certificates. */
+  readonly keys: KeyTables;
+  /** Proofs of execution and of checkpoints. */
+  readonly pi: CertificateScheme;
+  /** Certificates of the fast path; absent if the protocol has none. */
+  readonly sigma?: CertificateScheme | undefined;
+}
+
+/** The scheme that certifies a claim. */
+export function schemeFor(claim: Claim, schemes: EpochSchemes): CertificateScheme {
+  const scheme = schemeOf(claim);
+  if (scheme === "tau") return schemes.keys.tauOf(claim);
+  return present(schemes[scheme], "a scheme that the protocol asks for");
 }

@@ -1,5 +1,4 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { present } from "@destiny/core/kernel/invariant";
 import type {
   AdmissionCheck,
   CertificateCheck,
@@ -8,25 +7,19 @@ import type {
   IdentityCheck,
   ShareCheck,
 } from "@destiny/core/wire/check";
-import { type Claim, schemeOf, statementOf } from "@destiny/core/wire/claim";
+import { statementOf } from "@destiny/core/wire/claim";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import { identityOf } from "@destiny/core/wire/client-id";
 import type { ReadRequest } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { fromDigest } from "@destiny/core/wire/reader";
-import {
-  identityStatement,
-  lastingOf,
-  type Preamble,
-  readRequestStatement,
-} from "@destiny/core/wire/statement";
+import { identityStatement, lastingOf, readRequestStatement } from "@destiny/core/wire/statement";
 import { hasSubject, type Verdicts } from "@destiny/core/wire/verdicts";
-import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Signed } from "@destiny/crypto/signatures/ed25519";
 import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { allOf, andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
-import type { KeyTables, TrustedIdentity } from "./key-tables.ts";
+import { type EpochSchemes, schemeFor, type TrustedIdentity } from "./key-tables.ts";
 import { RequestVerdicts } from "./request-verdicts.ts";
 import { VerifiedCache } from "./verified-cache.ts";
 
@@ -41,15 +34,7 @@ const CACHE_MAX = 4_096;
  */
 const CLIENT_SIGNATURES_MAX = 256;
 
-export interface VerifierOptions {
-  /** The prefix of all statements that are signed in this epoch. */
-  readonly preamble: Preamble;
-  /** The trusted subsystems' keys, for commit certificates and individual certificates. */
-  readonly keys: KeyTables;
-  /** Proofs of execution and of checkpoints. */
-  readonly pi: CertificateScheme;
-  /** Certificates of the fast path; absent if the protocol has none. */
-  readonly sigma?: CertificateScheme | undefined;
+export interface VerifierOptions extends EpochSchemes {
   readonly signatures: SignatureVerifier;
   /** Verifies a new trusted subsystem's attestation and keys; absent if the cluster has no readmission. */
   readonly admission?: ((check: AdmissionCheck) => Promise<boolean>) | undefined;
@@ -210,19 +195,13 @@ export class Verifier {
     const statement = statementOf(check.claim, this.#options.preamble, digestOf);
     const claims = [{ statement, certificate: check.aggregate }];
     return this.#cache.answer([statement, check.aggregate], () =>
-      andThen(this.#schemeFor(check.claim).verify(claims), ([good]) => good === true),
+      andThen(schemeFor(check.claim, this.#options).verify(claims), ([good]) => good === true),
     );
   }
 
   #verifyShare({ claim, signer, share }: ShareCheck): MaybePromise<boolean> {
     const statement = statementOf(claim, this.#options.preamble, digestOf);
-    return this.#schemeFor(claim).verifyShare(statement, signer, share);
-  }
-
-  #schemeFor(claim: Claim): CertificateScheme {
-    const scheme = schemeOf(claim);
-    if (scheme === "tau") return this.#options.keys.tauOf(claim);
-    return present(this.#options[scheme], "a scheme that the protocol asks for");
+    return schemeFor(claim, this.#options).verifyShare(statement, signer, share);
   }
 
   /** The verdict that the subject has already, or that is cached for a request. Null if there is none. */

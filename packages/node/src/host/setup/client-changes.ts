@@ -3,7 +3,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { ClientChange, ClientLoss } from "@destiny/core/replica/state/members/client-change";
 import type { Change } from "@destiny/core/wire/change";
 import { toHex } from "@destiny/core/wire/hex";
-import { accountOf, isUserId } from "@destiny/core/wire/user-id";
+import { accountOf, isUserOrOrganisation } from "@destiny/core/wire/user-id";
 import { writablePrefixesOf } from "../../genesis/access-rules.ts";
 import { admissionTestOf, isClientChange } from "../../genesis/admission.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
@@ -42,7 +42,7 @@ function callerTestOf({ admission }: Genesis): (caller: string) => boolean {
   const [admits, organisations] = [admissionTestOf(admission), organisationsById(admission)];
   return (caller) => {
     const id = digestOfHex(caller);
-    return isUserId(id) ? organisations.has(toHex(accountOf(id))) : admits(caller);
+    return isUserOrOrganisation(id) ? organisations.has(toHex(accountOf(id))) : admits(caller);
   };
 }
 

@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { DecodeError, Reader } from "@destiny/core/wire/reader";
+import { Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import type { LogGuard } from "@destiny/signer/embedded/devices";
 
@@ -17,15 +17,12 @@ export function encodeGuard({ run, position, entries }: LogGuard): Uint8Array {
 
 /** Null if the guard is torn. The rest of an earlier, longer guard may follow. */
 export function decodeGuard(bytes: Uint8Array): LogGuard | null {
-  try {
+  return unlessMalformed(() => {
     const input = new Reader(bytes);
     const [checksum, run, position] = [input.u32(), input.u32(), input.u48()];
     const entries: Uint8Array[] = [];
     for (let left = input.u32(); left > 0; left -= 1) entries.push(input.bytes(bytes.length));
     const covered = bytes.subarray(CHECKSUM_BYTES, bytes.length - input.remaining);
     return crc32(covered) === checksum ? { run, position, entries } : null;
-  } catch (error) {
-    if (error instanceof DecodeError) return null;
-    throw error;
-  }
+  });
 }

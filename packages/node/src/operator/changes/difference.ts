@@ -2,9 +2,10 @@ import { isDeepStrictEqual } from "node:util";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { rulesInForce } from "@destiny/core/service/interface/service-rules";
+import { formatAddress } from "@destiny/signer/connection/address";
 import { isSameService } from "../../configuration/program.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
-import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { type AddressConflict, conflictsIn, nameAddress } from "./agreed-addresses.ts";
 import { fingerprintOfSeat } from "./card-seat.ts";
 import { nameReplicas } from "./change-error.ts";
@@ -148,11 +149,6 @@ function addressWarning(next: Genesis, conflict: AddressConflict): string {
     ...(differsInClientFile ? ["client.json"] : []),
   ];
   return `WARNING: ${nameAddress(conflict)} will be ${address ? formatAddress(address) : "none"} everywhere, in place of the one in ${files.join(" and in ")}`;
-}
-
-/** An address as operators type it. */
-export function formatAddress({ host, port }: HostPort): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
 function describeAdministratorChanges(

@@ -1,19 +1,17 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { Identities } from "@destiny/core/replica/state/members/membership";
 import type { Change } from "@destiny/core/wire/change";
 import { handoverFile } from "../../configuration/chain-files.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
-import { canReadmit } from "../../genesis/open-schemes.ts";
 import type { HistoryRecord } from "../../host/history/records.ts";
 import { executionOptionsOf } from "../../host/setup/from-genesis.ts";
-import { membersOf } from "../../host/setup/subsystems.ts";
+import { identitiesWithoutSigner } from "../../host/setup/subsystems.ts";
 import type { ServiceVersions } from "../../service/service-versions.ts";
 import { type Finding, MissingCodeError } from "./finding.ts";
 import type { HistoryEpochs } from "./history-epochs.ts";
 import { Replay, type ReplayOptions } from "./replay.ts";
+import type { ReplayNodes } from "./replay-nodes.ts";
 import { CallEffects, type ReplayedEpoch, type ReplayObserver, type SavedStart } from "./replay-observer.ts";
-import type { ReplayNodes } from "./scratch-nodes.ts";
 
 /** The service of each epoch, and the conversion of its data. */
 export interface AuditedServices extends Pick<ServiceVersions, "open" | "convert"> {
@@ -203,24 +201,7 @@ export function openEpoch(
   const service = services.open(genesis);
   const { state } = services.current ?? service;
   return {
-    options: { ...executionOptionsOf(genesis), identities: identitiesOf(genesis), service },
+    options: { ...executionOptionsOf(genesis), identities: identitiesWithoutSigner(genesis), service },
     epoch: { number: genesis.epoch ?? 0, genesis, after, service, view: () => state.view?.() },
   };
-}
-
-/**
- * An audit has no trusted subsystem. Execution does not read `own`, which only tells a replica when to ask
- * for readmission.
- */
-function identitiesOf(genesis: Genesis): Identities | undefined {
-  const none = new Uint8Array(0);
-  const own = {
-    bootEpoch: 0,
-    tier: 0,
-    identityKey: none,
-    shareKey: none,
-    shareProof: none,
-    attestation: none,
-  };
-  return canReadmit(genesis) ? { genesis: membersOf(genesis), own } : undefined;
 }

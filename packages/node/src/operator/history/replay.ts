@@ -22,7 +22,7 @@ import {
   describeResult,
 } from "../../host/replay/replay-check.ts";
 import type { Finding } from "./finding.ts";
-import type { ReplayNodes } from "./scratch-nodes.ts";
+import type { ReplayNodes } from "./replay-nodes.ts";
 
 const EMPTY_ORDERER_PART: Uint8Array = new Uint8Array(0);
 const LIKELY_CAUSES_TEXT = "The service is not the one that the replicas ran, or is not deterministic.";

@@ -16,38 +16,12 @@ import { createLocalMachine } from "./local-machine.ts";
 import { type Exit, ReplicaProcess, type ReplicaProcessOptions } from "./replica-process.ts";
 
 /** How a cluster's processes are run. */
-export interface LocalClusterOptions {
-  /** Options of the runtime for every replica. */
-  readonly runtimeOptions?: readonly string[] | undefined;
-  /** The port of the relay through which replicas dial each other under `--wan`. */
-  readonly wanRelayPort?: number | undefined;
-  /** The program of every replica, which must call `replicaProgram`. The default program runs `service`. */
-  readonly program?: string | undefined;
-  /**
-   * The module of the service. If absent, each replica runs the service recorded in its folder, or else the
-   * key-value store.
-   */
-  readonly service?: string | undefined;
-  /** Whether a replay of the log may differ from the recorded results. */
-  readonly acceptsChangedResults?: boolean | undefined;
-  /** Whether the author may edit the version in force. */
-  readonly isDevelopment?: boolean | undefined;
-  /** Under `--watch`: the file from which the service and its edits are loaded. */
-  readonly editsFile?: string | undefined;
+export interface LocalClusterOptions extends Omit<ReplicaProcessOptions, "id" | "directory"> {
   /**
    * Called when a replica's process exits without having been stopped or killed by this object. Not called
    * for a removed member that exits with status 0.
    */
   readonly onLost?: ((lost: ReplicaProcess, exit: Exit) => void) | undefined;
-  /** Called periodically while a replica is still starting, with the seconds that have passed. */
-  readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
-  /** Called as soon as a replica's process exists, before the replica serves. */
-  readonly onSpawn?: ((spawned: ReplicaProcess) => void) | undefined;
-  /**
-   * Called for each replica with what its service has printed or thrown. `withoutRepeats` merges the reports.
-   */
-  readonly onReport?: ReplicaProcessOptions["onReport"];
-  readonly onStuck?: ReplicaProcessOptions["onStuck"];
 }
 
 /**

@@ -1,12 +1,10 @@
 import { existsSync, rmSync } from "node:fs";
-import { decodeFrame, STATE_KINDS } from "@destiny/core/frames";
+import { STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { ROOT, type SequenceNumber } from "@destiny/core/kernel/ids";
-import { Anchor } from "@destiny/core/wire/anchor";
-import { MessageKind } from "@destiny/core/wire/messages";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { disagreementPath } from "../../configuration/replica-files.ts";
+import { anchorIn } from "../../host/export/stored-state.ts";
 import { loadClusterProtocol } from "../../protocols/cluster-protocol.ts";
 import { dataPath } from "../../store/file/layout.ts";
 import { discardResults } from "../../store/log/result-log.ts";
@@ -67,7 +65,7 @@ async function discardUnstable(
     );
   }
   const before = genesis.start?.slot ?? 0;
-  const agreed = stableSlotOf(store);
+  const agreed = anchorIn(store)?.seq ?? 0;
   const newest = store.loadCheckpoint();
   const saved = newest === undefined ? [] : [...newest.older, newest].map(({ seq }) => seq);
   const discarded = saved.filter((seq) => seq > agreed);
@@ -80,10 +78,4 @@ async function discardUnstable(
   store.discardCheckpointsAfter(agreed);
   await store.flush();
   return { agreed: before + agreed, discarded: discarded.map((seq) => before + seq) };
-}
-
-function stableSlotOf(store: Store): SequenceNumber {
-  const [record] = store.range({ instance: ROOT, kind: MessageKind.Anchor }, 0, 0, 0);
-  const message = record === undefined ? null : decodeFrame(record.value, digestOf).message;
-  return message instanceof Anchor ? message.seq : 0;
 }

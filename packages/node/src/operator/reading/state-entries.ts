@@ -7,7 +7,7 @@ import { PagedMap } from "@destiny/core/service/storage/paged-map";
 import type { Json } from "@destiny/core/service/values/canonical-json";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
-import { keyIn } from "../../data/collection-rows.ts";
+import { keyIn, noCollection } from "../../data/collection-rows.ts";
 import { allOfStore, valueInStore } from "../../data/store-rows.ts";
 import { memberAt, membersOf, wholeJson } from "../../data/value-rows.ts";
 import { runGuarded } from "../../service/guard/guarded-invocation.ts";
@@ -92,8 +92,4 @@ function readEntry(key: Json, read: () => Json | undefined): StateEntry {
   } catch (error) {
     return { key, error: errorText(error) };
   }
-}
-
-function noCollection(views: ReadonlyMap<string, CollectionView>, name: string | undefined): string {
-  return `there is no collection ${JSON.stringify(name)}: the service has ${[...views.keys()].join(", ")}`;
 }

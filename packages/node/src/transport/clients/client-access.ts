@@ -2,7 +2,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { ClientId } from "@destiny/core/wire/client-id";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
-import { accountOf, isUserId } from "@destiny/core/wire/user-id";
+import { accountOf, isUserOrOrganisation } from "@destiny/core/wire/user-id";
 import type { ClientConnection } from "./client-connection.ts";
 
 /** What a connection has shown for a client's id, weakest first (docs/adr/signed-hello.md). */
@@ -43,7 +43,9 @@ export class ClientAccess {
 
   /** Whose budget the connection uses. Where anybody can draw a key, only a certificate tells more than the address. */
   accountIn({ admitsAnyone = false }: { readonly admitsAnyone?: boolean }): string {
-    return admitsAnyone && !isUserId(this.caller) ? this.connection.source : accountOf(this.caller);
+    return admitsAnyone && !isUserOrOrganisation(this.caller)
+      ? this.connection.source
+      : accountOf(this.caller);
   }
 
   /** Records a request with a valid signature, and forgets the oldest one above `countMax`. */

@@ -1,5 +1,5 @@
 import { DIGEST_BYTES, type Digest, type ReplicaId } from "@destiny/core/kernel/ids";
-import { DecodeError, Reader } from "@destiny/core/wire/reader";
+import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 
 /** Version of the mesh's framing and hello; another one means that the peer runs other software. */
@@ -25,12 +25,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 /** The hello in a frame, or undefined if it is not one. */
 export function decodeHello(frame: Uint8Array): Hello | undefined {
-  try {
-    const reader = new Reader(frame);
-    if (frame.length !== HELLO_BYTES || reader.u32() !== MAGIC) return undefined;
-    return { version: reader.u16(), cluster: reader.digest(), replica: reader.u16() };
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
+  const reader = new Reader(frame);
+  if (frame.length !== HELLO_BYTES || reader.u32() !== MAGIC) return undefined;
+  return { version: reader.u16(), cluster: reader.digest(), replica: reader.u16() };
 }

@@ -1,7 +1,7 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { type Anchor, pageLeaf } from "../../../wire/anchor.ts";
 import { merkleRoot, rootFromPath } from "../../../wire/merkle.ts";
-import { DecodeError } from "../../../wire/reader.ts";
+import { unlessMalformed } from "../../../wire/reader.ts";
 import { DIGESTS_MAX, type StateDigests } from "../../../wire/state-transfer.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { decodeShape, SHAPE_PAGE } from "./shape.ts";
@@ -66,12 +66,7 @@ export class Manifest {
    */
   #openShape({ digests, shape }: StateDigests): readonly number[] | null {
     if (digests[SHAPE_PAGE] !== pageLeaf(SHAPE_PAGE, shape, this.#hash)) return null;
-    try {
-      return decodeShape(shape);
-    } catch (error) {
-      if (error instanceof DecodeError) return null;
-      throw error;
-    }
+    return unlessMalformed(() => decodeShape(shape));
   }
 
   #leadsToRoot({ first, digests, path }: StateDigests, pageCount: number): boolean {

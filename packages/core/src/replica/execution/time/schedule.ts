@@ -4,7 +4,7 @@ import type { PendingCommands } from "../../../service/interface/pending-command
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Holdings } from "../../../wire/accounts.ts";
 import { Reader } from "../../../wire/reader.ts";
-import { isUserId, readUser, writeUser } from "../../../wire/user-id.ts";
+import { isUserOrOrganisation, readUser, writeUser } from "../../../wire/user-id.ts";
 import { Writer } from "../../../wire/writer.ts";
 import {
   SCHEDULED_ENTRY_BYTES,
@@ -206,7 +206,7 @@ export class Schedule implements PendingCommands {
 }
 
 function shareRefusal(caller: Digest, held: string): string {
-  return isUserId(caller)
+  return isUserOrOrganisation(caller)
     ? `this user or its organisation has used up its share of the scheduled commands: the organisation has ${held} that have not run`
     : `this client has used up its share of the scheduled commands, with ${held} that have not run`;
 }
@@ -221,12 +221,16 @@ function keyOf({ at, number }: Place): Uint8Array {
 
 function encodeEntry({ caller, user, command }: Omit<ScheduledCommand, "at">): Uint8Array {
   const out = new Writer(DIGEST_BYTES + command.length).digest(caller);
-  if (isUserId(caller)) writeUser(out, present(user, "the user of a user's id"));
+  if (isUserOrOrganisation(caller)) writeUser(out, present(user, "the user of a user's id"));
   return out.raw(command).finish();
 }
 
 function decodeEntry(value: Uint8Array): Omit<ScheduledCommand, "at"> {
   const input = new Reader(value);
   const caller = input.digest();
-  return { caller, ...(isUserId(caller) && { user: readUser(input) }), command: input.raw(input.remaining) };
+  return {
+    caller,
+    ...(isUserOrOrganisation(caller) && { user: readUser(input) }),
+    command: input.raw(input.remaining),
+  };
 }

@@ -7,7 +7,7 @@ import { toHex } from "../../../wire/hex.ts";
 import { NOTHING } from "../../../wire/messages.ts";
 import { ANSWER_BYTES_MAX } from "../../../wire/read-messages.ts";
 import { DecodeError } from "../../../wire/reader.ts";
-import { accountOf, isUserId } from "../../../wire/user-id.ts";
+import { accountOf, isUserOrOrganisation } from "../../../wire/user-id.ts";
 import { type PagedLog, type ReadSource, ReadTopic } from "../../base/read-source.ts";
 import { type ClientPolicy, isAdmitted } from "../clients/client-policy.ts";
 import type { UserTable } from "../users/user-table.ts";
@@ -158,12 +158,13 @@ export class EventSource implements ReadSource {
     if (audience === "everyone") return true;
     const { key } = audience;
     return (
-      audience.epoch === epoch && (isUserId(key) ? this.#nameOf(key) !== undefined : isAdmitted(policy, key))
+      audience.epoch === epoch &&
+      (isUserOrOrganisation(key) ? this.#nameOf(key) !== undefined : isAdmitted(policy, key))
     );
   }
 
   #nameOf(reader: Digest): string | undefined {
-    if (!isUserId(reader)) return this.#clients?.policy.names?.get(reader);
+    if (!isUserOrOrganisation(reader)) return this.#clients?.policy.names?.get(reader);
     return this.#clients?.users?.organisations.nameOf(accountOf(reader));
   }
 

@@ -1,7 +1,7 @@
 // The reads beside pages of events that would reveal an event with readers (docs/adr/event-readers.md).
 
 import type { Digest } from "../../../kernel/ids.ts";
-import { isUserId } from "../../../wire/user-id.ts";
+import { isUserOrOrganisation } from "../../../wire/user-id.ts";
 import { HISTORY_TOPICS, type ReadSource } from "../../base/read-source.ts";
 import { type ClientPolicy, isTrustedReader } from "../clients/client-policy.ts";
 import type { EventLog } from "./event-log.ts";
@@ -34,7 +34,7 @@ export function restrictHistory(
     allows: (client, request) => {
       if (isTrustedReader(policy, client)) return true;
       // The history would show a user all that roles hide.
-      if (policy.history?.isClosed || isUserId(client)) return false;
+      if (policy.history?.isClosed || isUserOrOrganisation(client)) return false;
       return (!log.hasRestricted || administrators.includes(client)) && source.allows(client, request);
     },
     resolve: (request) => source.resolve(request),
