@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { referencesOf } from "./citations.mjs";
 import { brokenLinks } from "./links.mjs";
+import { RULE_USERS_MAX, ruleUsers } from "./rule-users.mjs";
 import { dependencyFlaws, scriptFlaws, versionFlaws } from "./shipped-packages.mjs";
 
 const root = execFileSync("git", ["rev-parse", "--show-toplevel"], { encoding: "utf8" }).trim();
@@ -78,6 +79,14 @@ for (const link of brokenLinks(root, files)) {
 }
 for (const flaw of [...dependencyFlaws(root), ...scriptFlaws(root), ...versionFlaws(root)]) {
   process.stderr.write(`package.json: ${flaw}\n`);
+  violations += 1;
+}
+const users = ruleUsers().files.size;
+if (users > RULE_USERS_MAX) {
+  process.stderr.write(
+    `${users} files consult the rules of a level or a service, and ${RULE_USERS_MAX} may: choose a class or ` +
+      "function where the rules are known already (node tools/rule-users.mjs lists the files)\n",
+  );
   violations += 1;
 }
 if (violations > 0) process.exitCode = 1;

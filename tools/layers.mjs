@@ -98,10 +98,12 @@ export const servicePartMayImport = {
   values: [],
   interface: ["values"],
   storage: ["values", "interface"],
-  released: ["values", "interface"],
-  "plain-state": ["values", "interface", "storage", "released"],
-  collections: ["values", "interface", "storage", "released"],
+  "plain-state": ["values", "interface", "storage"],
   calling: ["values", "interface", "storage"],
+  behaviour: ["values", "interface", "storage", "plain-state", "calling"],
+  released: ["values", "interface", "storage", "plain-state", "calling", "behaviour"],
+  "choose-behaviour": ["storage", "behaviour", "released"],
+  collections: ["values", "interface", "storage", "behaviour", "choose-behaviour"],
   versions: ["values", "interface", "storage", "plain-state", "collections", "calling"],
 };
 servicePartMayImport.defining = Object.keys(servicePartMayImport);
@@ -181,6 +183,7 @@ export const nodeSubfolders = {
 
 /** For each package's folder `service/released`, the only files that may import it: one in a package. */
 export const releasedServiceSeams = {
+  core: ["core/src/service/choose-behaviour"],
   node: ["node/src/service/placement/choose-hosting", "destiny/src/testing/earlier-rules"],
 };
 

@@ -12,7 +12,7 @@ const ID_DIGITS = 32;
 const UNITS = Array.from({ length: TIME_DIGITS + ID_DIGITS }, () => 0);
 
 /**
- * The context under the rules `risingIds` and `callingUsers`. It is a class of its own, because earlier
+ * The context with `risingId`, `user` and `roles`. It is a class of its own, because earlier
  * contexts gain no member.
  */
 export class ExtendedContext extends CallContext implements RisingId, CallingUser {

@@ -2,13 +2,13 @@ import type { OrderedRange } from "../../state-tree/entries.ts";
 import type { Total } from "../../state-tree/ordered/totals.ts";
 import { Scratch } from "../../wire/scratch.ts";
 import { pooledUtf8 } from "../../wire/utf8.ts";
+import type { NodeRecords, OpenRecords } from "../choose-behaviour.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
-import type { NodeRecords, OpenRecords } from "../released/hashed-index/index-nodes.ts";
 import { BufferedWrites } from "../storage/buffered-writes.ts";
 import { type EntryMap, isOrderedName } from "../storage/entry-map.ts";
-import { PlainDataError, StateOutsideCommandError } from "../values/data-errors.ts";
+import type { OpenValues } from "../storage/open-values.ts";
+import { PlainDataError } from "../values/data-errors.ts";
 import { WORK, type WorkMeter } from "../values/work.ts";
-import type { OpenValues } from "./open-values.ts";
 
 /** About 50 MB of branches. */
 const HELD_NODES_MAX = 16_384;
@@ -67,9 +67,7 @@ export class CollectionChanges implements NodeRecords {
     let isSaved = false;
     try {
       const result = run();
-      open?.save();
-      if (open?.changedLate && [...open.changedLate].some((name) => !changes.has(name)))
-        throw new StateOutsideCommandError();
+      open?.commit(changes);
       for (const check of this.#checks ?? []) check();
       this.#applyAll(changes);
       for (const records of this.#records) records.save();
@@ -196,13 +194,6 @@ export class CollectionChanges implements NodeRecords {
   include(records: OpenRecords): void {
     this.checkWritable();
     if (!this.#records.includes(records)) this.#records.push(records);
-  }
-
-  /** Notes a change to a value of an earlier command. The running command fails unless it writes that entry. */
-  noteLateChange(name: string): void {
-    if (this.open === null) throw new StateOutsideCommandError();
-    this.open.changedLate ??= new Set();
-    this.open.changedLate.add(name);
   }
 
   /** Throws outside a command. Returns the command's writes. */

@@ -1,5 +1,7 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { present } from "../../kernel/invariant.ts";
+import type { Behaviour } from "../behaviour.ts";
+import { behaviourOf } from "../choose-behaviour.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import type { PagedState } from "../interface/service.ts";
@@ -14,7 +16,6 @@ import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import { CollectionChanges } from "./collection-changes.ts";
 import { collectionHandle } from "./handles.ts";
-import { OpenValues } from "./open-values.ts";
 import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
@@ -46,7 +47,7 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #calls = { running: 0, count: 0 };
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
-  rules: StateRules;
+  #behaviour: Behaviour;
   /** `initial` runs before the level is set, and without ordered collections must give the state that it gave in version 0.4.0. */
   levelRules: ServiceRules = serviceRulesOf(4);
 
@@ -55,7 +56,7 @@ export class CollectionsState<State> implements HeldState<State> {
     rules: StateRules,
     { initial, entries, upgrade }: CollectionsOptions<State> = {},
   ) {
-    this.rules = rules;
+    this.#behaviour = behaviourOf(rules);
     this.pages = Object.assign(this.#map, {
       background: this.#backgroundWork(),
       view: () => this.#view(),
@@ -73,6 +74,14 @@ export class CollectionsState<State> implements HeldState<State> {
     this.#collections = isOrdered ? this.#handles : (Object.freeze(Object.fromEntries(collections)) as State);
     if (isOrdered) this.levelRules = serviceRulesOf(7, "0.7");
     if (initial !== undefined) this.change(initial);
+  }
+
+  get rules(): StateRules {
+    return this.#behaviour.rules;
+  }
+
+  set rules(rules: StateRules) {
+    this.#behaviour = behaviourOf(rules);
   }
 
   setFeatureLevel(featureLevel: number): void {
@@ -96,7 +105,7 @@ export class CollectionsState<State> implements HeldState<State> {
 
   change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
-    const open = this.rules.plainReferences ? this.#openValues(invocation) : null;
+    const open = this.#behaviour.openValues(this.#storage.changes, invocation);
     try {
       return this.#call((collections) => this.#storage.changes.change(() => run(collections), open));
     } catch (error) {
@@ -113,13 +122,6 @@ export class CollectionsState<State> implements HeldState<State> {
 
   #collectionOf(table: Table): StoredCollection | TableCollection {
     return new (table.rules.table ? TableCollection : StoredCollection)(table, this.#storage.changes, this);
-  }
-
-  #openValues(invocation: Invocation | undefined): OpenValues {
-    if (this.rules.frozenValues === true) return new OpenValues("frozen", this.levelRules.boundedLookups);
-    // Only in a guarded call does `structuredClone` take a watched value wherever that value is.
-    const isGuarded = invocation?.withoutAgreedValues !== undefined;
-    return new OpenValues(this.rules.listableValues === true && isGuarded ? "watched" : "unguarded");
   }
 
   #call<Result>(run: (collections: State) => Result): Result {

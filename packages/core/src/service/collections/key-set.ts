@@ -1,4 +1,4 @@
-import { KeyIndex } from "../released/hashed-index/key-index.ts";
+import { KeyIndex } from "../choose-behaviour.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { OrderedKeys } from "./ordered-keys.ts";

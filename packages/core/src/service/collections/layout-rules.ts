@@ -1,11 +1,5 @@
-import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
-import {
-  checkRulesName,
-  IN_PLACE_ADVICE,
-  type RulesName,
-  serviceRulesOf,
-} from "../interface/service-rules.ts";
+import { IN_PLACE_ADVICE } from "../interface/service-rules.ts";
 import type { CollectionRules, EntryFunction, LayoutRules } from "../storage/collection-rules.ts";
 import { isSchema } from "../values/standard-schema.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
@@ -19,7 +13,6 @@ interface Declarations {
   readonly name: string;
   readonly version?: string | number;
   readonly collections: Readonly<Record<string, unknown>>;
-  readonly rules?: RulesName | undefined;
   readonly convertEach?: unknown;
   readonly repairEach?: unknown;
 }
@@ -28,11 +21,14 @@ interface Declarations {
  * Reads the rules from a definition. `before` has the previous version's rules. Throws a TypeError for a
  * mistake in the definition.
  */
-export function layoutRulesOf(definition: Declarations, before: LayoutRules | undefined): LayoutRules {
+export function layoutRulesOf(
+  definition: Declarations,
+  before: LayoutRules | undefined,
+  isOrdered: boolean,
+): LayoutRules {
   const converts = entryFunctionsOf(definition, "convertEach", before);
   const repairs = entryFunctionsOf(definition, "repairEach", before);
-  const { orderedCollections } = serviceRulesOf(NEWEST_FEATURE_LEVEL, checkRulesName(definition.rules));
-  const rulesOf = (name: string, kind: unknown): CollectionRules => {
+  const rulesFor = (name: string, kind: unknown): CollectionRules => {
     const declared: unknown = Object(kind).schema;
     const schema = isSchema(declared) ? declared : undefined;
     const conversions = new Map(before?.get(name)?.conversions);
@@ -42,10 +38,10 @@ export function layoutRulesOf(definition: Declarations, before: LayoutRules | un
         repair: repairs.get(name),
         schema,
       });
-    const table = tableRulesOf(name, Object(kind), orderedCollections);
+    const table = tableRulesOf(name, Object(kind), isOrdered);
     return { indexes: indexesOf(name, kind), conversions, schema, table };
   };
-  return new Map(Object.entries(definition.collections).map(([name, kind]) => [name, rulesOf(name, kind)]));
+  return new Map(Object.entries(definition.collections).map(([name, kind]) => [name, rulesFor(name, kind)]));
 }
 
 /** The rules of a collection that the next version leaves out. */

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { defineService } from "../defining/define-service.ts";
+import { RECENT_VALUES, REREAD_VALUES_MAX } from "../storage/lookups.ts";
 import { decodeJson, encodeJson, type Json } from "../values/canonical-json.ts";
 import { collection } from "./collection.ts";
-import { RECENT_VALUES, REREAD_VALUES_MAX } from "./lookups.ts";
 import type { TableCollection } from "./table-collection.ts";
 
 type User = { email: string; city: string; credit: number };

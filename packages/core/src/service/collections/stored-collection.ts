@@ -2,10 +2,9 @@ import { present } from "../../kernel/invariant.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, Range } from "../interface/collection-types.ts";
 import type { ServiceRules } from "../interface/service-rules.ts";
-import { KeyIndex } from "../released/hashed-index/key-index.ts";
-import { watchedValue } from "../released/watched-value.ts";
 import { KEY_BYTES_MAX, quoted } from "../storage/entries.ts";
 import type { StateRules } from "../storage/held-state.ts";
+import type { LookedUp, OpenValue, ValueOwner } from "../storage/lookups.ts";
 import { type Json, PlainDataError, parseStored } from "../values/canonical-json.ts";
 import { type CheckedData, dataOfParsed, isSameData } from "../values/checked-data.ts";
 import { freezeClass } from "../values/freeze-class.ts";
@@ -13,8 +12,6 @@ import { countAccess } from "../values/function-guard.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { freeze, readValue, valueJson } from "./entry-functions.ts";
-import type { LookedUp, OpenValue, ValueOwner } from "./lookups.ts";
-import type { OpenValues } from "./open-values.ts";
 import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";
@@ -29,7 +26,7 @@ export interface LevelRules {
   readonly levelRules: ServiceRules;
 }
 
-/** The methods of a collection. From feature level 6, a service's functions get it through `handles.ts`. */
+/** The methods of a collection. A service's functions get it through `handles.ts`. */
 export class StoredCollection {
   readonly #table: Table;
   readonly #values: CollectionChanges;
@@ -62,10 +59,7 @@ export class StoredCollection {
     const value = parseStored(decodeUtf8(bytes));
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
       return this.#fixed(value);
-    const opened = this.#opened(key, entryName, value, dataOfParsed(value));
-    if (open.isWatched) this.#watch(open, opened);
-    open.set(opened);
-    return opened.value;
+    return open.add(this.#opened(key, entryName, value, dataOfParsed(value)));
   }
 
   has(key: string): boolean {
@@ -145,15 +139,7 @@ export class StoredCollection {
   }
 
   #opened(key: string, name: string, value: Json, data: CheckedData): OpenValue {
-    return { owner: this.#owner, key, name, value, data, mayHaveChanged: true };
-  }
-
-  #watch(open: OpenValues, opened: OpenValue): void {
-    opened.mayHaveChanged = false;
-    opened.value = watchedValue(opened.value, () => {
-      if (this.#values.open === open) opened.mayHaveChanged = true;
-      else this.#values.noteLateChange(opened.name);
-    });
+    return { owner: this.#owner, key, name, value, data };
   }
 
   #rangeError(message: string): Error {
@@ -165,7 +151,6 @@ export class StoredCollection {
   }
 
   #save(open: OpenValue): void {
-    if (!open.mayHaveChanged) return;
     countAccess(ACCESS_STEPS.collection);
     const data = this.#read(open.key, open.value);
     if (!isSameData(data, open.data))
@@ -205,6 +190,5 @@ export class StoredCollection {
 }
 
 freezeClass(StoredCollection);
-// The iterators of a collection inherit from these generators.
-freezeClass(KeyIndex);
+// The iterators of a collection inherit from this generator.
 freezeClass(firstOf);

@@ -3,6 +3,7 @@ import { isWellFormed } from "../../wire/utf8.ts";
 import type { FailedEntry } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import type { CollectionRules } from "../storage/collection-rules.ts";
+import type { LookedUp } from "../storage/lookups.ts";
 import { jsonText } from "../values/canonical-json.ts";
 import type { CheckedData } from "../values/checked-data.ts";
 import { type Catalog, complete, type Layout } from "./catalog.ts";
@@ -11,7 +12,6 @@ import { amountsOf, checkValue, convertEntry, indexKeysOf, storedData } from "./
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import { rowOf } from "./index-key.ts";
 import { failedKeysOf, type KeySet, keysOf, rowsOf } from "./key-set.ts";
-import type { LookedUp } from "./lookups.ts";
 import { firstOf } from "./ranges.ts";
 import {
   decodeEntry,

@@ -10,14 +10,19 @@ import type {
 } from "../calling/call-types.ts";
 import { type AnyFunction, type FunctionParts, partsOf } from "../calling/checked-function.ts";
 import type { AnyEvents, EventKinds, EventsOf } from "../calling/event-kinds.ts";
+import { behaviourOf } from "../choose-behaviour.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
 import { layoutRulesOf } from "../collections/layout-rules.ts";
-import { callLimitsOf } from "../interface/call-limits.ts";
 import { checkResources } from "../interface/resources.ts";
 import type { Service, ServiceId } from "../interface/service.ts";
 import type { ServiceDescription } from "../interface/service-description.ts";
-import { checkRulesName, type RulesName, serviceRulesOf } from "../interface/service-rules.ts";
+import {
+  checkRulesName,
+  type RulesName,
+  type ServiceRules,
+  serviceRulesOf,
+} from "../interface/service-rules.ts";
 import { CustomState, PlainState } from "../plain-state/whole-states.ts";
 import { setupRulesAt } from "../storage/held-state.ts";
 import { decodeJson } from "../values/canonical-json.ts";
@@ -129,13 +134,15 @@ export function buildService(
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
   // The copy also makes a plain object of a module, as `import * as definition` gives it.
   checkOptionNames({ ...definition }, MEMBER_NAMES, (message) => new TypeError(`defineService: ${message}`));
-  const inPlace = inPlaceOf(definition, define);
-  if (inPlace === undefined) return serviceOf(definition, sameAs);
-  return { ...serviceOf(withoutConversions(definition), undefined, inPlace.follows), inPlace };
+  const inForce = serviceRulesOf(NEWEST_FEATURE_LEVEL, checkRulesName(definition.rules));
+  const inPlace = inForce.currentRules ? inPlaceOf(definition, define) : undefined;
+  if (inPlace === undefined) return serviceOf(definition, inForce, sameAs);
+  return { ...serviceOf(withoutConversions(definition), inForce, undefined, inPlace.follows), inPlace };
 }
 
 function serviceOf(
   definition: AnyDefinition,
+  inForce: ServiceRules,
   sameAs: Contract | undefined,
   follows?: ServiceId,
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
@@ -150,8 +157,8 @@ function serviceOf(
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   const own = { ...id, commands, queries, events };
   const contract = follows ? contractAfter(follows, own, definition) : contractOf(own, definition, sameAs);
-  const form = storedFormOf(definition, sameAs);
-  const rules = checkRulesName(definition.rules);
+  const form = storedFormOf(definition, sameAs, inForce.orderedCollections);
+  const { rules } = definition;
   const parts = {
     rules,
     contract,
@@ -169,11 +176,7 @@ function serviceOf(
     contract,
     allow,
     rules,
-    callLimits: callLimitsOf(
-      definition.limits,
-      serviceRulesOf(NEWEST_FEATURE_LEVEL, rules).limitedCalls,
-      allow,
-    ),
+    callLimits: behaviourOf(inForce).limitsOf(definition, allow),
     create: () => Object.assign(new TypedService(id, parts), { allow, rules }),
     lendFunctions: (service) => (service as TypedService<object>).useFunctions(parts, form),
     previous: definition.previous,
@@ -226,10 +229,18 @@ function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSch
   );
 }
 
-function storedFormOf(definition: AnyDefinition, sameAs: Contract | undefined): StoredForm {
+function storedFormOf(
+  definition: AnyDefinition,
+  sameAs: Contract | undefined,
+  isOrdered: boolean,
+): StoredForm {
   if ("collections" in definition) {
     const before = definition.previous?.succession?.form;
-    const declared = layoutRulesOf(definition, before?.kind === "collections" ? rulesIn(before) : undefined);
+    const declared = layoutRulesOf(
+      definition,
+      before?.kind === "collections" ? rulesIn(before) : undefined,
+      isOrdered,
+    );
     const rules = sameAs === undefined ? declared : withReversions(declared, definition, sameAs.version);
     return { kind: "collections", names: [...rules.keys()], rules };
   }

@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { collection } from "../collections/collection.ts";
-import { OPEN_BYTES_MAX } from "../collections/open-values.ts";
 import type { Service } from "../interface/service.ts";
+import { OPEN_BYTES_MAX } from "../storage/open-values.ts";
 import { decodeJson, encodeJson } from "../values/canonical-json.ts";
 import { defineService } from "./define-service.ts";
 

@@ -2,19 +2,13 @@ import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
-import { CallContext, type Declarations } from "../calling/call-context.ts";
+import type { Behaviour } from "../behaviour.ts";
+import type { Declarations } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
-import { ExtendedContext } from "../calling/extended-context.ts";
-import { plainContext } from "../calling/plain-context.ts";
 import { requireRole } from "../calling/roles.ts";
+import { behaviourOf } from "../choose-behaviour.ts";
 import type { Invocation } from "../interface/invocation.ts";
-import {
-  InvalidArguments,
-  MalformedOperation,
-  type PagedState,
-  type Service,
-  type ServiceId,
-} from "../interface/service.ts";
+import { MalformedOperation, type PagedState, type Service, type ServiceId } from "../interface/service.ts";
 import type { ServiceDescription } from "../interface/service-description.ts";
 import {
   checkLevelFits,
@@ -25,11 +19,9 @@ import {
   serviceRulesOf,
 } from "../interface/service-rules.ts";
 import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
-import { releasedMembers } from "../released/spelled-members.ts";
 import type { HeldState, StateRules } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import { functionGuard } from "../values/function-guard.ts";
-import { type InheritedMembers, MARKED_MEMBERS } from "../values/inherited-members.ts";
 import { pooledJsonOf } from "../values/json-writer.ts";
 import { readData } from "../values/plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "../values/refusal.ts";
@@ -71,6 +63,7 @@ export class TypedService<State> implements Service {
   /** What commands may emit and schedule, at the cluster's feature level. */
   #declarations: Declarations;
   #rules: ServiceRules;
+  #behaviour: Behaviour;
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
   /** Whether the constructor could not make a state, because `initial` needs the founding data. */
@@ -79,6 +72,7 @@ export class TypedService<State> implements Service {
   constructor(id: ServiceId, parts: ServiceParts<State>) {
     this.id = id;
     this.#rules = serviceRulesOf(NEWEST_FEATURE_LEVEL, parts.rules);
+    this.#behaviour = behaviourOf(this.#rules);
     this.#parts = parts;
     this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
@@ -95,7 +89,7 @@ export class TypedService<State> implements Service {
     return this.#heldState.change(
       (state) => functionGuard().call(() => this.#run(call, state, invocation, this.#declarations)),
       invocation,
-      this.#inheritedIn(operation),
+      this.#behaviour.accessOf(operation, invocation?.reserve),
     );
   }
 
@@ -105,7 +99,7 @@ export class TypedService<State> implements Service {
     return this.#heldState.read(
       (state) => functionGuard().call(() => this.#run(call, state, invocation, null)),
       invocation,
-      this.#inheritedIn(question),
+      this.#behaviour.accessOf(question),
     );
   }
 
@@ -114,10 +108,6 @@ export class TypedService<State> implements Service {
     this.#parts = parts;
     this.#declarations = { ...parts, taggedVersion: this.#declarations.taggedVersion };
     this.#heldState.useFunctions?.(form);
-  }
-
-  #inheritedIn(call: Uint8Array): InheritedMembers | undefined {
-    return this.#rules.markedMembers ? MARKED_MEMBERS : releasedMembers(this.#rules, call);
   }
 
   describe(): ServiceDescription {
@@ -146,25 +136,20 @@ export class TypedService<State> implements Service {
   }
 
   #run(
-    { route, args, target: { run, schema, resultSchema }, isTagged }: ParsedCall,
+    { route, args, target, isTagged }: ParsedCall,
     state: State,
     invocation: Invocation | undefined,
     declarations: Declarations | null,
   ): Uint8Array {
-    const context = this.#rules.risingIds
-      ? new ExtendedContext(invocation, declarations, this.#rules, this.#parts.roles)
-      : new CallContext(invocation, declarations, this.#rules);
-    // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
-    // `InvalidArguments`.
-    const Failure = this.#rules.applications ? InvalidArguments : Error;
+    const { run, schema, resultSchema } = target;
+    const behaviour = this.#behaviour;
+    const context = behaviour.contextOf(invocation, declarations, this.#parts.roles);
     try {
       const given = convertForward(route, args);
-      const checked = schema === undefined ? given : applySchema(schema, given, route.name, Failure);
-      // Below feature level 3, a function without a schema gets no context. It may have an optional third
-      // parameter of its own, and the cluster's log must replay with the same results as before.
-      const takesContext = this.#rules.applications || (schema ?? resultSchema) !== undefined;
-      const third = this.#rules.listableValues ? plainContext(context, declarations !== null) : context;
-      const returned = this.#checkResult(takesContext ? run(state, checked, third) : run(state, checked));
+      const checked =
+        schema === undefined ? given : applySchema(schema, given, route.name, behaviour.Failure);
+      const further = behaviour.furtherArguments(context, declarations !== null, target);
+      const returned = this.#checkResult(run(state, checked, ...further));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
       const bytes = encodeResult(
         convertBack(route, result),
@@ -197,11 +182,16 @@ export class TypedService<State> implements Service {
    */
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
-    // No older cluster runs a service with ordered collections.
-    const isNew = this.#rules.orderedCollections;
+    // No older cluster runs the newest rules.
+    const isNew = this.#rules.currentRules;
+    const rules = {
+      currentRules: isNew,
+      plainReferences: isNew,
+      checkedOptions: isNew,
+      undefinedMembers: true,
+    };
     try {
-      if (schema === undefined)
-        return hold({ plainReferences: isNew, checkedOptions: isNew, undefinedMembers: true }, undefined);
+      if (schema === undefined) return hold(rules, undefined);
     } catch (error) {
       if (parameter === "none") throw error;
     }
@@ -212,6 +202,7 @@ export class TypedService<State> implements Service {
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false, ...kept: KeptLevels): void {
     const [serviceLevel, realmLevel] = kept;
     this.#rules = rulesInForce({ featureLevel, serviceLevel, realmLevel }, this.#parts.rules);
+    this.#behaviour = behaviourOf(this.#rules);
     checkLevelFits(this.#rules);
     this.#heldState.rules = this.#rules;
     const taggedVersion = this.#rules.serviceVersions ? this.id.version : undefined;

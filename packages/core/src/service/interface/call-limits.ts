@@ -20,7 +20,7 @@ export interface CallLimits {
   readonly isCharged: boolean;
 }
 
-/** The limits with the rule `limitedCalls`. Depth and arguments fit into V8's default stack. */
+/** The default limits. Depth and arguments fit into V8's default stack. */
 const CALL_LIMITS: CallLimits = {
   workMax: 200_000,
   depthMax: 1_000,
@@ -29,7 +29,7 @@ const CALL_LIMITS: CallLimits = {
   isCharged: true,
 };
 
-/** The limits under earlier rules. They are above what V8's default stack has let a call do. */
+/** The limits outside a call, and under earlier rules. They are above what V8's default stack has let a call do. */
 export const RELEASED_CALL_LIMITS: CallLimits = {
   workMax: Number.POSITIVE_INFINITY,
   depthMax: 20_000,
@@ -42,14 +42,8 @@ export const RELEASED_CALL_LIMITS: CallLimits = {
 const RAISED_WORK_MAX = 60_000_000;
 
 /** The limits of a version's calls. Throws a TypeError if its `limits` are invalid. */
-export function callLimitsOf(
-  limits: ServiceLimits | undefined,
-  limitedCalls: boolean,
-  allow: readonly Resource[] = [],
-): CallLimits {
-  if (limits === undefined && !limitedCalls) return RELEASED_CALL_LIMITS;
+export function callLimitsOf(limits: ServiceLimits | undefined, allow: readonly Resource[] = []): CallLimits {
   const errorOf = (message: string): Error => new TypeError(`defineService: limits: ${message}`);
-  if (!limitedCalls) throw errorOf('the definition must name rules: "0.7"');
   if (limits !== undefined && allow.some((resource) => resource !== "environment"))
     throw errorOf(
       "a service that allows files, processes or the network runs outside the realm, without limits",

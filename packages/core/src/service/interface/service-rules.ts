@@ -34,26 +34,10 @@ const FIRST_SET = {
   frozenValues: "0.6",
   /** An upgrade to the version waits until all entries, indexes and scheduled commands fit. */
   fitData: "0.6",
-  /**
-   * The realm has only listed built-ins, and the program's own files must be UTF-8. The definition promises that its
-   * queries keep no data of the state. A schema's falsy `issues` are a success. A caller gets a text for a failed
-   * assertion, and for an error whose code begins with `ERR_`.
-   */
-  currentHosting: "0.7",
-  /** An object of a plain state inherits a member only at the places that the realm's compiler has marked. */
-  markedMembers: "0.7",
-  /** A call has a limit of work and cannot catch a limit's error, and its computing adds to its caller's debt. */
-  limitedCalls: "0.7",
-  /** A version with a whole number and without `previous` follows the built version with the number before. */
-  editedInPlace: "0.7",
-  /** After many lookups in one command, a lookup searches only recently used values for changes in place. */
-  boundedLookups: "0.7",
   /** Collections are stored in the ordered tree, and have typed keys, unique indexes, `insert`, counts and sums. */
   orderedCollections: "0.7",
-  /** A context has `risingId`. */
-  risingIds: "0.7",
-  /** A context has `user` and `roles`, and a function can require a role. */
-  callingUsers: "0.7",
+  /** The version runs with the code outside the folders `released`: `Behaviour`, and the node's `CURRENT_HOSTING`. */
+  currentRules: "0.7",
 } as const;
 
 /** The rules of feature levels that change what a service's functions return. A version keeps those of its set. */

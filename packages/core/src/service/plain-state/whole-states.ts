@@ -4,14 +4,12 @@ import type { Invocation } from "../interface/invocation.ts";
 import { serviceRulesOf } from "../interface/service-rules.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
 import type { StateView } from "../interface/state-view.ts";
-import { CopyingTree } from "../released/copying-tree.ts";
-import type { HeldState, Snapshots, StateFunctions, StateRules } from "../storage/held-state.ts";
+import type { BeginAccess, HeldState, Snapshots, StateFunctions, StateRules } from "../storage/held-state.ts";
 import { SnapshotPages, type Snapshotted } from "../storage/snapshot-pages.ts";
-import { decodeJson, encodeJson } from "../values/canonical-json.ts";
-import type { InheritedMembers } from "../values/inherited-members.ts";
+import { decodeJson, encodeJson, ownedCopy } from "../values/canonical-json.ts";
+import type { Json } from "../values/checked-data.ts";
+import { PlainDataError } from "../values/data-errors.ts";
 import { copyData } from "../values/plain-data.ts";
-import { ROOT_NAME } from "./draft.ts";
-import { Transaction } from "./transaction.ts";
 
 /**
  * A state of plain data, whose snapshot is canonical JSON. The cost of a command depends on the data that it
@@ -19,58 +17,50 @@ import { Transaction } from "./transaction.ts";
  */
 export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
-    view: (): StateView => ({ form: "plain", value: this.#tree.root }),
+    view: (): StateView => ({ form: "plain", value: this.#root }),
     observe: (observer: StateObserver | undefined): void => {
       this.#observer = observer;
     },
   });
   rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
-  #tree: CopyingTree;
+  #root: Json & object;
   #observer: StateObserver | undefined;
 
   constructor(initial: State) {
-    this.#tree = new CopyingTree(copyData(initial, ["state"]));
+    this.#root = rootOf(copyData(initial, ["state"]));
   }
 
-  change<Result>(
-    run: (state: State) => Result,
-    invocation?: Invocation,
-    inherited?: InheritedMembers,
-  ): Result {
-    const tree = this.#tree;
-    const result = this.rules.plainReferences
-      ? new Transaction(this.rules.undefinedMembers, invocation?.reserve, inherited, this.#observer).change(
-          tree.root,
-          (state) => run(state as State),
-          this.rules.frozenValues,
-        )
-      : tree.change(() => run(tree.draft as State));
-    if (!this.rules.plainReferences) this.#observer?.wrote(ROOT_NAME);
+  change<Result>(run: (state: State) => Result, _: Invocation | undefined, begin: BeginAccess): Result {
+    const result = begin(this.#observer).change(
+      this.#root,
+      (state) => run(state as State),
+      this.rules.frozenValues,
+    );
     this.pages.invalidate();
     return result;
   }
 
-  read<Result>(run: (state: State) => Result, _?: Invocation, inherited?: InheritedMembers): Result {
-    const tree = this.#tree;
-    if (this.rules.plainReferences)
-      return new Transaction(this.rules.undefinedMembers, undefined, inherited, this.#observer).read(
-        tree.root,
-        (state) => run(state as State),
-      );
-    this.#observer?.read(ROOT_NAME);
-    return tree.read(() => run(tree.draft as State));
+  read<Result>(run: (state: State) => Result, _: Invocation | undefined, begin: BeginAccess): Result {
+    return begin(this.#observer).read(this.#root, (state) => run(state as State));
   }
 
   snapshot(): Uint8Array {
-    return encodeJson(this.#tree.root);
+    return encodeJson(this.#root);
   }
 
   restore(bytes: Uint8Array): void {
     const state = decodeJson(bytes);
     if (typeof state !== "object" || state === null) throw new DecodeError("a state is an object or a list");
     checkCanonical(bytes, encodeJson(state));
-    this.#tree = new CopyingTree(state);
+    this.#root = rootOf(state);
   }
+}
+
+/** Copies a state. Throws a TypeError unless the state is a list or an object of plain data. */
+export function rootOf(state: unknown): Json & object {
+  const copy = ownedCopy(state, 0);
+  if (typeof copy !== "object" || copy === null) throw new PlainDataError("a state is an object or a list");
+  return copy;
 }
 
 /**

@@ -1,3 +1,6 @@
+import { ROOT_NAME } from "../plain-state/draft.ts";
+import { rootOf } from "../plain-state/whole-states.ts";
+import type { BeginAccess } from "../storage/held-state.ts";
 import { checkKey, type Json, ownedCopy, PlainDataError } from "../values/canonical-json.ts";
 import { editOf, type Place } from "./copying-list.ts";
 
@@ -30,11 +33,9 @@ export class CopyingTree {
   readonly draft: object;
   readonly #tree: Tree = { undo: [], drafts: new WeakMap(), writable: true };
 
-  /** Copies `root`. Throws a TypeError unless `root` is a list or an object of plain data. */
-  constructor(root: unknown) {
-    const copy = ownedCopy(root, 0);
-    if (typeof copy !== "object" || copy === null) throw new PlainDataError("a state is an object or a list");
-    this.root = copy as Container;
+  /** Copies `root`, unless it is a state's own. */
+  constructor(root: unknown, isOwned = false) {
+    this.root = (isOwned ? root : rootOf(root)) as Container;
     this.draft = draftOf(this.root, this.#tree, 0);
   }
 
@@ -61,6 +62,30 @@ export class CopyingTree {
     }
   }
 }
+
+/** A draft outlasts its command, so a state keeps its tree. */
+const trees = new WeakMap<object, CopyingTree>();
+
+function treeOf(root: object): CopyingTree {
+  const tree = trees.get(root) ?? new CopyingTree(root, true);
+  trees.set(root, tree);
+  return tree;
+}
+
+/** Runs a call on a {@link CopyingTree}. For an observer, each call concerns the whole state. */
+export const beginCopying: BeginAccess = (observer) => ({
+  change(root, run) {
+    const tree = treeOf(root);
+    const result = tree.change(() => run(tree.draft));
+    observer?.wrote(ROOT_NAME);
+    return result;
+  },
+  read(root, run) {
+    const tree = treeOf(root);
+    observer?.read(ROOT_NAME);
+    return tree.read(() => run(tree.draft));
+  },
+});
 
 /** The operations on the tree that the proxy of one container needs, bound to the container's depth. */
 class Node implements Place {

@@ -1,4 +1,4 @@
-import type { ServiceRules } from "../interface/service-rules.ts";
+import type { StateRules } from "../storage/held-state.ts";
 import { type Callee, functionGuard, type SourcePlace } from "../values/function-guard.ts";
 import { INHERITED_NAMES, type InheritedMembers } from "../values/inherited-members.ts";
 import { GuessedMembers, isTestForField } from "./guessed-members.ts";
@@ -18,8 +18,8 @@ const BEFORE_COMPUTED_READ = new RegExp(
   `^(?!\\??\\.\\w)(?:(?:[\\s()]*\\[)?${END_OF_KEY}${UPDATE}|${END_OF_KEY}:)`,
 );
 
-/** What a plain state inherits during a call, under rules without `markedMembers`. */
-export function releasedMembers(rules: ServiceRules, call: Uint8Array): InheritedMembers | undefined {
+/** What a plain state inherits during a call. */
+export function releasedMembers(rules: StateRules, call: Uint8Array): InheritedMembers | undefined {
   // Replicas and `testService` have a guard. A bare `create()` has none, and keeps its released behaviour.
   const locate = rules.spelledMembers ? functionGuard().locateCaller : undefined;
   if (locate !== undefined) return new SpelledMembers(locate, rules.noGuesses ? undefined : isTestForField);

@@ -1,13 +1,47 @@
+import type { OpenValue } from "../storage/lookups.ts";
+import { OpenValues } from "../storage/open-values.ts";
 import type { Json } from "../values/canonical-json.ts";
+import { StateOutsideCommandError } from "../values/data-errors.ts";
 
 type Members = Record<PropertyKey, unknown>;
 
 /**
- * Puts a proxy around each object and list of a decoded value, and calls `onChange` before each change. Before
- * the rules "0.6", a service may keep a value, change it in a later command and `set` it again. Such a service
- * is right, and would fail on a frozen value.
+ * Before the rules "0.6", a service may keep a value, change it in a later command and `set` it again. Such a service
+ * is right, and would fail on a frozen value. A command that changes a watched value, and does not set it, fails.
  */
-export function watchedValue(value: Json, onChange: () => void): Json {
+export class UnfrozenValues extends OpenValues {
+  readonly #running: { readonly open: OpenValues | null } | undefined;
+  /** The entries whose values an earlier command has read, and this command has changed. */
+  readonly #changedLate = new Set<string>();
+
+  /** Without `running`, values are not watched. */
+  constructor(running?: { readonly open: OpenValues | null }) {
+    super(false, false);
+    this.#running = running;
+  }
+
+  override add(read: OpenValue): Json {
+    const running = this.#running;
+    if (running === undefined) return super.add(read);
+    let hasChanged = false;
+    const value = watchedValue(read.value, () => {
+      const { open } = running;
+      if (!(open instanceof UnfrozenValues)) throw new StateOutsideCommandError();
+      if (open === this) hasChanged = true;
+      else open.#changedLate.add(read.name);
+    });
+    const save = (open: OpenValue): void => (hasChanged ? read.owner.save(open) : undefined);
+    return super.add({ ...read, value, owner: { ...read.owner, save } });
+  }
+
+  override commit(writes: ReadonlyMap<string, unknown>): void {
+    super.commit(writes);
+    for (const name of this.#changedLate) if (!writes.has(name)) throw new StateOutsideCommandError();
+  }
+}
+
+/** Puts a proxy around each object and list of a decoded value, and calls `onChange` before each change. */
+function watchedValue(value: Json, onChange: () => void): Json {
   if (typeof value !== "object" || value === null) return value;
   const members = value as Record<string, Json>;
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {

@@ -1,7 +1,7 @@
 import type { Invocation } from "../interface/invocation.ts";
 import type { PagedState } from "../interface/service.ts";
 import { type RuleSet, type ServiceRules, serviceRulesOf } from "../interface/service-rules.ts";
-import type { InheritedMembers } from "../values/inherited-members.ts";
+import type { StateObserver } from "../interface/state-observer.ts";
 import type { LayoutRules } from "./collection-rules.ts";
 
 /** A service's state, which each command changes atomically. */
@@ -15,14 +15,16 @@ export interface HeldState<State> {
   /** Takes the key functions, conversions or serialization of an equal definition. */
   useFunctions?(functions: StateFunctions): void;
   /** Runs a command. If it throws, the state is as it was before. */
-  change<Result>(
-    run: (state: State) => Result,
-    invocation?: Invocation,
-    inherited?: InheritedMembers,
-  ): Result;
+  change<Result>(run: (state: State) => Result, invocation?: Invocation, begin?: BeginAccess): Result;
   /** Runs a query. */
-  read<Result>(run: (state: State) => Result, invocation?: Invocation, inherited?: InheritedMembers): Result;
+  read<Result>(run: (state: State) => Result, invocation?: Invocation, begin?: BeginAccess): Result;
 }
+
+/** Begins one command or query on a tree of plain data. */
+export type BeginAccess = (observer: StateObserver | undefined) => {
+  change<Result>(root: object, run: (state: object) => Result, freezes?: boolean): Result;
+  read<Result>(root: object, run: (state: object) => Result): Result;
+};
 
 /** The functions of a definition that its state calls. */
 export interface StateFunctions {
@@ -36,8 +38,14 @@ export type StateRules = Pick<ServiceRules, "plainReferences" | "checkedOptions"
 
 /** The rules for conversions: those of the level, with plain references, and with collections as the named rules have them. */
 export function setupRulesAt(featureLevel: number | undefined, named?: RuleSet): StateRules {
-  const { listableValues, orderedCollections } = serviceRulesOf(featureLevel, named);
-  return { ...serviceRulesOf(featureLevel), listableValues, orderedCollections, plainReferences: true };
+  const { listableValues, orderedCollections, currentRules } = serviceRulesOf(featureLevel, named);
+  return {
+    ...serviceRulesOf(featureLevel),
+    listableValues,
+    orderedCollections,
+    currentRules,
+    plainReferences: true,
+  };
 }
 
 /** Serialization and deserialization of a state that is not plain data. */

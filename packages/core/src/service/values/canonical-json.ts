@@ -81,11 +81,6 @@ function isCanonical(value: unknown, depth: number): value is Json {
 }
 
 /** Makes a deep copy of plain data. Reads the value, and throws, as {@link checkData}. */
-export function ownedCopy(
-  value: unknown,
-  depth: number,
-  reveal?: (object: object) => object,
-  dropsUndefined = false,
-): Json {
-  return copyOf(checkData(value, { dropsUndefined, isCounted: false, reveal }, depth));
+export function ownedCopy(value: unknown, depth: number, reveal?: (object: object) => object): Json {
+  return copyOf(checkData(value, { dropsUndefined: false, isCounted: false, reveal }, depth));
 }

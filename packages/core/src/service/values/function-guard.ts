@@ -13,7 +13,7 @@ export interface FunctionGuard {
   call<Result>(run: () => Result): Result;
   /** Runs a function that changes nothing, perhaps twice. */
   pure<Result>(run: () => Result): Result;
-  /** Whether the running version has the rule `falsyIssues`. */
+  /** Whether a schema's verdict with `issues: null`, or any other falsy value there, is a success. */
   readonly takesFalsyIssues?: () => boolean;
   /** Whether the caller of `callee` is Node's deep comparison. */
   readonly isComparedByNode?: (callee: Callee) => boolean;

@@ -32,7 +32,7 @@ export function takeMark(object: object): boolean {
   return isMarked;
 }
 
-/** The rule `markedMembers`. */
+/** An object inherits a member only at the places that the realm's compiler has marked. */
 export const MARKED_MEMBERS: InheritedMembers = {
   // Some versions of Node compare two objects' prototypes, and others their constructors.
   has: (name, trap, isMarked) =>

@@ -20,17 +20,17 @@ export type Path = readonly [name: string, ...steps: Step[]];
 const KEY_SHOWN_MAX = 60;
 const STEPS_SHOWN_AT_EACH_END = 6;
 
-/** Encodes a user's value as canonical JSON. `rulesOf` says whether the cluster has `undefinedMembers`. */
-export function encodeData(value: unknown, path: Path, rulesOf = true): Uint8Array {
-  return briefJsonOf(readData(value, path, rulesOf)).slice();
+/** Encodes a user's value as canonical JSON. `dropsUndefined` is the rule `undefinedMembers`. */
+export function encodeData(value: unknown, path: Path, dropsUndefined = true): Uint8Array {
+  return briefJsonOf(readData(value, path, dropsUndefined)).slice();
 }
 
 /** Reads and checks a user's value, as work of the running call. */
-export function readData(value: unknown, path: Path, rulesOf = true): CheckedData {
+export function readData(value: unknown, path: Path, dropsUndefined = true): CheckedData {
   try {
-    return checkData(value, { dropsUndefined: rulesOf, isCounted: true });
+    return checkData(value, { dropsUndefined, isCounted: true });
   } catch (error) {
-    throw rulesOf ? withPath(error, path) : error;
+    throw dropsUndefined ? withPath(error, path) : error;
   }
 }
 
@@ -38,17 +38,17 @@ export function readData(value: unknown, path: Path, rulesOf = true): CheckedDat
  * Like {@link encodeData}, for a list that wraps a user's value, as a call wraps its argument. Errors leave
  * the list's index out.
  */
-export function encodeWrapped(list: readonly unknown[], path: Path, rulesOf = true): Uint8Array {
+export function encodeWrapped(list: readonly unknown[], path: Path, dropsUndefined = true): Uint8Array {
   try {
-    return briefJsonOf(checkData(list, { dropsUndefined: rulesOf, isCounted: true })).slice();
+    return briefJsonOf(checkData(list, { dropsUndefined, isCounted: true })).slice();
   } catch (error) {
-    throw rulesOf ? withPath(error, path, 1) : error;
+    throw dropsUndefined ? withPath(error, path, 1) : error;
   }
 }
 
 /** Like {@link encodeData}, but makes a deep copy. */
-export function copyData(value: unknown, path: Path, rulesOf = true): Json {
-  return copyOf(readData(value, path, rulesOf));
+export function copyData(value: unknown, path: Path, dropsUndefined = true): Json {
+  return copyOf(readData(value, path, dropsUndefined));
 }
 
 /**

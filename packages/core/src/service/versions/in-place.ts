@@ -1,7 +1,5 @@
 // A version that is edited in place names no `previous`. Replicas give it the built version before it, and clients do without.
-import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import type { ServiceId } from "../interface/service.ts";
-import { checkRulesName, type RulesName, serviceRulesOf } from "../interface/service-rules.ts";
 import { type Contract, contractOf } from "./contract.ts";
 import type { InPlace, ServiceVersion } from "./versions.ts";
 
@@ -9,7 +7,6 @@ import type { InPlace, ServiceVersion } from "./versions.ts";
 interface Succeeding {
   readonly name: string;
   readonly version?: string | number;
-  readonly rules?: RulesName;
   readonly previous?: unknown;
   readonly fromPrevious?: unknown;
   readonly unversioned?: unknown;
@@ -22,11 +19,10 @@ export function inPlaceOf<Definition extends Succeeding>(
   definition: Definition,
   define: (definition: Definition) => ServiceVersion,
 ): InPlace | undefined {
-  const { name, version, previous, rules } = definition;
+  const { name, version, previous } = definition;
   const number = Number(version);
   const isLater = Number.isSafeInteger(number) && number > 1 && String(number) === String(version);
   if (previous !== undefined || !isLater) return undefined;
-  if (!serviceRulesOf(NEWEST_FEATURE_LEVEL, checkRulesName(rules)).editedInPlace) return undefined;
   return {
     follows: { name, version: String(number - 1) },
     converts: CONVERSIONS.some((member) => Reflect.get(definition, member) !== undefined),

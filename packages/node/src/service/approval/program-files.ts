@@ -9,7 +9,7 @@ import {
   STORE_PROGRAM,
   versionsOf,
 } from "../../configuration/program.ts";
-import { type ModuleSource } from "../hosting/hosting.ts";
+import type { ModuleSource } from "../hosting/hosting.ts";
 import { withoutComments } from "../instrumentation/syntax.ts";
 import { type ProgramModule, traceProgram } from "../loading/program-trace.ts";
 import { sourceDigestOf } from "../loading/source-digest.ts";

@@ -26,9 +26,9 @@ export function inScope<Result>(scope: Scope, run: () => Result): Result {
 let isPortable = false;
 
 /** Says whether the cluster has the feature `portableBuiltIns`. Returns what was said before. */
-export function setPortable(rulesOf: boolean): boolean {
+export function setPortable(next: boolean): boolean {
   const before = isPortable;
-  isPortable = rulesOf;
+  isPortable = next;
   return before;
 }
 

@@ -1,12 +1,10 @@
-import { setTimeout } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { installDeterminismGuard } from "../guard/determinism-guard.ts";
 import { useEnvironment } from "../loading/first-environment.ts";
-import { importCopy } from "../loading/import-copy.ts";
-import { definitionsIn, SERVE_MILLIS } from "../loading/load-service.ts";
+import { importServices } from "../loading/load-service.ts";
 import { loadTypeScript } from "../loading/load-typescript.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { loadInRealm } from "../placement/choose-hosting.ts";
@@ -63,12 +61,7 @@ async function importService(
   modules: readonly ProgramModule[],
   options: CodeOptions,
 ): Promise<ServiceVersion> {
-  const served = options.served().then((program) => ({ default: program }));
-  const exported = definitionsIn(await importCopy(modules, options.file, served));
-  const [found, another] =
-    exported.length > 0
-      ? exported
-      : definitionsIn(await Promise.race([served, setTimeout(SERVE_MILLIS, {})]));
+  const [found, another] = await importServices(modules, options.file, options.served());
   if (found !== undefined && another === undefined) return found;
   throw new ConfigurationError(`${options.file} must export what defineService returns as default`);
 }

@@ -1,4 +1,4 @@
-import { type HostLog } from "../../observability/host-log.ts";
+import type { HostLog } from "../../observability/host-log.ts";
 import { describeError } from "../output/error-description.ts";
 import { addCallerText } from "./caller-texts.ts";
 import { checkVariable, type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";

@@ -9,9 +9,9 @@ import { agreedValues } from "./guarded-invocation.ts";
 
 /** How the guard treats violations that a service catches. */
 export interface ViolationPolicy {
-  /** Whether the service has the rule `caughtViolations`. */
+  /** Whether a violation fails its function even if that function catches the error. */
   readonly isStrict: boolean;
-  /** Whether the service has the rule of this name. */
+  /** As `takesFalsyIssues` of the guard. */
   readonly falsyIssues?: boolean;
   /** Whether `structuredClone` takes maps, sets and instances that hold parts of the state. By default, it does in calls. */
   readonly clonesAll?: () => boolean;

@@ -1,4 +1,4 @@
-import { type ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { caughtWarner, STRICT_POLICY, setGuardPolicy } from "../guard/guard-policy.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { useEnvironment } from "../loading/first-environment.ts";

@@ -1,19 +1,24 @@
 // What a replica needs in order to run a version under its rules.
 
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { type Service, type ServiceId } from "@destiny/core/service/interface/service";
-import { type RulesName, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
-import { type ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { Service, ServiceId } from "@destiny/core/service/interface/service";
+import type { RulesName, ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isSameService, type Program } from "../../configuration/program.ts";
-import { type Genesis } from "../../genesis/genesis.ts";
-import { type HostLog } from "../../observability/host-log.ts";
-import { type Scope } from "../built-ins/command-scope.ts";
-import { type GuardPolicy } from "../guard/guard-policy.ts";
-import { runGuarded } from "../guard/guarded-invocation.ts";
-import { type LoadingRules, RealmProgram, type RealmVersion, resultOrCause } from "../realm/realm-program.ts";
-import { RealmService } from "../realm/realm-service.ts";
-import { DataCheck, type TriedChange } from "../upgrades/data-check.ts";
-import { type ProgramModule } from "../version-file/program-module.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import type { HostLog } from "../../observability/host-log.ts";
+import type { Scope } from "../built-ins/command-scope.ts";
+import type { GuardPolicy } from "../guard/guard-policy.ts";
+import type { runGuarded } from "../guard/guarded-invocation.ts";
+import {
+  type LoadingRules,
+  type RealmProgram,
+  type RealmVersion,
+  resultOrCause,
+} from "../realm/realm-program.ts";
+import type { RealmService } from "../realm/realm-service.ts";
+import type { DataCheck, TriedChange } from "../upgrades/data-check.ts";
+import type { ProgramModule } from "../version-file/program-module.ts";
 
 /** Gives the same list at each call. Throws if the modules are not known. */
 export interface ModuleSource {

@@ -17,9 +17,7 @@ import { OWN_PACKAGES } from "./source-digest.ts";
 import { flawOfEncoding } from "./source-encoding.ts";
 
 /** How long a module that exports no service has, after it is loaded, to call `serve`. */
-export const SERVE_MILLIS = 2_000;
-
-type Exports = Record<string, unknown>;
+const SERVE_MILLIS = 2_000;
 
 /**
  * Loads the service of a version file or a module: the default export, or else the only export created by `defineService` that
@@ -34,10 +32,9 @@ export async function loadService(file: string): Promise<ServiceVersion> {
     );
   }
   keepFirstEnvironment(process.env);
-  const exports = await (isVersionFile(path)
-    ? importModules(readVersion(path).modules, path)
-    : importModule(path));
-  const found = definitionsIn(exports);
+  const found = isVersionFile(path)
+    ? await importModules(readVersion(path).modules, path)
+    : definitionsIn(await importModule(path));
   const [definition, another] = found;
   if (definition === undefined) return awaitModuleReplica(path);
   if (another !== undefined) {
@@ -77,26 +74,32 @@ export async function importVersion(
   modules: readonly ProgramModule[],
   served?: Promise<unknown>,
 ): Promise<ServiceVersion> {
-  const given = served?.then((program) => ({ default: program }));
-  const exports = await importModules(modules, "the version file", given);
-  const late = (): Promise<Exports> | Exports =>
-    given === undefined ? {} : Promise.race([given, setTimeout(SERVE_MILLIS, {})]);
-  const found = definitionsIn(exports)[0] ?? definitionsIn(await late())[0];
+  const [found] = await importModules(modules, "the version file", served);
   if (found === undefined) throw new ConfigurationError("the version file gives no result of defineService");
   return found;
 }
 
-async function importModules(
+function importModules(
   modules: readonly ProgramModule[],
   name: string,
-  served: Promise<Exports> = new Promise(() => undefined),
-): Promise<Exports> {
-  try {
-    // The modules get this installation of Destiny, so they need no packages beside their file.
-    return await importCopy(modules, join(OWN_PACKAGES, "destiny", "package.json"), served);
-  } catch (error) {
+  served?: Promise<unknown>,
+): Promise<readonly ServiceVersion[]> {
+  // The modules get this installation of Destiny, so they need no packages beside their file.
+  return importServices(modules, join(OWN_PACKAGES, "destiny", "package.json"), served).catch((error) => {
     throw new ConfigurationError(`${name} cannot be loaded: ${String(error)}`);
-  }
+  });
+}
+
+/** As `importCopy`. Returns the exported services, or else the one that is `served` soon after the import. */
+export async function importServices(
+  modules: readonly ProgramModule[],
+  home: string,
+  served: Promise<unknown> | undefined,
+): Promise<readonly ServiceVersion[]> {
+  const given = served?.then((program) => ({ default: program }));
+  const exported = definitionsIn(await importCopy(modules, home, given ?? new Promise(() => undefined)));
+  if (exported.length > 0 || given === undefined) return exported;
+  return definitionsIn(await Promise.race([given, setTimeout(SERVE_MILLIS, {})]));
 }
 
 /** Imports a user's module. `describe` may put an error into words. Throws {@link ConfigurationError}. */

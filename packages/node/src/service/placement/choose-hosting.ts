@@ -1,15 +1,15 @@
 // The only file of this package that imports `service/released`.
 
-import { type Service } from "@destiny/core/service/interface/service";
+import type { Service } from "@destiny/core/service/interface/service";
 import { type ServiceLevels, serviceRulesOf } from "@destiny/core/service/interface/service-rules";
-import { type ServiceVersion } from "@destiny/core/service/versions/versions";
-import { type Genesis } from "../../genesis/genesis.ts";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { Genesis } from "../../genesis/genesis.ts";
 import { CURRENT_HOSTING, lineInRealm } from "../hosting/current-hosting.ts";
 import { type Hosting, type ModuleSource, NEW_VERSION } from "../hosting/hosting.ts";
 import { EARLIER_HOSTING, isLikelyEarlier, loadEarlier } from "../released/hosting.ts";
 
 const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
-  serviceRulesOf(undefined, rules).currentHosting;
+  serviceRulesOf(undefined, rules).currentRules;
 
 /** How a version is hosted. */
 export function hostingOf(version: Pick<Service, "rules">): Hosting {

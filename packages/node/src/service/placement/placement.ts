@@ -1,9 +1,9 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins.
 
-import { type ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, type Program } from "../../configuration/program.ts";
-import { type ModuleSource, type Placed } from "../hosting/hosting.ts";
+import type { ModuleSource, Placed } from "../hosting/hosting.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { hostingOf } from "./choose-hosting.ts";
 

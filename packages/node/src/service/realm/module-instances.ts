@@ -6,7 +6,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { OWN_FILE } from "../guard/call-sites.ts";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
-import { type ModulePaths } from "./module-paths.ts";
+import type { ModulePaths } from "./module-paths.ts";
 import type { Compilation, ModuleScript } from "./module-script.ts";
 
 type Exports = Record<string, unknown>;

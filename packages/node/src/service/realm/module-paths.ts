@@ -1,5 +1,5 @@
 import { refuseAction } from "./loading.ts";
-import { ModuleGraph } from "./module-graph.ts";
+import type { ModuleGraph } from "./module-graph.ts";
 
 /** What the modules of one evaluation find out about files, through `import.meta`, `__filename` and `require`. */
 export interface ModulePaths {

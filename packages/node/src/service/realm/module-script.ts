@@ -9,7 +9,7 @@ export interface Compilation {
   readonly isStrict?: boolean | undefined;
   /** Whether the code counts its steps and its depth. */
   readonly isCounted?: boolean | undefined;
-  /** The rule `markedMembers`, which only counted code has. */
+  /** Whether spelled members are marked, which only counted code can have. */
   readonly markedMembers?: boolean | undefined;
 }
 

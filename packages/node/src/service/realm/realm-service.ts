@@ -4,7 +4,7 @@ import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { OrderedReads, PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
 import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
-import { type ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { WORK } from "@destiny/core/service/values/work";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";

@@ -11,7 +11,7 @@ import { withHiddenFrames } from "../output/hidden-stacks.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
 import { resetMeter } from "./metering/meter.ts";
-import { DESTINY, ModuleGraph } from "./module-graph.ts";
+import { DESTINY, type ModuleGraph } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { type ModulePaths, numberedPaths } from "./module-paths.ts";
 import { NodeModules } from "./node-modules.ts";

@@ -1,5 +1,5 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { type ServiceRules } from "@destiny/core/service/interface/service-rules";
+import type { ServiceRules } from "@destiny/core/service/interface/service-rules";
 import { inScope } from "../built-ins/command-scope.ts";
 import { type GuardPolicy, STRICT_POLICY, setGuardPolicy } from "../guard/guard-policy.ts";
 import { agreedValues } from "../guard/guarded-invocation.ts";

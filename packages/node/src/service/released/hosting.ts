@@ -3,7 +3,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { rulesInForce } from "@destiny/core/service/interface/service-rules";
-import { type ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { inScope } from "../built-ins/command-scope.ts";

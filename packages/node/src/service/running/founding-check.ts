@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isInstance, type Program } from "../../configuration/program.ts";
-import { type ModuleSource } from "../hosting/hosting.ts";
+import type { ModuleSource } from "../hosting/hosting.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { warningOfRepeatedConversion } from "../upgrades/repeated-conversions.ts";
 import { splitProgram } from "../version-file/succession.ts";

@@ -1,6 +1,6 @@
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
-import { type ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { type StateOrigin, tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { originalOf } from "@destiny/core/service/values/original-error";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
@@ -10,7 +10,7 @@ import { inScope } from "../built-ins/command-scope.ts";
 import { noteRefusedChange } from "../built-ins/refused-changes.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { repeatThrough, SECOND_RUN } from "../guard/second-run.ts";
-import { type GuardOptions } from "../hosting/hosting.ts";
+import type { GuardOptions } from "../hosting/hosting.ts";
 import { framesOf } from "../output/error-description.ts";
 import { BACKGROUND_STEP, observed } from "../output/function-observer.ts";
 import { surviveLateErrors } from "../output/late-errors.ts";

@@ -1,4 +1,5 @@
 import { seenDownTo, seenUpTo } from "../../interface/state-observer.ts";
+import { freezeClass } from "../../values/freeze-class.ts";
 import { Branch } from "./branch.ts";
 import { HEAD, type Head, IndexNodes, type NodeRecords } from "./index-nodes.ts";
 import type { Leaf } from "./leaf.ts";
@@ -187,3 +188,6 @@ function lowerBoundOf({ parent }: LeafPath | Step): string {
 function upperBoundOf({ parent }: LeafPath | Step): string | undefined {
   return parent === null ? undefined : (parent.branch.bounds[parent.at + 1] ?? upperBoundOf(parent));
 }
+
+// The iterators of a collection inherit from these generators.
+freezeClass(KeyIndex);

@@ -1,7 +1,7 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { type ServiceId } from "@destiny/core/service/interface/service";
+import type { ServiceId } from "@destiny/core/service/interface/service";
 import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
-import { type ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isSameService } from "../../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../../genesis/genesis.ts";
 import {
@@ -14,9 +14,9 @@ import {
   NEW_VERSION,
   strictRulesOf,
 } from "../../hosting/hosting.ts";
-import { Realm } from "../../realm/realm.ts";
+import type { Realm } from "../../realm/realm.ts";
 import { type Evaluation, type LoadingRules, RealmProgram } from "../../realm/realm-program.ts";
-import { type ProgramModule } from "../../version-file/program-module.ts";
+import type { ProgramModule } from "../../version-file/program-module.ts";
 import { EarlierService } from "./earlier-service.ts";
 import { hasOptionalEffects } from "./optional-effects.ts";
 import { UnlistedRealm } from "./unlisted-realm.ts";

@@ -5,7 +5,7 @@ import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, onTestFinished, test } from "vitest";
 import { runGuarded } from "../../guard/guarded-invocation.ts";
-import { type LoadingRules } from "../../realm/realm-program.ts";
+import type { LoadingRules } from "../../realm/realm-program.ts";
 import { guardBy } from "../guard-rules.ts";
 import { LENIENT, UnlistedProgram } from "./earlier-places.ts";
 import { EarlierService } from "./earlier-service.ts";

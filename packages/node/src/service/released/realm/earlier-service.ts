@@ -1,16 +1,15 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { type Invocation } from "@destiny/core/service/interface/invocation";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { OrderedReads, PagedState } from "@destiny/core/service/interface/service";
 import type { Json } from "@destiny/core/service/values/canonical-json";
-import type { OrderedQuery } from "../../../observability/query-report.ts";
-import { type QueryReport } from "../../../observability/query-report.ts";
+import type { OrderedQuery, QueryReport } from "../../../observability/query-report.ts";
 import { inScope } from "../../built-ins/command-scope.ts";
 import { runGuarded } from "../../guard/guarded-invocation.ts";
 import { withoutOutput } from "../../realm/machine-modules.ts";
 import { queryNameOf } from "../../realm/query-name.ts";
-import { type Evaluation, type RealmVersion } from "../../realm/realm-program.ts";
+import type { Evaluation, RealmVersion } from "../../realm/realm-program.ts";
 import { RealmService } from "../../realm/realm-service.ts";
 import { orderedQueriesOf } from "./ordered-queries.ts";
 

@@ -1,4 +1,4 @@
-// Under rules without `declaredQueries`, commands may clear a cache that a query keeps. Such a query must run among the commands.
+// Under rules before "0.7", commands may clear a cache that a query keeps. Such a query must run among the commands.
 import { basename } from "node:path";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { OrderedQuery } from "../../../observability/query-report.ts";

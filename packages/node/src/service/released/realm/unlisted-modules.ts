@@ -17,7 +17,7 @@ const SHARED_GLOBALS = [
 ];
 const READS_BODY = ["arrayBuffer", "blob", "bytes", "formData", "json", "text"];
 
-/** What a program gets of Node's modules under rules without `listedGlobals`. */
+/** What a program gets of Node's modules under rules before "0.7". */
 export class UnlistedModules extends NodeModules {
   protected override readonly shared: RegExp =
     /^(assert|buffer|constants|diagnostics_channel|events|path\/win32|punycode|querystring|stream|string_decoder|tty|url|util)\b/;

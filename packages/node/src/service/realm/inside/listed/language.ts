@@ -1,4 +1,4 @@
-// The globals and members of JavaScript that a service has under the rule `listedGlobals`: those of Node 20, without
+// The globals and members of JavaScript that a service has: those of Node 20, without
 // WebAssembly, shared memory and Intl. `portable/` adds some newer ones.
 
 import { ITERATOR_PROTOTYPE } from "../../../built-ins/list-built-ins.ts";

@@ -19,19 +19,24 @@ export class OpenValues {
   readonly #dropped: Json[] | null;
   /** By the names of the collections in which the command has made a lookup. */
   #lookups: Map<string, Lookups> | undefined;
-  readonly #boundedLookups: boolean;
+  readonly #isBounded: boolean;
   #bytesRead = 0;
-  /** The entries whose values an earlier command has read, and this command has changed. */
-  changedLate: Set<string> | undefined;
 
-  /** Whether the command gets values that notice a change after its end. */
-  readonly isWatched: boolean;
+  /** `freezes` freezes the values after the command. `isBounded` is that of {@link Lookups}. */
+  constructor(freezes: boolean, isBounded: boolean) {
+    this.#isBounded = isBounded;
+    this.#dropped = freezes ? [] : null;
+  }
 
-  /** `later` says what the values are after the command. */
-  constructor(later: "frozen" | "watched" | "unguarded" = "unguarded", boundedLookups = false) {
-    this.#boundedLookups = boundedLookups;
-    this.isWatched = later === "watched";
-    this.#dropped = later === "frozen" ? [] : null;
+  /** Adds a value that the command has read, and returns the value as the command gets it. */
+  add(open: OpenValue): Json {
+    this.set(open);
+    return open.value;
+  }
+
+  /** As {@link save}, when the command has returned. The argument has the command's writes. */
+  commit(_writes: ReadonlyMap<string, unknown>): void {
+    this.save();
   }
 
   /** To be called when the command has returned or thrown. */
@@ -92,7 +97,7 @@ export class OpenValues {
     this.#lookups ??= new Map();
     let lookups = this.#lookups.get(collection);
     if (lookups === undefined) {
-      lookups = new Lookups(this.#boundedLookups);
+      lookups = new Lookups(this.#isBounded);
       this.#lookups.set(collection, lookups);
       for (const open of this.#values.values()) if (open.owner.name === collection) lookups.include(open);
     }

@@ -2,7 +2,7 @@
 // again finds those changes, so a command with n lookups and n values would read n² values.
 import type { CheckedData, Json } from "../values/checked-data.ts";
 
-/** With the rule `boundedLookups`: how many values a command's lookups in one collection read again in all. */
+/** How many values a command's bounded lookups in one collection read again in all. */
 export const REREAD_VALUES_MAX = 10_000;
 /** Each later lookup reads the values that were got or set since the lookup before, and this many earlier ones. */
 export const RECENT_VALUES = 8;
@@ -19,8 +19,6 @@ export interface OpenValue {
   value: Json;
   /** The value as its collection has it. */
   data: CheckedData;
-  /** False for a watched value until its first change. */
-  mayHaveChanged: boolean;
 }
 
 /** The collection of open values. */

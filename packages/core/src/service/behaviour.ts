@@ -1,0 +1,64 @@
+import type { CallContext, Declarations } from "./calling/call-context.ts";
+import type { FunctionParts } from "./calling/checked-function.ts";
+import { ExtendedContext } from "./calling/extended-context.ts";
+import { plainContext } from "./calling/plain-context.ts";
+import { type CallLimits, callLimitsOf, type ServiceLimits } from "./interface/call-limits.ts";
+import type { Invocation } from "./interface/invocation.ts";
+import type { Resource } from "./interface/resources.ts";
+import { InvalidArguments } from "./interface/service.ts";
+import { Transaction } from "./plain-state/transaction.ts";
+import type { BeginAccess, StateRules } from "./storage/held-state.ts";
+import { OpenValues } from "./storage/open-values.ts";
+import { type InheritedMembers, MARKED_MEMBERS } from "./values/inherited-members.ts";
+
+/** The members of a definition that decide the limits of its calls, or need the same rules. */
+export interface Limited {
+  readonly name: string;
+  readonly limits?: ServiceLimits | undefined;
+  readonly roles?: unknown;
+}
+
+/** How a version's functions are called, and how they get its state. `released/` has a subclass for earlier rules. */
+export class Behaviour {
+  readonly rules: StateRules;
+  /** What a call with a refused argument throws. */
+  readonly Failure: new (message: string) => Error = InvalidArguments;
+
+  constructor(rules: StateRules) {
+    this.rules = rules;
+  }
+
+  /** Throws a TypeError for a mistake in the definition. */
+  limitsOf({ limits }: Limited, allow: readonly Resource[] | undefined): CallLimits {
+    return callLimitsOf(limits, allow);
+  }
+
+  contextOf(
+    invocation: Invocation | undefined,
+    declarations: Declarations | null,
+    roles?: readonly string[],
+  ): CallContext {
+    return new ExtendedContext(invocation, declarations, this.rules, roles);
+  }
+
+  /** The arguments of a function that follow the state and the call's own. */
+  furtherArguments(context: CallContext, isCommand: boolean, _target: FunctionParts): [object?] {
+    return [plainContext(context, isCommand)];
+  }
+
+  /** How a call with this JSON gets a plain state. */
+  accessOf(call: Uint8Array, reserve?: Invocation["reserve"]): BeginAccess {
+    return (observer) =>
+      new Transaction(this.rules.undefinedMembers, reserve, this.inheritedIn(call), observer);
+  }
+
+  protected inheritedIn(_call: Uint8Array): InheritedMembers | undefined {
+    return MARKED_MEMBERS;
+  }
+
+  /** The values of collections that a command can change in place. A conversion's are neither frozen nor bounded. */
+  openValues(_running: { readonly open: OpenValues | null }, _invocation?: Invocation): OpenValues | null {
+    const { frozenValues = false } = this.rules;
+    return new OpenValues(frozenValues, frozenValues);
+  }
+}

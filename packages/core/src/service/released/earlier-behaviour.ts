@@ -1,0 +1,54 @@
+import { Behaviour, type Limited } from "../behaviour.ts";
+import { CallContext, type Declarations } from "../calling/call-context.ts";
+import type { FunctionParts } from "../calling/checked-function.ts";
+import { type CallLimits, RELEASED_CALL_LIMITS } from "../interface/call-limits.ts";
+import type { Invocation } from "../interface/invocation.ts";
+import { InvalidArguments } from "../interface/service.ts";
+import type { BeginAccess } from "../storage/held-state.ts";
+import { OpenValues } from "../storage/open-values.ts";
+import type { InheritedMembers } from "../values/inherited-members.ts";
+import { beginCopying } from "./copying-tree.ts";
+import { releasedMembers } from "./spelled-members.ts";
+import { UnfrozenValues } from "./watched-value.ts";
+
+/** How rules before "0.7" differ. */
+export class EarlierBehaviour extends Behaviour {
+  /** Clients below feature level 3 do not know the outcome `InvalidArguments`. */
+  override readonly Failure: Behaviour["Failure"] = this.rules.applications ? InvalidArguments : Error;
+
+  override limitsOf({ name, limits, roles }: Limited): CallLimits {
+    if (roles !== undefined) throw new TypeError(`${name} declares roles, which need rules: "0.7"`);
+    if (limits !== undefined)
+      throw new TypeError('defineService: limits: the definition must name rules: "0.7"');
+    return RELEASED_CALL_LIMITS;
+  }
+
+  override contextOf(invocation: Invocation | undefined, declarations: Declarations | null): CallContext {
+    return new CallContext(invocation, declarations, this.rules);
+  }
+
+  override furtherArguments(context: CallContext, isCommand: boolean, target: FunctionParts): [object?] {
+    // Below feature level 3, a function without a schema may have an optional third parameter of its own.
+    if (!this.rules.applications && (target.schema ?? target.resultSchema) === undefined) return [];
+    return this.rules.listableValues ? super.furtherArguments(context, isCommand, target) : [context];
+  }
+
+  override accessOf(call: Uint8Array, reserve?: Invocation["reserve"]): BeginAccess {
+    return this.rules.plainReferences ? super.accessOf(call, reserve) : beginCopying;
+  }
+
+  protected override inheritedIn(call: Uint8Array): InheritedMembers | undefined {
+    return releasedMembers(this.rules, call);
+  }
+
+  override openValues(
+    running: { readonly open: OpenValues | null },
+    invocation?: Invocation,
+  ): OpenValues | null {
+    if (!this.rules.plainReferences) return null;
+    if (this.rules.frozenValues) return new OpenValues(true, false);
+    // Only in a guarded call does `structuredClone` take a watched value wherever that value is.
+    const isGuarded = invocation?.withoutAgreedValues !== undefined;
+    return new UnfrozenValues(this.rules.listableValues && isGuarded ? running : undefined);
+  }
+}
