@@ -282,6 +282,8 @@ const FIRST_LEVEL = {
   certifiedUsers: 7,
   /** A change names a program by the digest of its version file, which also covers how each module is read. */
   versionFiles: 7,
+  /** A range of etcd's API can ask where its further pages begin. */
+  rangeCuts: 7,
 } as const;
 
 /**

@@ -91,6 +91,9 @@ export const ETCD_LIMITS = {
   depthMax: 16,
   /** The maximum number of keys that the comparisons and ranges of one transaction visit. */
   visitedKeysMax: 10_000,
+  /** The cuts that one page names, and the bytes between two of them, which fit into one page: 1.5 MiB. */
+  cutsMax: 8,
+  sectionBytes: 1_572_864,
   /** A page of an old revision or of changes ends after this many units of work. */
   pageWorkMax: 40_000,
   /** At feature level 4, the history keeps at most this many changes. */

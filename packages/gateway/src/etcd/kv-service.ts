@@ -3,7 +3,6 @@ import type { BranchResult, KeysResult } from "@destiny/core/key-value/etcd/resu
 import { AddressShares } from "../http/address-shares.ts";
 import type { Call } from "./call.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import { KnownCuts } from "./known-cuts.ts";
 import { requestAbout } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import {
@@ -16,9 +15,9 @@ import {
   type TxnRequest,
 } from "./messages.ts";
 import { PutBatcher } from "./put-batcher.ts";
-import { OvertakenError } from "./range-pages.ts";
+import { firstPageOf, OvertakenError } from "./range-pages.ts";
 import { RangeResponses } from "./range-response.ts";
-import { openEmptyEnds, putOf, stepOf, transactionOf } from "./store-steps.ts";
+import { openEmptyEnds, putOf, rangeOf, stepOf, transactionOf } from "./store-steps.ts";
 
 /** How often a call begins, if compactions take the revision at which it reads its pages. */
 const ATTEMPTS_MAX = 4;
@@ -33,7 +32,7 @@ export class KvService {
   readonly #memory = {
     keptBytes: new AddressShares(GRPC_LIMITS.keptBytesMax),
     pagesAhead: new AddressShares(GRPC_LIMITS.pagesAheadMax),
-    known: new KnownCuts(),
+    pace: { pageMillis: Number.POSITIVE_INFINITY },
   };
 
   constructor(store: EtcdStore) {
@@ -44,7 +43,7 @@ export class KvService {
   async range(range: RangeRequest, call: Call): Promise<object> {
     openEmptyEnds([range]);
     return await this.#withRanges(call, async (responses) => {
-      const result = await this.#store.runAlone(stepOf({ range }));
+      const result = await this.#store.runAlone(firstPageOf(this.#store, rangeOf(range)));
       return { ...(await responses.complete(range, result)), header: this.#store.header(result.revision) };
     });
   }

@@ -22,8 +22,6 @@ export const GRPC_LIMITS = {
   keptBytesMax: 33_554_432,
   /** The pages of up to 1.75 MiB that the ranges of one address read before they need them. */
   pagesAheadMax: 8,
-  /** The long ranges of which a gateway remembers where their pages began. */
-  knownRangesMax: 128,
   /** The bytes of large requests and responses that the calls of one address may hold: 128 MiB. */
   heldBytesMax: 134_217_728,
   /** The events that the watches of one address hold until their clients have read them: 128 MiB. */

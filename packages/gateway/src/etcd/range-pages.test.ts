@@ -8,8 +8,7 @@ import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { AddressShares } from "../http/address-shares.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import { KnownCuts } from "./known-cuts.ts";
-import { RangePages } from "./range-pages.ts";
+import { firstPageOf, RangePages } from "./range-pages.ts";
 import { ReadAhead } from "./read-ahead.ts";
 
 const KEYS = Array.from({ length: 100 }, (_, i) => `${100 + i}`);
@@ -21,8 +20,8 @@ class Rounds {
   readonly places: AddressShares;
   roundMillis = 100;
   edit = (page: KeysResult): KeysResult => page;
-  readonly #store = new StoreInMemory();
-  readonly #known = new KnownCuts();
+  readonly store = new StoreInMemory();
+  readonly #pace = { pageMillis: Number.POSITIVE_INFINITY };
   readonly #waiting: (() => void)[] = [];
   readonly #valueBytes: number;
   readonly #start: Uint8Array;
@@ -49,10 +48,15 @@ class Rounds {
       return { answer: { results: [this.edit(this.#query(request))] } };
     };
     const timing = { runningMillis: () => this.pages.length * this.roundMillis };
-    const store = { timing, rules: rulesOf({ featureLevel: 5 }), ask } as unknown as EtcdStore;
-    const ahead = new ReadAhead(timing, this.places, "");
-    const first = this.#query({ type: "transaction", compare: [], success: [step], failure: [] });
-    const range = new RangePages({ store, call: { isOver: false }, ahead, known: this.#known }, step, first);
+    const store = { timing, rules: rulesOf(this.store), ask } as unknown as EtcdStore;
+    const ahead = new ReadAhead(timing, this.places, "", this.#pace);
+    const first = this.#query({
+      type: "transaction",
+      compare: [],
+      success: [firstPageOf(store, step)],
+      failure: [],
+    });
+    const range = new RangePages({ store, call: { isOver: false }, ahead }, step, first);
     const keys: string[] = [];
     const visit = ({ entries }: KeysResult): void => {
       for (const { key, value } of entries)
@@ -72,22 +76,22 @@ class Rounds {
 
   #put(keys: readonly string[], bytes: number): void {
     const puts = keys.map((key) => ({ key: Buffer.from(key), value: new Uint8Array(bytes), lease: 0 }));
-    this.#store.apply(encodeEtcdRequest({ type: "puts", puts }));
+    this.store.apply(encodeEtcdRequest({ type: "puts", puts }));
   }
 
   #query(request: EtcdRequest): KeysResult {
-    const { answer } = decodeEtcdResult(this.#store.query(encodeEtcdRequest(request)));
+    const { answer } = decodeEtcdResult(this.store.query(encodeEtcdRequest(request)));
     return (answer as BranchResult).results[0] as KeysResult;
   }
 }
 
 test.each([
-  { take: NUMBER_MAX, places: 8, roundMillis: 100, pages: [2, 6] },
-  { take: 60, places: 8, roundMillis: 100, pages: [2, 3] },
+  { take: NUMBER_MAX, places: 8, roundMillis: 100, pages: [1, 6] },
+  { take: 60, places: 8, roundMillis: 100, pages: [1, 3] },
   { take: 15, places: 8, roundMillis: 100, pages: [1] },
-  { take: NUMBER_MAX, places: 2, roundMillis: 100, pages: [2, 3, 3] },
-  { take: NUMBER_MAX, places: 0, roundMillis: 100, pages: [1, 1, 1, 1, 1, 1] },
-  { take: NUMBER_MAX, places: 8, roundMillis: 4_000, pages: [2, 1, 1, 1, 1, 1, 1] },
+  { take: NUMBER_MAX, places: 2, roundMillis: 100, pages: [1, 3, 3] },
+  { take: NUMBER_MAX, places: 0, roundMillis: 100, pages: [1, 1, 1, 1, 1, 1, 1] },
+  { take: NUMBER_MAX, places: 8, roundMillis: 4_000, pages: [1, 1, 1, 1, 1, 1, 1] },
 ])(
   "sections give the keys of one revision, with $places places and $roundMillis ms in rounds of $pages pages",
   async (given) => {
@@ -99,8 +103,9 @@ test.each([
   },
 );
 
-test("a section that ends early is continued, as is a page of sizes", async () => {
+test.each([6, 7])("a section that ends early is continued at level %i", async (level) => {
   const rounds = new Rounds();
+  rounds.store.featureLevel = level;
   rounds.edit = (page) => {
     const count = page.entries.length > 50 ? 50 : 9;
     const next = page.entries[count]?.key;
@@ -112,7 +117,7 @@ test("a section that ends early is continued, as is a page of sizes", async () =
 test("once sizes suffice, one page has those of all further sections", async () => {
   const rounds = new Rounds(1);
   expect(await rounds.list(NUMBER_MAX, 30)).toEqual({ keys: KEYS, count: 100 });
-  expect(rounds.pages).toEqual([2, 2, 1]);
+  expect(rounds.pages).toEqual([1, 2, 1]);
 });
 
 test.each([1, 2])("pages that fail in round %i fail the range, and free their places", async (round) => {
@@ -125,25 +130,24 @@ test.each([1, 2])("pages that fail in round %i fail the range, and free their pl
 
 const counter = (i: number): string => `k/${String(i).padStart(8, "0")}`;
 test.each([
-  { name: "counters", keyOf: counter, pages: [1, 5] },
-  { name: "random ids", keyOf: (i: number) => `k/${hash("md5", `${i}`)}`, pages: [1, 4] },
+  { name: "counters", keyOf: counter },
+  { name: "random ids", keyOf: (i: number) => `k/${hash("md5", `${i}`)}` },
   {
     name: "keys that become denser",
     keyOf: (i: number) => counter(i < 5_000 ? 9 * i : 40_000 + i),
-    pages: [1, 5, 1, 1],
   },
-])("small entries with $name are read in rounds of $pages pages", async ({ keyOf, pages }) => {
+])("small entries with $name are read in two rounds", async ({ keyOf }) => {
   const keys = Array.from({ length: 14_000 }, (_, i) => keyOf(i)).sort();
   const rounds = new Rounds(8, keys, 420);
   rounds.roundMillis = 250;
   expect(await rounds.list()).toEqual({ keys, count: keys.length });
-  expect(rounds.pages).toEqual(pages);
+  expect(rounds.pages).toHaveLength(2);
   expect(await rounds.list(9_000)).toEqual({ keys: keys.slice(0, 9_000), count: keys.length });
 });
 
 test.each([
   { roundMillis: 100, pages: [7] },
-  { roundMillis: 9_000, pages: [2, 1, 1, 1, 1, 1] },
+  { roundMillis: 9_000, pages: [1, 1, 1, 1, 1, 1, 1] },
 ])("a changed range is read again in rounds of $pages pages", async ({ roundMillis, pages }) => {
   const rounds = new Rounds();
   rounds.roundMillis = roundMillis;
@@ -152,4 +156,15 @@ test.each([
   expect(keys.filter((key) => key !== "later")).toEqual(KEYS.toSpliced(90 - before, before));
   expect([keys.length, count]).toEqual([100 + before, 100 + before]);
   expect(rounds.pages.slice(before)).toEqual(pages);
+});
+
+test("below level 7, the store refuses a question for cuts, and a page of sizes gives them", async () => {
+  const rounds = new Rounds();
+  rounds.store.featureLevel = 6;
+  const page = { keys: intervalOfPrefix(NO_BYTES), revision: 0, take: 1, withValues: true, withCuts: true };
+  expect(() => rounds.store.query(encodeEtcdRequest({ type: "page", ...page }))).toThrow("unknown operation");
+  expect(await rounds.list(60)).toEqual({ keys: KEYS.slice(0, 60), count: 100 });
+  const before = rounds.pages.length;
+  await rounds.list();
+  expect(rounds.pages.slice(before)).toEqual([2, 7]);
 });

@@ -8,7 +8,6 @@ import type { Call } from "./call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { encodedBytesOf } from "./grpc/long-encoding.ts";
-import type { KnownCuts } from "./known-cuts.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { LongList, LongResponse } from "./long-response.ts";
 import {
@@ -20,7 +19,7 @@ import {
   type RangeRequest,
 } from "./messages.ts";
 import { RangePages } from "./range-pages.ts";
-import { ReadAhead } from "./read-ahead.ts";
+import { type Pace, ReadAhead } from "./read-ahead.ts";
 import { rangeOf, SORT_ORDERS, SORT_TARGETS } from "./store-steps.ts";
 
 /** The memory that a listed key takes in the gateway, apart from the bytes of the key and the value. */
@@ -57,7 +56,6 @@ export class RangeResponses {
   readonly #call: Call;
   readonly #keptBytes: AddressShares;
   readonly #ahead: ReadAhead;
-  readonly #known: KnownCuts;
   #sortedBytes = 0;
   #encodedBytes = 0;
   #isLong = false;
@@ -65,13 +63,12 @@ export class RangeResponses {
   constructor(
     store: EtcdStore,
     call: Call,
-    memory: Record<"keptBytes" | "pagesAhead", AddressShares> & { readonly known: KnownCuts },
+    memory: Record<"keptBytes" | "pagesAhead", AddressShares> & { readonly pace: Pace },
   ) {
-    this.#known = memory.known;
     this.#store = store;
     this.#call = call;
     this.#keptBytes = memory.keptBytes;
-    this.#ahead = new ReadAhead(store.timing, memory.pagesAhead, call.address);
+    this.#ahead = new ReadAhead(store.timing, memory.pagesAhead, call.address, memory.pace);
   }
 
   /** Reads the rest of a range, and filters, sorts and limits the keys. */
@@ -119,11 +116,7 @@ export class RangeResponses {
   }
 
   #pagesOf(step: EtcdRange, first: KeysResult): RangePages {
-    return new RangePages(
-      { store: this.#store, call: this.#call, ahead: this.#ahead, known: this.#known },
-      step,
-      first,
-    );
+    return new RangePages({ store: this.#store, call: this.#call, ahead: this.#ahead }, step, first);
   }
 
   get #partsAhead(): number {

@@ -8,11 +8,9 @@ import type { AddressShares } from "../http/address-shares.ts";
 const AHEAD_MILLIS = 1_500;
 const TIMED_BYTES_MIN = 393_216;
 
-/** A read that has begun. */
-interface Begun<T> {
-  readonly result: Promise<T>;
-  /** Frees the read's place once the read has ended. Must be called once. */
-  release(): void;
+/** The time that a page has last taken. All calls of a gateway share it, because they share their links. */
+export interface Pace {
+  pageMillis: number;
 }
 
 /**
@@ -23,9 +21,11 @@ export class ReadAhead {
   readonly #timing: Pick<Timing, "runningMillis">;
   readonly #places: AddressShares;
   readonly #address: string;
-  #pageMillis = Number.POSITIVE_INFINITY;
+  readonly #pace: Pace;
+  #underWay = 0;
 
-  constructor(timing: Pick<Timing, "runningMillis">, places: AddressShares, address: string) {
+  constructor(timing: Pick<Timing, "runningMillis">, places: AddressShares, address: string, pace: Pace) {
+    this.#pace = pace;
     this.#timing = timing;
     this.#places = places;
     this.#address = address;
@@ -34,27 +34,14 @@ export class ReadAhead {
   /** Measures the read of a page. A short page says little about the link. */
   async timed<T>(page: Promise<T>, bytesOf: (page: T) => number): Promise<T> {
     const began = this.#timing.runningMillis();
-    const result = await page;
-    if (bytesOf(result) >= TIMED_BYTES_MIN) this.#pageMillis = this.#timing.runningMillis() - began;
+    this.#underWay += 1;
+    const sharing = this.#underWay;
+    const result = await page.finally(() => {
+      this.#underWay -= 1;
+    });
+    if (bytesOf(result) >= TIMED_BYTES_MIN)
+      this.#pace.pageMillis = (this.#timing.runningMillis() - began) / sharing;
     return result;
-  }
-
-  /** Takes the time for a page from an earlier call, until this call has measured one. */
-  assume(pageMillis: number): void {
-    if (this.#pageMillis === Number.POSITIVE_INFINITY) this.#pageMillis = pageMillis;
-  }
-
-  /** How many of these further pages may be read ahead now. */
-  roomFor(pages: number): number {
-    let room = Math.min(pages, Math.floor(AHEAD_MILLIS / this.#pageMillis));
-    while (room > 0 && !this.#places.hasRoom(this.#address, room)) room -= 1;
-    return room;
-  }
-
-  /** Begins a read if a place is free. */
-  begin<T>(read: () => Promise<T>): Begun<T> | undefined {
-    if (!this.#places.hasRoom(this.#address)) return undefined;
-    return begun(read(), this.#places.take(this.#address));
   }
 
   /** Yields the results of reads in their order. `ownCount` of them may be under way without a place. */
@@ -65,7 +52,7 @@ export class ReadAhead {
       for (const read of reads) {
         if (running.length >= ownCount && this.#hasRoom(frees.length + 1))
           frees.push(this.#places.take(this.#address));
-        else if (frees.length * this.#pageMillis > AHEAD_MILLIS) {
+        else if (frees.length * this.#pace.pageMillis > AHEAD_MILLIS) {
           yield running.shift() as Promise<T>;
           frees.pop()?.();
         }
@@ -79,12 +66,8 @@ export class ReadAhead {
   }
 
   #hasRoom(pages: number): boolean {
-    return pages * this.#pageMillis <= AHEAD_MILLIS && this.#places.hasRoom(this.#address);
+    return pages * this.#pace.pageMillis <= AHEAD_MILLIS && this.#places.hasRoom(this.#address);
   }
-}
-
-function begun<T>(result: Promise<T>, free: () => void): Begun<T> {
-  return { result: handled(result), release: () => void result.then(free, free) };
 }
 
 /** A read may fail before its turn, or after the client has gone. */

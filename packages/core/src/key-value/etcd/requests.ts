@@ -37,6 +37,8 @@ const REQUESTS = [
 ] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const WITH_VALUES = [false, true, "sizes"] as const;
+/** The bit for `withCuts`, beside the index in `WITH_VALUES`. */
+const WITH_CUTS = 4;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
 /**
  * From feature level 5, this value in place of a comparison's target or of a put's flag says that a lease's
@@ -77,6 +79,8 @@ export interface EtcdRange {
   readonly take: number;
   /** Only the request `page` may ask for sizes. */
   readonly withValues: WithValues;
+  /** From feature level 7: whether a request's only step names the cuts of its rest, if it ends early. */
+  readonly withCuts?: boolean;
 }
 
 export interface EtcdPut {
@@ -240,7 +244,8 @@ function writeStep(out: Writer, step: EtcdStep): void {
   if (step.type === "transaction") writeTransaction(out, step);
   else if (step.type === "delete") writeInterval(out, step.keys).u8(Number(step.withPrevious));
   else if (step.type === "range") {
-    writeInterval(out, step.keys).u48(step.revision).u48(step.take).u8(WITH_VALUES.indexOf(step.withValues));
+    const form = WITH_VALUES.indexOf(step.withValues) | (step.withCuts ? WITH_CUTS : 0);
+    writeInterval(out, step.keys).u48(step.revision).u48(step.take).u8(form);
   } else {
     out.bytes(step.key).u8(Number(step.withPrevious));
     if (typeof step.lease === "bigint") writeChosenId(out.u8(WIDE_LEASE), step.lease);
@@ -285,18 +290,21 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
     case "locate":
       return { type, keys: readInterval(input), revision: input.u48() };
     case "page":
-      return {
-        type,
-        keys: readInterval(input),
-        revision: input.u48(),
-        take: input.u48(),
-        withValues: readChoice(input, WITH_VALUES),
-      };
+      return { ...readRange(input, rules, true), type };
     case "feed":
     case "largeFeed":
     case "changes":
       return { type, keys: readInterval(input), after: input.u48(), withValues: input.flag() };
   }
+}
+
+function readRange(input: Reader, rules: Rules, isPage: boolean): EtcdRange {
+  const [keys, revision, take, form] = [readInterval(input), input.u48(), input.u48(), input.u8()];
+  const withCuts = rules.rangeCuts && form >= WITH_CUTS;
+  const withValues = WITH_VALUES[withCuts ? form - WITH_CUTS : form];
+  if (withValues === undefined || (withValues === "sizes" && !isPage))
+    throw new DecodeError("an unknown operation");
+  return { type: "range", keys, revision, take, withValues, withCuts };
 }
 
 function readLeaseRequest(input: Reader): LeaseRequest {
@@ -336,9 +344,8 @@ function readTransaction(
     const type = readChoice(input, STEPS);
     if (type === "transaction") return readTransaction(input, rules, left, depth + 1);
     if (type === "put") return readPut(input, rules);
-    const keys = readInterval(input);
-    if (type === "delete") return { type, keys, withPrevious: input.flag() };
-    return { type, keys, revision: input.u48(), take: input.u48(), withValues: input.flag() };
+    if (type === "range") return readRange(input, rules, false);
+    return { type, keys: readInterval(input), withPrevious: input.flag() };
   };
   const compare = list(() => readComparison(input, rules));
   return { type: "transaction", compare, success: list(readStep), failure: list(readStep) };

@@ -1,3 +1,4 @@
+import type { Cut } from "./range-cuts.ts";
 import type { StateSize } from "../../service/interface/invocation.ts";
 import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
 import { Reader } from "../../wire/reader.ts";
@@ -35,6 +36,8 @@ const RESULTS = [
   "leaseKeys",
 ] as const;
 const STEP_RESULTS = ["range", "put", "delete", "transaction", "unlisted delete"] as const;
+/** What follows the entries of a step. */
+const RESTS = ["nothing", "next", "next and cuts"] as const;
 const FAILURES = ["compacted", "future revision", "key not found", "lease exists"] as const;
 
 /** The errors of etcd that depend on the data. A request that fails with one changes no key. */
@@ -55,6 +58,8 @@ export interface KeysResult {
    * empty.
    */
   readonly next: Uint8Array | null;
+  /** Where further pages begin behind `next`, if the range has asked. */
+  readonly cuts?: readonly Cut[];
 }
 
 /** The results of the branch that a transaction has taken. */
@@ -146,8 +151,10 @@ function writeBranch(out: Writer, { succeeded, results }: BranchResult): void {
     out.u8(STEP_RESULTS.indexOf(result.type));
     if (result.type === "transaction") return writeBranch(out, result);
     writeListed(out.u48(result.revision).u32(result.count), result.entries);
-    out.u8(Number(result.next !== null));
-    if (result.next !== null) out.bytes(result.next);
+    const { next, cuts } = result;
+    if (next === null) return void out.u8(RESTS.indexOf("nothing"));
+    out.u8(RESTS.indexOf(cuts ? "next and cuts" : "next")).bytes(next);
+    if (cuts) writeList(out, cuts, ({ key, take }) => out.bytes(key).u48(take));
   });
 }
 
@@ -191,7 +198,16 @@ function readStepResult(input: Reader): EtcdStepResult {
   const type = readChoice(input, STEP_RESULTS);
   if (type === "transaction") return readBranch(input);
   const [revision, count, entries] = [input.u48(), input.u32(), readList(input, readListed)];
-  return { type, revision, count, entries, next: input.flag() ? input.bytes(KEY_BYTES_MAX) : null };
+  const rest = readChoice(input, RESTS);
+  const result = {
+    type,
+    revision,
+    count,
+    entries,
+    next: rest === "nothing" ? null : input.bytes(KEY_BYTES_MAX),
+  };
+  if (rest !== "next and cuts") return result;
+  return { ...result, cuts: readList(input, () => ({ key: input.bytes(KEY_BYTES_MAX), take: input.u48() })) };
 }
 
 export function writeWhole(out: Writer, change: WholeChange): void {

@@ -1,3 +1,5 @@
+import { KeyReader } from "../key-reader.ts";
+import { type Cut, findCuts } from "./range-cuts.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
@@ -21,6 +23,7 @@ import type { BranchResult, EtcdFailure, EtcdStepResult, KeysResult } from "./re
 
 /** The head of a result has room for the key at which a range continues. */
 const BOUNDS = { headBytes: 16 + KEY_BYTES_MAX, stepBytes: 20, visitsMax: ETCD_LIMITS.visitedKeysMax };
+const BOUNDS_WITH_CUTS = { ...BOUNDS, headBytes: (1 + ETCD_LIMITS.cutsMax) * BOUNDS.headBytes };
 
 type KeyStep = Exclude<EtcdStep, EtcdTransaction>;
 
@@ -33,12 +36,16 @@ export class EtcdTransactionRun {
   readonly #history: ChangeHistory;
   readonly #evaluator: Evaluator<KeyStep>;
   readonly #request: EtcdTransaction;
+  readonly #withCuts: boolean;
   #keptBytes = 0;
 
   constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction, isPage = false) {
     this.#draft = draft;
     this.#history = history;
-    this.#evaluator = new Evaluator(draft, BOUNDS, isEtcdQuery(request) && !isPage ? "one value" : "any");
+    const first = request.success[0];
+    this.#withCuts = first?.type === "range" && first.withCuts === true;
+    const bounds = this.#withCuts ? BOUNDS_WITH_CUTS : BOUNDS;
+    this.#evaluator = new Evaluator(draft, bounds, isEtcdQuery(request) && !isPage ? "one value" : "any");
     this.#request = request;
   }
 
@@ -93,8 +100,8 @@ export class EtcdTransactionRun {
   }
 
   /** The newest keys of an interval, without the intervals that steps must still remove. */
-  *#undeletedKeys(keys: Interval): Generator<VisitedKey> {
-    for (const part of partsOutside(this.#draft.deletion, keys)) yield* this.#evaluator.reader.keysAt(part);
+  *#undeletedKeys(reader: KeyReader, keys: Interval): Generator<VisitedKey> {
+    for (const part of partsOutside(this.#draft.deletion, keys)) yield* reader.keysAt(part);
   }
 
   #put(step: EtcdPut): KeysResult {
@@ -137,9 +144,9 @@ export class EtcdTransactionRun {
    * If a range ends early, the caller reads the rest at the same revision, which is not possible for a range
    * between writes. A result has room for one key to continue at, so a range among other steps begins anew.
    */
-  #range({ keys, revision: wanted, take, withValues }: EtcdRange): KeysResult {
-    const skipsDeleted = this.#draft.deletion !== null && (wanted === 0 || wanted === this.#history.revision);
-    const found = skipsDeleted ? this.#undeletedKeys(keys) : this.#evaluator.reader.keysAt(keys, wanted);
+  #range(step: EtcdRange): KeysResult {
+    const { take, withValues } = step;
+    const found = this.#keysOf(step, this.#evaluator.reader);
     const { count, entries, next } = this.#evaluator.list(found, take, withValues);
     const { revision } = this.#history;
     if (next === null) return { type: "range", revision, count, entries, next };
@@ -147,8 +154,28 @@ export class EtcdTransactionRun {
     // From feature level 5 every value fits, and an empty page has passed keys that were absent at its revision.
     const isStuck = isAlone && count === 0 && !this.#draft.rules.keptHistory;
     if (!isEtcdQuery(this.#request) || isStuck) throw tooMuch(this.#draft.rules);
-    if (isAlone) return { type: "range", revision, count, entries, next };
-    return { type: "range", revision, count: 0, entries: [], next: NO_BYTES };
+    if (!isAlone) return { type: "range", revision, count: 0, entries: [], next: NO_BYTES };
+    const page = { type: "range", revision, count, entries, next } as const;
+    if (!this.#withCuts) return page;
+    return {
+      ...page,
+      cuts: this.#cutsOf({ ...step, keys: { ...step.keys, start: next }, take: take - count }),
+    };
+  }
+
+  #keysOf({ keys, revision }: EtcdRange, reader: KeyReader): Iterable<VisitedKey> {
+    const skipsDeleted =
+      this.#draft.deletion !== null && (revision === 0 || revision === this.#history.revision);
+    return skipsDeleted ? this.#undeletedKeys(reader, keys) : reader.keysAt(keys, revision);
+  }
+
+  /** Takes the sizes from the index, for as many keys as one more page could visit. */
+  #cutsOf(rest: EtcdRange): Cut[] {
+    const reader = new KeyReader(this.#draft, BOUNDS.visitsMax);
+    return findCuts(this.#keysOf(rest, reader), rest.take, (visited) => {
+      if (!reader.mayVisit()) return null;
+      return rest.withValues === true ? (visited.size ?? reader.valueOf(visited).length) : 0;
+    });
   }
 }
 

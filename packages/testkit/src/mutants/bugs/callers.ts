@@ -4,7 +4,6 @@ const ETCD = "docs/adr/etcd-api.md";
 const READS = "docs/adr/certified-reads.md";
 const READ_CHANGES = "packages/client/src/events/read-changes.ts";
 const PUT_BATCHER = "packages/gateway/src/etcd/put-batcher.ts";
-const RANGE_SECTIONS = "packages/gateway/src/etcd/range-sections.ts";
 const RANGE_TESTS = "packages/gateway/src/etcd/range-pages.test.ts";
 const VERIFIED_READS = "packages/gateway/src/backend/verified-reads.ts";
 
@@ -37,11 +36,10 @@ export const CALLER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     oracle: "S22 one state",
   },
   "callers-sections-overlap": {
-    title: "divides a range also at keys that it has read already",
+    title: "lets each section go on to the end of its range",
     source: ETCD,
-    file: RANGE_SECTIONS,
-    find: "compareBytes(key, range.keys.start) >= 0",
-    replace: "true",
+    file: "packages/gateway/src/etcd/range-pages.ts",
+    find: "cuts[index]?.key ?? ",
     test: [RANGE_TESTS, "sections give"],
   },
   "callers-section-cut-short": {
