@@ -316,3 +316,41 @@ test("destiny gateway believes no write, read, event or description on one repli
     expect(() => backend.service()).toThrow("waits for the cluster");
   } while (!hasHeardLie());
 });
+
+async function counted(url: string, series: string): Promise<number> {
+  const lines = (await (await fetch(`${url}/metrics`)).text()).split("\n");
+  return Number(lines.find((line) => line.startsWith(`destiny_${series} `))?.split(" ")[1]);
+}
+
+test("the metrics of gateways and replicas give the way of each read, and the reason for a slot", async () => {
+  const gateway = `http://127.0.0.1:${(await openStandalone(cluster.local.description)).port}`;
+  const replicas = cluster.local.genesis.replicas.map(({ http }) =>
+    urlOf(present(http ?? undefined, "a gateway")),
+  );
+  const own = present(replicas[1], "a replica");
+  /** Reads until the count grows at the gateway that is asked, or at these replicas. */
+  const expectCounted = async (url: string, way: string, reason: string, at?: string[]): Promise<void> => {
+    const series = `${at ? "client_" : ""}reads_total{way="${way}",reason="${reason}"}`;
+    const counts = () => Promise.all((at ?? [url]).map((each) => counted(each, series)));
+    const before = await counts();
+    const read = async (): Promise<number[]> => {
+      expect.soft(await (await fetch(`${url}/kv/key`)).text()).toBe("counted");
+      return counts();
+    };
+    await expect.poll(read, { timeout: 30_000, message: series }).not.toEqual(before);
+  };
+  await put(0, "counted");
+  for (const url of [gateway, own]) await expectCounted(url, "members", "present");
+  await expectCounted(gateway, "members", "present", replicas);
+  await get(1, "?consistency=local");
+  for (const labels of ['way="local",reason="local"', 'way="ordered",reason="restart"'])
+    expect(await counted(own, `reads_total{${labels}}`), labels).toBeGreaterThan(0);
+  expect(await counted(gateway, 'reads_total{way="certified",reason="past"}')).toBeGreaterThan(0);
+
+  cluster.suspend(2);
+  await Promise.all([gateway, own].map((url) => expectCounted(url, "ordered", "member-late")));
+  cluster.resume(2);
+  await cluster.local.kill(2);
+  await expectCounted(gateway, "ordered", "member-down", replicas.slice(0, 2));
+  await expectCounted(gateway, "ordered", "refused");
+});

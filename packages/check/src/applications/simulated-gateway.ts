@@ -4,7 +4,7 @@ import { encodeGet } from "@destiny/core/key-value/key-value";
 import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
 import { drivenQueries } from "@destiny/core/replica/machine/driven";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
-import type { PollSource } from "@destiny/core/replica/reads/polls";
+import type { PollSource } from "@destiny/core/replica/reads/unanimous/polls";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { READ_TICK_MILLIS, type ReadResult, StateReads } from "@destiny/core/replica/reads/state-reads";
 import type { Replica } from "@destiny/core/replica/replica";
@@ -33,7 +33,7 @@ export interface SimulatedGatewayOptions {
   /** Gives the harness of the newest epoch. */
   readonly newest: () => Harness;
   readonly decision: GatewayDecision;
-  /** Submits the barriers. The client's other calls serve as barriers too. */
+  /** Submits the barriers. */
   readonly client: SessionClient;
   readonly tally: Tally;
 }
@@ -73,19 +73,13 @@ export class SimulatedGateway {
     });
     for (const each of this.#harness.clients) {
       each.listeners.push({
-        submitted: (call) => this.#onSubmitted(call, each === client),
+        submitted: (call) => this.#onSubmitted(call),
         settled: (call) => this.#after(1, () => this.#onSettled(call)),
       });
     }
   }
 
-  #onSubmitted(call: ClientCall, isOwn: boolean): void {
-    const isWrite = isOwn && call.operations[0]?.[0] !== OperationKind.Barrier;
-    const done = isWrite ? this.#reads.barriers.onWrite() : null;
-    if (done !== null) {
-      this.#barriers.set(call, done);
-      this.#options.tally.add("writes as barriers");
-    }
+  #onSubmitted(call: ClientCall): void {
     const key = writtenKeyOf(call);
     if (key === undefined || !this.#random.chance(RACES)) return;
     this.#read(key, null);

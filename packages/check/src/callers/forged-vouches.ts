@@ -120,7 +120,10 @@ export class VouchForger {
     const harness = this.#harness;
     for (let member = 0; member < harness.faults.n; member += 1) {
       if (harness.faulty.has(member) || !harness.serves(member)) continue;
-      harness.step(member, ({ queries }) => queries.unanimous && act(queries.unanimous.voucher, member));
+      harness.step(
+        member,
+        ({ queries }) => queries.unanimous?.voucher && act(queries.unanimous.voucher, member),
+      );
     }
   }
 

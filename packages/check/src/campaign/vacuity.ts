@@ -40,7 +40,6 @@ const APPLICATION_COUNTS = [
   "released requests",
   "linearizable reads: answered",
   "local reads: answered",
-  "writes as barriers",
   "polls",
 ];
 const APPLICATION_FAULTS = [

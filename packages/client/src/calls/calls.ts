@@ -40,8 +40,8 @@ export interface ExecuteOptions {
   readonly lane?: LaneName;
   /** Must be the same for all operations of a lane. */
   readonly pack?: Pack;
-  /** Whether a query may be answered by all members, without a slot and a proof. */
-  readonly mayBeUnanimous?: boolean;
+  /** Whether a query may do without a slot and a proof. Without this option, it is ordered and not counted. */
+  readonly mayBeUnanimous?: boolean | undefined;
 }
 
 /** The unsettled calls that have one signal, and their listener. */
@@ -100,8 +100,8 @@ export class Calls {
       };
       this.#admit(call, signal);
       if (lane === "live" && this.unanimous) return this.unanimous.live.add(call, lane);
-      if (options.mayBeUnanimous === true && operation[0] === OperationKind.Query && this.unanimous)
-        return this.unanimous.add(call, lane);
+      if (options.mayBeUnanimous !== undefined && operation[0] === OperationKind.Query && this.unanimous)
+        return this.unanimous.add(call, lane, options.mayBeUnanimous);
       this.unanimous?.beforeOrdered(call);
       this.queue.addOperation(call, lane);
     });

@@ -15,6 +15,7 @@ import { type ClientKey, callerOf } from "../keys/client-key.ts";
 import { drawClientId } from "../links/draw-session.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
+import { PROCESS_READS } from "./process-reads.ts";
 import { ReadLinks } from "./read-links.ts";
 import { RunningRead } from "./running-read.ts";
 
@@ -237,6 +238,7 @@ export class CertifiedReader {
             end();
             this.#firstReplica = replica;
             onAnswer?.(replica);
+            PROCESS_READS.add("past");
             resolve(read);
           },
           reject: fail,

@@ -153,9 +153,9 @@ export class Replica {
       tell: (news) => outbox.push({ type: "epoch", news }),
     });
     this.queries = new StateQueries({ ...options, ...common, state, orderer, checkpointer });
-    const { polls, live, unanimous } = this.queries;
+    const { live, unanimous } = this.queries;
     this.reads = new CertifiedReads({ ...options, ...common, live, users }, state.sources, unanimous);
-    this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls, witness, timed };
+    this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, witness, timed };
     this.#balancer = this.#createBalancer(silence);
     this.#pump = this.#createPump();
     this.#parts = this.#listParts();
@@ -286,7 +286,7 @@ export class Replica {
   onLinkDown(peer: ReplicaId): void {
     if (this.#epoch.hasEnded) return;
     this.#status.onLinkDown(peer);
-    this.reads.unanimous?.collector.onLinkDown(peer);
+    this.reads.unanimous?.collector?.onLinkDown(peer);
     this.#pump.run();
   }
 
@@ -381,7 +381,7 @@ export class Replica {
     this.#proofs.retire(seq);
     this.#proofs.startFrom(seq);
     this.#handler.onInstalled();
-    this.reads.unanimous?.voucher.onInstalled();
+    this.reads.unanimous?.onInstalled();
     this.queries.live.onInstalled();
   }
 

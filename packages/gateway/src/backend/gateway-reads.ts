@@ -1,4 +1,5 @@
 import { DeadlineError } from "@destiny/client/client-errors";
+import { PROCESS_READS } from "@destiny/client/reads/process-reads";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { asError } from "@destiny/core/kernel/thrown";
 import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
@@ -66,18 +67,13 @@ export class GatewayReads implements Reads {
     this.#ticker ??= setInterval(() => this.#tick(), READ_TICK_MILLIS).unref();
     return new Promise((resolve, reject) => {
       const settle = (result: ReadResult): void => {
+        if ("reason" in result) PROCESS_READS.add(result.reason);
         if (result.type === "answered") resolve(result.answer);
         else if (result.type === "needs order") resolve(this.#options.execute(operation, result.millisLeft));
         else reject(result.type === "failed" ? result.error : this.#refusal(result.type, localAfter));
       };
       this.#reads.open({ operation, localAfter, address, deadlineMillis, settle });
     });
-  }
-
-  alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply> {
-    const done = this.#reads.barriers.onWrite();
-    if (done !== null) report(reply, done);
-    return reply;
   }
 
   /**

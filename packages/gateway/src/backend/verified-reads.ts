@@ -72,10 +72,6 @@ export class VerifiedReads implements Reads {
     return this.#read(operation, { ...large, deadlineMillis, lane: "largeReads", pack: this.#pack });
   }
 
-  alsoAsBarrier<Reply>(reply: Promise<Reply>): Promise<Reply> {
-    return reply;
-  }
-
   #read(operation: Uint8Array, options: ExecuteOptions): Promise<GatewayReply> {
     const { resultBytesMax, sequencing } = options;
     const deadline = this.#timing.runningMillis() + options.deadlineMillis;
@@ -88,7 +84,7 @@ export class VerifiedReads implements Reads {
           return reply;
         return this.#read(operation, {
           ...options,
-          mayBeUnanimous: false,
+          mayBeUnanimous: undefined,
           deadlineMillis: left(),
           resultBytesMax: LIMITS.resultBytesMax,
         });

@@ -302,6 +302,7 @@ export class EpochRun {
       ...this.shared.serviceLog?.follow(checked.wasExecuted),
       lastCalls: checked.lastCalls,
       links: this.links,
+      readCounts: this.shared.recorder.readCounts,
       diskRoom: () => this.diskSpace?.roomBytes ?? null,
       ...withDescription(
         withHistory(checked, configuration, { store, identity: known.identity }),

@@ -1,8 +1,12 @@
+import type { ReadCounts } from "@destiny/core/replica/reads/read-plan";
+
 /**
  * Takes the measurements that the host makes. Each call is on the hot path: it must be cheap and must not
  * throw. A duration is null if the event was not timed (see `SampledTimer`).
  */
 export interface HostRecorder {
+  /** The reads for which clients ask this replica without a slot. */
+  readonly readCounts: ReadCounts;
   /** This replica proposed a batch. */
   batchProposed(bytes: number): void;
   /** This replica signed `count` claims in one batch. */

@@ -1,3 +1,5 @@
+import { PROCESS_READS } from "@destiny/client/reads/process-reads";
+import { ReadCounts } from "@destiny/core/replica/reads/read-plan";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { type Buckets, registerHistogram } from "@destiny/gateway/metrics/plain-histogram";
 import { registerSampled } from "@destiny/gateway/metrics/sampled-metric";
@@ -13,6 +15,12 @@ const TIME_BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1
 const BATCH_BUCKETS = [512, 4_096, 16_384, 65_536, 131_072, 262_144, 524_288, 1_048_576, 2_097_152];
 /** Histogram buckets for the number of records in one group commit. */
 const GROUP_BUCKETS = [1, 2, 4, 8, 16, 32, 64, 128, 256, 1_024];
+
+const GATEWAY_READS = { name: "destiny_reads_total", help: "Reads of the gateway in this process" };
+const CLIENT_READS = {
+  name: "destiny_client_reads_total",
+  help: "Reads that clients tried here without a slot",
+};
 
 const REFUSAL_LABELS: ReadonlyMap<number, string> = new Map(
   Object.entries(RefusalCode).map(([name, code]) => [code, name]),
@@ -42,7 +50,11 @@ export function createMetrics(options: MetricsOptions): Metrics {
   if (options.processMetrics) addProcessMetrics(registry);
   const samples = new Samples(registry);
   let source: (() => MetricsSource) | undefined;
+  const readCounts = new ReadCounts();
+  registerReads(registry, GATEWAY_READS, PROCESS_READS);
+  registerReads(registry, CLIENT_READS, readCounts);
   return {
+    readCounts,
     ...spanRecorders(registry),
     ...httpRecorder(registry),
     ...refusalRecorder(registry),
@@ -77,8 +89,13 @@ export function createGatewayMetrics(
   registerSampled(registry, { ...expiry, type: "gauge", labelNames: ["flag"] }, () =>
     expiries().map(([flag, seconds]) => [seconds, flag]),
   );
+  registerReads(registry, GATEWAY_READS, PROCESS_READS);
   addProcessMetrics(registry);
   return { ...httpRecorder(registry), text: () => registry.metrics() };
+}
+
+function registerReads(registry: Registry, metric: { name: string; help: string }, counts: ReadCounts): void {
+  registerSampled(registry, { ...metric, type: "counter", labelNames: ["way", "reason"] }, () => counts.rows);
 }
 
 /** Registers a counter that is a plain number until it is scraped. */

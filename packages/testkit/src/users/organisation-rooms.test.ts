@@ -111,10 +111,11 @@ function bundles(units: number, bytes: number): Take {
     results: [new Uint8Array(bytes)],
   };
   const runner = { position: START, units: units - 50, onExecuted() {}, run: () => run };
-  const parts = { self: 0, runId: 7, faults, port, hash, runner, callerOf, jobs: { certify() {} } };
-  const reads = new UnanimousReads({ ...parts, serves: () => true } as never);
-  reads.voucher.onExecuted({ value: encodeBatch([request("a", 1, [encodeRunBarrier([7])])], hash) } as never);
-  for (const peer of [1, 2]) reads.collector.onStatus(peer);
+  const parts = { self: 0, runId: 7, faults, port, hash, callerOf, jobs: { certify() {} } };
+  const reads = new UnanimousReads({ ...parts, serves: () => true } as never, runner as never);
+  reads.polls.awaitedRuns();
+  reads.onExecuted({ value: encodeBatch([request("a", 1, [encodeRunBarrier([7])])], hash) } as never);
+  for (const peer of [1, 2]) reads.collector?.onStatus(peer);
   const queries = [encodeOperation(OperationKind.Query, NO_BYTES)];
   const bundle = encodeBundle({ epoch: 0, nonce: new Uint8Array(16), needsPosition: false, queries });
   return (key) => isTaken((read) => reads.open(read), key, bundle);

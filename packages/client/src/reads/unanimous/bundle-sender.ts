@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import type { ReadReason } from "@destiny/core/replica/reads/read-plan";
 import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
-import type { ReadReply } from "@destiny/core/wire/client-reads";
+import { ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import { fromHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { decodeBundleAnswer, encodeBundle, NONCE_BYTES } from "@destiny/core/wire/unanimous-reads";
@@ -15,7 +16,7 @@ import type { ReadLinks } from "../read-links.ts";
 import { CollectorChoice } from "./collector-choice.ts";
 import { ReadAccount } from "./read-account.ts";
 import { MissingHostKeys } from "./released/missing-host-keys.ts";
-import { type Members, type Vouched, verifyVouches } from "./verify-vouches.ts";
+import { type Members, reasonAt, type Vouched, verifyVouches } from "./verify-vouches.ts";
 
 /** A bundle without an answer is forgotten after this time. */
 export const BUNDLE_MILLIS_MAX = 2_000;
@@ -39,13 +40,15 @@ interface Cryptography {
   readonly verify?: Members["verify"];
 }
 
-/** Gets the verified answer; "unsuited" if no query can run outside the order; or null. */
-type OnAnswer = (answer: Vouched | "unsuited" | null) => void;
+/** Gets the verified answer, or the reason for which all queries must be ordered. */
+type OnAnswer = (answer: Vouched | ReadReason) => void;
 
 /** Sends bundles of queries to a collector, verifies the answers, and keeps the account. */
 export class BundleSender {
   readonly account: ReadAccount = new ReadAccount();
   readonly client: ReadingClient;
+  /** Why the last bundle has saved no time, and so why the account is closed. */
+  setback: ReadReason = "member-late";
   readonly #openLinks: () => ReadLinks;
   readonly #cryptography: Cryptography;
   readonly #missingKeys: MissingHostKeys;
@@ -67,8 +70,8 @@ export class BundleSender {
     this.#missingKeys = new MissingHostKeys(pool, client.timing);
   }
 
-  get canSend(): boolean {
-    return this.client.isLinked && this.#hostKeys !== undefined;
+  get knowsMembers(): boolean {
+    return this.#hostKeys !== undefined;
   }
 
   get #hostKeys(): readonly string[] | undefined {
@@ -76,7 +79,7 @@ export class BundleSender {
     return cluster.hostKeys ?? this.#missingKeys.of(cluster);
   }
 
-  /** Needs {@link canSend}. Calls `done` once and later, unless {@link reset} comes first. */
+  /** Needs {@link knowsMembers} and a linked client. Calls `done` once and later, unless {@link reset} comes first. */
   send(queries: readonly Uint8Array[], needsPosition: boolean, done: OnAnswer): void {
     const { timing, coordinator, graceMillis = 0 } = this.client;
     const members = this.#epoch ?? this.#enterEpoch();
@@ -84,17 +87,19 @@ export class BundleSender {
     const request = encodeBundle({ epoch: members.cluster.epoch ?? 0, nonce, needsPosition, queries });
     const began = timing.runningMillis();
     const replica = this.#collectors.choose(coordinator ?? 0);
-    const end = (outcome?: ReadReply["outcome"]): void => {
+    const end = (answer: Vouched | ReadReason): void => {
       stop();
-      const bytes = typeof outcome === "object" ? outcome.answer : null;
-      const found = bytes && this.#verify(bytes, digestOf(request), members);
-      const vouched = found !== "unsuited" && (found?.isConfirmed || !needsPosition) ? found : null;
-      this.#count(replica, began, queries.length, vouched?.outcomes ?? []);
-      done(found === "unsuited" ? found : vouched);
+      const outcomes = typeof answer === "object" ? answer.outcomes : [undefined];
+      const missing = outcomes.indexOf(undefined);
+      this.setback = missing < 0 ? "member-late" : reasonAt(answer, missing);
+      this.#count(replica, began, queries.length, outcomes);
+      done(answer);
     };
-    const poll = { replica, topic: ReadTopic.Unanimous, request, done: end };
+    const onReply = (outcome: ReadReply["outcome"]): void =>
+      end(this.#verify(outcome, digestOf(request), members, needsPosition));
+    const poll = { replica, topic: ReadTopic.Unanimous, request, done: onReply };
     const cancel = members.links.start(poll);
-    const timer = timing.inBackground(BUNDLE_MILLIS_MAX + graceMillis, () => end());
+    const timer = timing.inBackground(BUNDLE_MILLIS_MAX + graceMillis, () => end("member-late"));
     const stop = (): void => {
       this.#underWay.delete(stop);
       timer.stop();
@@ -120,12 +125,24 @@ export class BundleSender {
     return this.#epoch;
   }
 
-  #verify(bytes: Uint8Array, bundle: Digest, members: Members): Parameters<OnAnswer>[0] {
-    const answer = unlessMalformed(() => decodeBundleAnswer(bytes, digestOf));
-    if (answer === null) return null;
-    if (answer.newRuns.length > 0) this.#orderBarrier(answer.newRuns);
-    else if (answer.vouches.length === 0) return "unsuited";
-    return verifyVouches(answer, { caller: this.client.id, bundle }, members);
+  #verify(
+    outcome: ReadReply["outcome"],
+    bundle: Digest,
+    members: Members,
+    needsPosition: boolean,
+  ): Vouched | ReadReason {
+    if (outcome === ReadRefusal.Busy) return "busy";
+    if (outcome === ReadRefusal.Unsupported) return "unsupported";
+    const answer =
+      typeof outcome === "object" && unlessMalformed(() => decodeBundleAnswer(outcome.answer, digestOf));
+    if (!answer) return "refused";
+    if (answer.newRuns.length > 0) {
+      this.#orderBarrier(answer.newRuns);
+      return "restart";
+    }
+    if (answer.vouches.length === 0) return "query";
+    const vouched = verifyVouches(answer, { caller: this.client.id, bundle }, members);
+    return vouched !== null && (vouched.isConfirmed || !needsPosition) ? vouched : "refused";
   }
 
   #count(replica: ReplicaId, began: number, queries: number, outcomes: Vouched["outcomes"]): void {

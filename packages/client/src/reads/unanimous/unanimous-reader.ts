@@ -1,4 +1,5 @@
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
+import { planRead, type ReadReason } from "@destiny/core/replica/reads/read-plan";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
@@ -6,9 +7,10 @@ import { BundlePacer, returningBytesOf } from "../../session/queue/bundle-pacer.
 import type { LaneName, OperationCall } from "../../session/queue/call.ts";
 import type { CallQueue } from "../../session/queue/call-queue.ts";
 import { isQuery } from "../../session/queue/result-window.ts";
+import { PROCESS_READS } from "../process-reads.ts";
 import { BUNDLE_MILLIS_MAX, type BundleSender } from "./bundle-sender.ts";
 import { fitsBundle, type Read, type ReadBundle, takeBundle } from "./read-bundle.ts";
-import { follows, type Vouched, type VouchedStates } from "./verify-vouches.ts";
+import { follows, reasonAt, type Vouched, type VouchedStates } from "./verify-vouches.ts";
 
 /** Further reads go to the client's queue, which limits them. */
 const READS_MAX = 8_192;
@@ -25,7 +27,7 @@ interface SentBundle extends ReadBundle {
   readonly expectedBytes: number;
   /** The value of `#accepted` when the bundle was sent. */
   readonly after: VouchedStates | undefined;
-  answer?: Vouched | "unsuited" | null;
+  answer?: Vouched | ReadReason;
 }
 
 /**
@@ -42,7 +44,7 @@ export class UnanimousReader {
   readonly #reads = new Set<Read>();
   readonly #unsent = { small: new Set<Read>(), large: new Set<Read>() };
   readonly #sent = new Set<SentBundle>();
-  readonly #contendedUntil = new BoundedMap<string, number>(CONTENDED.queries);
+  readonly #contended = new BoundedMap<string, { until: number; reason: ReadReason }>(CONTENDED.queries);
   #accepted: VouchedStates | undefined;
   /** The mean size of the results of the last bundle of small reads. */
   #resultBytes = 0;
@@ -75,30 +77,43 @@ export class UnanimousReader {
   }
 
   /** Called before a call that needs a slot is queued. */
-  beforeOrdered(call: OperationCall): void {
+  beforeOrdered(call: OperationCall, reason: ReadReason = "call-order"): void {
     if (!this.#isOrdered) return;
-    this.#orderAll();
+    this.#orderAll(reason);
     this.#lastOrdered = call;
     if (!isQuery(call)) this.#lastCommand = call;
   }
 
   /** Takes a query. */
-  add(call: OperationCall, lane: LaneName): void {
-    if (!this.#sender.canSend || !fitsBundle(call.operation) || this.#reads.size >= READS_MAX) {
+  add(call: OperationCall, lane: LaneName, mayBeUnanimous = true): void {
+    const { way, reason } = planRead({
+      unsupported: !this.#sender.knowsMembers,
+      query: !mayBeUnanimous || !fitsBundle(call.operation),
+      "not-serving": !this.#sender.client.isLinked,
+      busy: this.#reads.size >= READS_MAX,
+    });
+    if (way === "ordered") {
+      PROCESS_READS.add(reason);
       this.beforeOrdered(call);
       return this.#queue.addOperation(call, lane);
     }
-    const { account } = this.#sender;
+    this.#begin(call, lane);
+  }
+
+  #begin(call: OperationCall, lane: LaneName): void {
+    const { account, setback } = this.#sender;
     const now = call.queuedAt / 1000;
     const name = Reflect.apply(String.fromCharCode, null, call.operation);
     const read: Read = { call, lane, name, dueAt: 0, index: 0 };
     this.#reads.add(read);
-    if ((this.#contendedUntil.get(name) ?? 0) > now) return this.#giveUp(read);
+    const contended = this.#contended.get(name);
+    if (contended !== undefined && contended.until > now) return this.#giveUp(read, contended.reason);
     // A probe runs its query a second time at all members, and a read behind a command needs a slot anyway.
     if (!account.isOpen && this.#lastCommand?.isSettled !== false && account.takeProbe(now))
       this.#sender.send([call.operation], isOfGateway(read), () => undefined);
-    if (!account.isOpen || this.#queue.failures > this.#passedFailures) return this.#giveUp(read);
-    if (this.#lastOrdered?.isSettled === false) return this.#orderAll();
+    if (!account.isOpen) return this.#giveUp(read, setback);
+    if (this.#queue.failures > this.#passedFailures) return this.#giveUp(read, "call-order");
+    if (this.#lastOrdered?.isSettled === false) return this.#orderAll("call-order");
 
     (lane === "largeReads" ? this.#unsent.large : this.#unsent.small).add(read);
     this.#setDue(read, now);
@@ -107,7 +122,7 @@ export class UnanimousReader {
 
   /** Orders all reads, and closes the links. Called at the end of an epoch and of the client. */
   reset(): void {
-    this.#orderAll();
+    this.#orderAll("not-serving");
     this.#live?.reset();
     this.#sender.reset();
     this.#sent.clear();
@@ -122,8 +137,15 @@ export class UnanimousReader {
 
   #send(): void {
     const { small, large } = this.#unsent;
-    const isPossible = this.#sender.canSend && this.#queue.failures === this.#passedFailures;
-    for (const read of [...small, ...large]) if (!isPossible || needsSlot(read)) this.#giveUp(read);
+    const { way, reason } = planRead({
+      unsupported: !this.#sender.knowsMembers,
+      "not-serving": !this.#sender.client.isLinked,
+      "call-order": this.#queue.failures !== this.#passedFailures,
+    });
+    for (const read of [...small, ...large]) {
+      if (needsSlot(read)) this.#giveUp(read, "query");
+      else if (way === "ordered") this.#giveUp(read, reason);
+    }
     // Reads that joined the earlier reads in the queue would keep it from ever becoming empty.
     if (this.#isOrdered && small.size + large.size > 0 && this.#queue.hasCallsBesideLive)
       return this.#queue.afterNextRequest(() => this.#pacer.onQueued(false));
@@ -153,7 +175,7 @@ export class UnanimousReader {
 
   #onAnswer({ reads }: SentBundle): void {
     for (const sent of this.#sent) {
-      if (sent.answer !== undefined) this.#settle(sent);
+      if (sent.answer !== undefined) this.#settle(sent, sent.answer);
       else if (this.#isOrdered && sent.reads.some((read) => this.#reads.has(read))) break;
     }
     if (reads.length === 1 && this.#unsent.small.size + this.#unsent.large.size === 0) return;
@@ -161,16 +183,17 @@ export class UnanimousReader {
     this.#pacer.gather(this.#queue.policy.hasRemoteCallers ? returningBytesOf(reads.length, bytes) : 0);
   }
 
-  #settle(sent: SentBundle): void {
-    const { reads, answer } = sent;
+  #settle(sent: SentBundle, answer: Vouched | ReadReason): void {
+    const { reads } = sent;
     this.#sent.delete(sent);
     const vouched = typeof answer === "object" ? answer : null;
-    if (answer !== null) this.#learnFrom(reads, vouched?.outcomes ?? []);
-    const accepted = vouched !== null && this.#keepsOrder(vouched, sent) ? vouched : null;
-    const states = accepted && { ...accepted, outcomes: [] };
+    if (vouched !== null || answer === "query") this.#learnFrom(reads, answer);
+    const states = vouched !== null && this.#keepsOrder(vouched, sent) && { ...vouched, outcomes: [] };
     for (const read of reads) {
-      const outcome = accepted?.outcomes[read.index];
-      if (states === null || outcome === undefined || needsSlot(read)) this.#giveUp(read);
+      const outcome = vouched?.outcomes[read.index];
+      if (outcome === undefined) this.#giveUp(read, reasonAt(answer, read.index));
+      else if (needsSlot(read)) this.#giveUp(read, "query");
+      else if (states === false) this.#giveUp(read, "call-order");
       else if (this.#reads.delete(read)) this.#resolve(read, outcome, states);
     }
   }
@@ -181,11 +204,12 @@ export class UnanimousReader {
     return !this.#isOrdered || last === undefined || last === after || follows(vouched, last);
   }
 
-  #learnFrom(reads: readonly Read[], outcomes: Vouched["outcomes"]): void {
+  #learnFrom(reads: readonly Read[], answer: Vouched | ReadReason): void {
+    const outcomes = typeof answer === "object" ? answer.outcomes : [];
     let [count, bytes] = [0, 0];
     for (const { name, index, lane } of reads) {
       const outcome = outcomes[index];
-      if (outcome === undefined) this.#onContended(name);
+      if (outcome === undefined) this.#onContended(name, reasonAt(answer, index));
       if (outcome?.ok !== true || lane === "largeReads") continue;
       count += 1;
       bytes += outcome.result.length;
@@ -194,16 +218,18 @@ export class UnanimousReader {
   }
 
   /** A live query is read after each write, so one disagreement says little about its next read. */
-  #onContended(name: string): void {
+  #onContended(name: string, reason: ReadReason): void {
     const now = this.#timing.runningMillis();
-    const isRepeated = (this.#contendedUntil.get(name) ?? Number.NEGATIVE_INFINITY) + CONTENDED.millis > now;
-    this.#contendedUntil.set(name, this.#isLive && !isRepeated ? now : now + CONTENDED.millis);
+    const isRepeated =
+      (this.#contended.get(name)?.until ?? Number.NEGATIVE_INFINITY) + CONTENDED.millis > now;
+    this.#contended.set(name, { until: this.#isLive && !isRepeated ? now : now + CONTENDED.millis, reason });
   }
 
   #resolve({ call, lane, index }: Read, shared: Outcome, states: Vouched): void {
     this.#accepted = states;
     if (call.isSettled) return;
     call.isSettled = true;
+    PROCESS_READS.add("present");
     const { seq, entry } = states.isConfirmed ? states.latest : { seq: 0, entry: 0 };
     // A program may change or keep its result.
     const outcome = shared.ok && lane === "commands" ? { ...shared, result: shared.result.slice() } : shared;
@@ -213,20 +239,21 @@ export class UnanimousReader {
   }
 
   /** Orders a read, on an ordered connection with all others. */
-  #giveUp(read: Read): void {
+  #giveUp(read: Read, reason: ReadReason): void {
     if (!this.#reads.has(read)) return;
-    if (this.#isOrdered) this.beforeOrdered(read.call);
-    else this.#order(read);
+    if (this.#isOrdered) this.beforeOrdered(read.call, reason);
+    else this.#order(read, reason);
   }
 
-  #orderAll(): void {
-    if (this.#reads.size > 0) for (const read of this.#reads) this.#order(read);
+  #orderAll(reason: ReadReason): void {
+    if (this.#reads.size > 0) for (const read of this.#reads) this.#order(read, reason);
   }
 
-  #order(read: Read): void {
+  #order(read: Read, reason: ReadReason): void {
     const { call, lane } = read;
     for (const reads of [this.#reads, this.#unsent.small, this.#unsent.large]) reads.delete(read);
     if (call.isSettled) return;
+    PROCESS_READS.add(reason);
     const [{ resolve }, { failures }, began] = [call, this.#queue, this.#timing.runningMillis()];
     call.resolve = (executed) => {
       this.#passedFailures = Math.max(this.#passedFailures, failures);
@@ -256,7 +283,7 @@ export class UnanimousReader {
     this.#timerAt = Number.POSITIVE_INFINITY;
     for (const read of this.#reads) {
       if (read.dueAt > now) this.#wakeAt(read.dueAt, now);
-      else this.#giveUp(read);
+      else this.#giveUp(read, "member-late");
     }
   }
 }

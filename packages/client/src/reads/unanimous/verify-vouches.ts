@@ -1,3 +1,4 @@
+import type { ReadReason } from "@destiny/core/replica/reads/read-plan";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { setRevision } from "@destiny/core/key-value/result-revisions";
 import { isBefore } from "@destiny/core/replica/base/order-position";
@@ -96,4 +97,10 @@ function outcomeOf(bytes: Uint8Array, revisions: readonly number[]): Outcome | u
   if (revision === undefined) return undefined;
   setRevision(result, form, revision);
   return { ok: true, result };
+}
+
+/** Why a query of a bundle has no outcome. The collector's result is empty if the query needs a slot. */
+export function reasonAt(answer: Vouched | ReadReason, index: number): ReadReason {
+  if (typeof answer === "string") return answer;
+  return answer.evidence.digests[index] === digestOf(new Uint8Array(0)) ? "query" : "results-differ";
 }

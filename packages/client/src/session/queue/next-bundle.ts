@@ -1,3 +1,4 @@
+import { namesRuns } from "@destiny/core/replica/reads/unanimous/run-barrier";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Submission } from "../submission.ts";
@@ -65,6 +66,7 @@ export function nextBundle(
 function travelsAlone({ receipt, operation, resultBytes }: OperationCall): boolean {
   return (
     receipt?.isWanted === true ||
+    namesRuns(operation) ||
     operation.length > LIMITS.operationBytesMax ||
     resultBytes >= LIMITS.largeBytesMax
   );

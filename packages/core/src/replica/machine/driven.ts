@@ -28,12 +28,15 @@ export function drivenQueries(
   step: (event: () => void) => void,
 ): QuerySource | null {
   if (queries === undefined) return null;
-  const { polls } = queries;
+  const polls = queries.unanimous?.polls;
   return {
     admits: (caller) => queries.admits(caller),
     hasReached: (position) => queries.hasReached(position),
     open: (query) => step(() => queries.open(query)),
     cancel: (query) => step(() => queries.cancel(query)),
-    polls: polls && { start: (done) => step(() => polls.start(done)), onOrdering: () => polls.onOrdering() },
+    polls: polls && {
+      start: (done) => step(() => polls.start(done)),
+      awaitedRuns: () => polls.awaitedRuns(),
+    },
   };
 }

@@ -19,7 +19,7 @@ class Stage {
     source: () => ({
       polls: {
         start: (done) => void this.#after(this.#millis.poll, () => done(START)),
-        onOrdering: () => () => {},
+        awaitedRuns: () => [],
       },
     }),
   });

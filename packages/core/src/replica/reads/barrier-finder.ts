@@ -1,8 +1,7 @@
-import { OperationKind } from "../../service/interface/operation.ts";
 import type { OrderPosition } from "../base/order-position.ts";
-import type { PollSource } from "./polls.ts";
-
-const BARRIER = Uint8Array.of(OperationKind.Barrier);
+import { planRead, type ReadReason } from "./read-plan.ts";
+import type { PollSource } from "./unanimous/polls.ts";
+import { encodeRunBarrier } from "./unanimous/run-barrier.ts";
 
 /** The longest time for which reads wait for a poll alone, however long the last ordered barrier took. */
 export const PATIENCE_MILLIS_MAX = 250;
@@ -11,6 +10,8 @@ export const POLLING_MILLIS_MAX = 1_000;
 
 /** Takes the position of a barrier, or the error with which the barrier's operation has failed. */
 export type OnOrdered = (result: OrderPosition | Error) => void;
+/** The same, with the reason for which the barrier was polled or ordered. */
+export type OnFound = (result: OrderPosition | Error, reason: ReadReason) => void;
 
 export interface BarrierFinderOptions {
   /** Submits an operation as a client of the cluster, and calls `done` later with the verified position. */
@@ -26,7 +27,7 @@ export interface BarrierFinderOptions {
 /** The search for one barrier. */
 interface Search {
   readonly polls: PollSource | undefined;
-  readonly found: OnOrdered;
+  readonly found: OnFound;
   readonly ended: () => void;
   isFound: boolean;
   isOrdering: boolean;
@@ -49,19 +50,14 @@ export class BarrierFinder {
     this.#options = options;
   }
 
-  /** Whether the next barrier is expected to need no slot. */
-  get isPolling(): boolean {
-    return this.#pollingMillisLeft > 0;
-  }
-
   /**
    * Calls `found` with a barrier, and then `ended` when no operation is in flight. Call it again only after
    * that.
    */
-  find(found: OnOrdered, ended: () => void): void {
+  find(found: OnFound, ended: () => void): void {
     const polls = this.#options.source()?.polls;
     const search: Search = { polls, found, ended, isFound: false, isOrdering: false };
-    if (polls !== undefined && this.isPolling) this.#pollAlone(search, polls);
+    if (polls !== undefined && this.#pollingMillisLeft > 0) this.#pollAlone(search, polls);
     else this.#race(search);
   }
 
@@ -92,20 +88,22 @@ export class BarrierFinder {
   #order(search: Search, onOvertaken?: () => void): void {
     search.isOrdering = true;
     this.#pollingMillisLeft = 0;
-    const onOrdered = search.polls?.onOrdering();
-    this.#options.submit(BARRIER, (result) => {
-      if (!(result instanceof Error)) {
-        onOrdered?.(result);
-        if (search.isFound) onOvertaken?.();
-      }
-      finish(search, result);
+    const runIds = search.polls?.awaitedRuns() ?? [];
+    const { reason } = planRead({
+      unsupported: !search.polls,
+      restart: runIds.length > 0,
+      "member-late": true,
+    });
+    this.#options.submit(encodeRunBarrier(runIds), (result) => {
+      if (search.isFound && !(result instanceof Error)) onOvertaken?.();
+      finish(search, result, reason);
       search.ended();
     });
   }
 }
 
-function finish(search: Search, result: OrderPosition | Error): void {
+function finish(search: Search, result: OrderPosition | Error, reason: ReadReason = "present"): void {
   if (search.isFound) return;
   search.isFound = true;
-  search.found(result);
+  search.found(result, reason);
 }

@@ -14,6 +14,7 @@ import type { LiveFeeds } from "./live/live-feeds.ts";
 import { OwnShares } from "./own-shares.ts";
 import { PagesAhead, type PagesAheadOptions } from "./pages-ahead.ts";
 import { ReadCollector } from "./read-collector.ts";
+import type { ReadCounts } from "./read-plan.ts";
 import { ReadSigner } from "./read-signer.ts";
 import { SharesAhead } from "./shares-ahead.ts";
 import type { UnanimousReads } from "./unanimous/unanimous-reads.ts";
@@ -22,6 +23,7 @@ import { WaitingReads } from "./waiting-reads.ts";
 export interface CertifiedReadsOptions extends PagesAheadOptions, Callers {
   readonly parameters: Pick<Parameters, "featureLevel">;
   readonly clientPolicy: ClientPolicy;
+  readonly readCounts?: ReadCounts | undefined;
   readonly users?: UserTable | undefined;
   /** Takes the reads with the topic `Live`, whose answers need no certificate. */
   readonly live?: Pick<LiveFeeds, "open" | "cancel">;
@@ -76,6 +78,7 @@ export class CertifiedReads {
     if (isAllowed !== true)
       return read.reply(isAllowed === null ? ReadRefusal.Malformed : this.#denialOf(read));
 
+    if (source.isUncertified !== true) this.#options.readCounts?.add("past");
     this.#waiting.add(read, source);
     this.#setTimerIfBusy();
   }

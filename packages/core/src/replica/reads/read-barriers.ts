@@ -1,17 +1,18 @@
 import type { OrderPosition } from "../base/order-position.ts";
-import { BarrierFinder, type BarrierFinderOptions, type OnOrdered } from "./barrier-finder.ts";
+import { BarrierFinder, type BarrierFinderOptions, type OnFound } from "./barrier-finder.ts";
+import type { ReadReason } from "./read-plan.ts";
 
 export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
   /** Asks for one later call of {@link ReadBarriers.flush}. The delay lets more reads share the barrier. */
   readonly requestFlush: () => void;
   /** Called with the result of the read's barrier. */
-  readonly release: (read: Read, result: OrderPosition | Error) => void;
+  readonly release: (read: Read, result: OrderPosition | Error, reason: ReadReason) => void;
 }
 
 /**
  * Gives each read a barrier: the position of a poll or an operation that began after the read arrived.
  * Whatever was answered before the read arrived is therefore no later than the barrier. All waiting reads
- * share the next barrier. While barriers need a slot, a write of the same client serves as one.
+ * share the next barrier.
  */
 export class ReadBarriers<Read> {
   readonly #options: ReadBarriersOptions<Read>;
@@ -45,27 +46,13 @@ export class ReadBarriers<Read> {
     this.#phase = this.#gathering.size === 0 ? "idle" : "in flight";
     if (this.#phase === "idle") return;
     const reads = this.#take();
-    const found: OnOrdered = (result) => {
-      for (const read of reads) this.#options.release(read, result);
+    const found: OnFound = (result, reason) => {
+      for (const read of reads) this.#options.release(read, result, reason);
     };
     this.#finder.find(found, () => {
       this.#phase = "idle";
       this.#requestFlush();
     });
-  }
-
-  /**
-   * Makes a write that is being submitted the barrier of the reads that have none. Returns the function that
-   * must get the write's result; null if no read waits, or if a poll is faster.
-   */
-  onWrite(): OnOrdered | null {
-    if (this.#gathering.size === 0 || this.#finder.isPolling) return null;
-    const reads = this.#take();
-    return (result) => {
-      // A write can fail for reasons of its own, such as its size, so the reads get another barrier.
-      for (const read of reads)
-        result instanceof Error ? this.add(read) : this.#options.release(read, result);
-    };
   }
 
   #take(): ReadonlySet<Read> {

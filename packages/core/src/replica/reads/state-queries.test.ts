@@ -119,7 +119,7 @@ test.each([
       });
       return deliver()[0]?.outcome.ok === true;
     });
-    expect({ verified: queries.unanimous !== undefined, current, local }).toEqual(reads);
+    expect({ verified: queries.unanimous?.voucher !== undefined, current, local }).toEqual(reads);
   },
 );
 
@@ -166,9 +166,9 @@ test("a poll gets the last executed entry, but only from feature level 4 and unt
   const { queries, effects, state } = stageOf();
   const poll = new Poll({ askerRun: 5, serial: 6 });
   queries.onExecuted({ seq: 11, entry: 1 });
-  queries.polls?.onPoll(2, poll);
+  queries.unanimous?.receive(2, poll);
   Object.defineProperty(state.members, "hasEnded", { value: true });
-  queries.polls?.onPoll(2, poll);
+  queries.unanimous?.receive(2, poll);
   expect(effects).toMatchObject([{ to: 2, message: { askerRun: 5, serial: 6, run: 1, seq: 11, entry: 1 } }]);
-  expect(stageOf(new KeyValue(), 3).queries.polls).toBeUndefined();
+  expect(stageOf(new KeyValue(), 3).queries.unanimous).toBeUndefined();
 });

@@ -7,15 +7,15 @@ import type { Orderer } from "../../ordering/orderer.ts";
 import { readsWithSlotOf } from "../../service/interface/service.ts";
 import type { Callers } from "../../wire/accounts.ts";
 import type { Outcome } from "../../wire/reply.ts";
-import { VOUCHING_MEMBERS_MAX } from "../../wire/unanimous-reads.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "../base/order-position.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../execution/operation-runner.ts";
 import type { Schedule } from "../execution/time/schedule.ts";
 import { LiveFeeds } from "./live/live-feeds.ts";
-import { type PollSource, Polls } from "./polls.ts";
+import { membersVouch, type ReadCounts } from "./read-plan.ts";
 import { BundleRunner } from "./unanimous/bundle-runner.ts";
+import type { PollSource } from "./unanimous/polls.ts";
 import { UnanimousReads } from "./unanimous/unanimous-reads.ts";
 
 /** The outcome of a query, and the position of the state that the query has seen. */
@@ -57,6 +57,7 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
   readonly port: Port;
   /** Milliseconds since 1970 on this machine. */
   readonly clock?: (() => number) | undefined;
+  readonly readCounts?: ReadCounts | undefined;
   readonly runId?: number | undefined;
   readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time" | "quota" | "users">;
   readonly orderer: Pick<Orderer, "executed">;
@@ -68,9 +69,7 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
  * (docs/adr/ordered-reads.md). The caller limits the number of waiting queries.
  */
 export class StateQueries {
-  /** Undefined if the replica takes no part in polls. */
-  readonly polls: Polls | undefined;
-  /** Answers clients from this state; undefined if their reads must be ordered. */
+  /** Undefined if every read of the present needs a slot. */
   readonly unanimous: UnanimousReads | undefined;
   readonly live: LiveFeeds;
   readonly #options: StateQueriesOptions;
@@ -83,7 +82,7 @@ export class StateQueries {
   #lastEntry: OrderPosition = START;
 
   constructor(options: StateQueriesOptions) {
-    const { parameters = {}, state, faults, outbox, port, runId } = options;
+    const { state } = options;
     this.#options = options;
     this.#runner = new OperationRunner({
       ...options,
@@ -102,27 +101,23 @@ export class StateQueries {
     state.users?.listeners.add((key, isOnlyRenewed) => {
       if (!isOnlyRenewed) this.live.onKeyChanged(key);
     });
-    if (runId === undefined || !rulesOf(parameters).polls) return;
-    this.polls = new Polls({
-      ...{ faults, outbox, port, runId },
-      lastEntry: () => (state.members.hasEnded ? null : this.#lastEntry),
-      hasReached: (position) => this.hasReached(position),
-    });
   }
 
   #createUnanimous(): UnanimousReads | undefined {
-    const { parameters = {}, state, self, jobs, faults, hash, outbox, port, runId } = this.#options;
-    if (runId === undefined || !rulesOf(parameters).unanimousReads) return undefined;
-    if (readsWithSlotOf(this.#options.service)?.verified === true) return undefined;
-    // Outside the realm, a query shares the variables of its modules with the commands.
-    if (parameters.uncountedCollections === true || faults.n > VOUCHING_MEMBERS_MAX) return undefined;
-    return new UnanimousReads({
-      ...{ self, jobs, faults, hash, outbox, port, runId },
-      callerOf: this.#options.callerOf,
-      runner: new BundleRunner(this.#runner, state.events, hash, () => this.#isOverdue),
-      serves: (caller, epoch) =>
-        epoch === state.members.number && this.hasReached(START) && this.admits(caller),
-    });
+    const { parameters = {}, state, service, faults, hash, runId } = this.#options;
+    if (runId === undefined || !rulesOf(parameters).polls) return undefined;
+    const vouches = membersVouch(parameters, faults.n) && readsWithSlotOf(service)?.verified !== true;
+    return new UnanimousReads(
+      {
+        ...this.#options,
+        runId,
+        lastEntry: () => (state.members.hasEnded ? null : this.#lastEntry),
+        hasReached: (position) => this.hasReached(position),
+        serves: (caller, epoch) =>
+          epoch === state.members.number && this.hasReached(START) && this.admits(caller),
+      },
+      vouches ? new BundleRunner(this.#runner, state.events, hash, () => this.#isOverdue) : undefined,
+    );
   }
 
   /** Whether queries of this caller may be opened. All other queries must be ordered. */
@@ -167,7 +162,6 @@ export class StateQueries {
 
   /** Answers the queries whose positions are reached. Must be called between entries. */
   proceed(): void {
-    this.polls?.proceed();
     this.live.proceed();
     if (this.#earliest === null || !this.hasReached(this.#earliest)) return;
     const queries = [...this.#waiting];

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { isBefore, type OrderPosition, START } from "../base/order-position.ts";
 import type { OnOrdered } from "./barrier-finder.ts";
-import type { PollSource } from "./polls.ts";
+import type { PollSource } from "./unanimous/polls.ts";
 import type { QuerySource, StateQuery } from "./state-queries.ts";
 import { LAG_MILLIS_MAX, OUTAGE_MILLIS_MAX, READ_TICK_MILLIS, StateReads } from "./state-reads.ts";
 
@@ -97,21 +97,12 @@ test("waiting reads share a barrier, and a read that arrives during a barrier wa
   expect([stage.results, stage.reads.isIdle]).toEqual([[1, 1, 2], true]);
 });
 
-test("a write is the barrier of the reads before it, and they get another barrier if the write fails", () => {
+test("a read fails with its barrier", () => {
   const stage = new Stage();
-  expect(stage.reads.barriers.onWrite()).toBeNull();
   stage.read();
-  const first = stage.reads.barriers.onWrite();
-  stage.read();
-  const second = stage.reads.barriers.onWrite();
-  stage.flush();
-  stage.replica.execute(1);
-  first?.(slot(1));
-  second?.(new Error("too large"));
-  expect([stage.results, stage.barriers]).toEqual([[1, null], []]);
   stage.flush();
   stage.barriers[0]?.(new Error("closed"));
-  expect(stage.results).toEqual([1, "failed"]);
+  expect(stage.results).toEqual(["failed"]);
 });
 
 test("a linearizable read is left to the order if the replica lags or does not serve, and fails without a quorum", () => {
@@ -156,14 +147,13 @@ test("a local read passes to the next epoch's replica, and without a token waits
   expect(stage.results).toEqual([3, "unavailable", 3]);
 });
 
-test("while polls are faster, a read waits for neither a write nor an operation", () => {
+test("while polls are faster, a read waits for no operation", () => {
   const stage = new Stage();
-  stage.replica.polls = { start: (done) => done(START), onOrdering: () => () => {} };
+  stage.replica.polls = { start: (done) => done(START), awaitedRuns: () => [] };
   stage.read();
   stage.flush();
   stage.barriers[0]?.(START);
   stage.read();
-  expect(stage.reads.barriers.onWrite()).toBeNull();
   stage.flush();
   expect([stage.results, stage.barriers.length]).toEqual([[0, 0], 1]);
 });

@@ -2,6 +2,7 @@ import { Shares } from "../../kernel/fair-share.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { type OrderPosition, START } from "../base/order-position.ts";
 import { ReadBarriers, type ReadBarriersOptions } from "./read-barriers.ts";
+import { planRead, type ReadReason } from "./read-plan.ts";
 import type { QuerySource, StateAnswer, StateQuery } from "./state-queries.ts";
 
 /** The period of {@link StateReads.tick}. */
@@ -19,9 +20,9 @@ export const OUTAGE_MILLIS_MAX = 1_000;
 
 /** How a read has ended. */
 export type ReadResult =
-  | { readonly type: "answered"; readonly answer: StateAnswer }
+  | { readonly type: "answered"; readonly answer: StateAnswer; readonly reason: ReadReason }
   /** The state cannot answer, so the caller must submit the query like a command. */
-  | { readonly type: "needs order"; readonly millisLeft: number }
+  | { readonly type: "needs order"; readonly millisLeft: number; readonly reason: ReadReason }
   /** The barrier has failed. */
   | { readonly type: "failed"; readonly error: Error }
   /** The deadline has passed; the replica does not serve; or too many local reads of this address wait. */
@@ -54,6 +55,7 @@ export interface StateReadsOptions extends Omit<ReadBarriersOptions<unknown>, "r
 interface PendingRead extends StateQuery {
   readonly read: StateRead;
   after: OrderPosition;
+  reason: ReadReason;
   ageMillis: number;
   /** The age at which the read began to wait for the replica; null while the read waits for its barrier. */
   askedAtMillis: number | null;
@@ -77,7 +79,7 @@ export class StateReads {
   constructor(options: StateReadsOptions) {
     this.#options = options;
     this.#waitingPlaces = new Shares(options.waitingMax, options.holderOf);
-    this.barriers = new ReadBarriers({ ...options, release: (read, result) => this.#release(read, result) });
+    this.barriers = new ReadBarriers({ ...options, release: (...found) => this.#release(...found) });
   }
 
   /** Whether no read is under way, so that {@link tick} need not be called. */
@@ -90,8 +92,13 @@ export class StateReads {
     const { operation, localAfter } = read;
     const source = this.#options.source();
     const isReached = source?.hasReached(localAfter ?? START) === true;
-    if (source?.admits(caller) === false || (localAfter === null && !isReached))
-      return read.settle({ type: "needs order", millisLeft: read.deadlineMillis });
+    const { way, reason } = planRead({
+      unsupported: source?.admits(caller) === false,
+      local: localAfter !== null,
+      "not-serving": !isReached,
+    });
+    if (way === "ordered")
+      return read.settle({ type: "needs order", millisLeft: read.deadlineMillis, reason });
     if (!isReached && !this.#waitingPlaces.hasRoom(read.address)) return read.settle({ type: "busy" });
 
     const pending: PendingRead = {
@@ -99,7 +106,8 @@ export class StateReads {
       caller,
       operation,
       after: localAfter ?? START,
-      isLocal: localAfter !== null,
+      isLocal: way === "local",
+      reason,
       ageMillis: 0,
       askedAtMillis: null,
       source: null,
@@ -107,7 +115,7 @@ export class StateReads {
       reply: (answer) => this.#onReply(pending, answer),
     };
     this.#pending.add(pending);
-    if (localAfter === null) this.barriers.add(pending);
+    if (way === "members") this.barriers.add(pending);
     else this.#ask(pending);
   }
 
@@ -125,35 +133,36 @@ export class StateReads {
 
   #review(pending: PendingRead, waitedMillis: number, serves: boolean): void {
     const { localAfter } = pending.read;
-    if (localAfter === null && waitedMillis > LAG_MILLIS_MAX) this.#leaveToOrder(pending);
+    if (localAfter === null && waitedMillis > LAG_MILLIS_MAX) this.#leaveToOrder(pending, "not-serving");
     else if (localAfter === START && !serves && waitedMillis > OUTAGE_MILLIS_MAX)
       this.#settle(pending, { type: "unavailable" });
     else if (pending.source !== this.#options.source()) this.#ask(pending);
   }
 
-  #release(pending: PendingRead, barrier: OrderPosition | Error): void {
+  #release(pending: PendingRead, barrier: OrderPosition | Error, reason: ReadReason): void {
     if (barrier instanceof Error) return this.#settle(pending, { type: "failed", error: barrier });
     // Other replicas may have answered the barrier before this replica has executed it.
     pending.after = barrier;
+    pending.reason = reason;
     if (this.#pending.has(pending)) this.#ask(pending);
   }
 
   #ask(pending: PendingRead): void {
     pending.askedAtMillis ??= pending.ageMillis;
     pending.source = this.#options.source();
-    if (pending.source?.admits(pending.caller) === false) this.#leaveToOrder(pending);
+    if (pending.source?.admits(pending.caller) === false) this.#leaveToOrder(pending, "unsupported");
     else pending.source?.open(pending);
   }
 
   #onReply(pending: PendingRead, answer: StateAnswer | null): void {
     pending.source = null;
-    if (answer === null) this.#leaveToOrder(pending);
-    else this.#settle(pending, { type: "answered", answer });
+    if (answer === null) this.#leaveToOrder(pending, "query");
+    else this.#settle(pending, { type: "answered", answer, reason: pending.reason });
   }
 
-  #leaveToOrder(pending: PendingRead): void {
+  #leaveToOrder(pending: PendingRead, reason: ReadReason): void {
     const millisLeft = pending.read.deadlineMillis - pending.ageMillis;
-    this.#settle(pending, { type: "needs order", millisLeft });
+    this.#settle(pending, { type: "needs order", millisLeft, reason });
   }
 
   #settle(pending: PendingRead, result: ReadResult): void {

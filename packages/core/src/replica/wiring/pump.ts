@@ -78,7 +78,7 @@ export class Pump {
     history?.onFinished(this.#finishedSlot);
     reads.proceed();
     queries.proceed();
-    reads.unanimous?.voucher.proceed();
+    reads.unanimous?.proceed();
     if (this.#isHelpTimerSet || !(proofs.waiting || checkpointer.waiting)) return;
     this.#isHelpTimerSet = true;
     const { port, helpDelay, transit } = this.#parts;

@@ -1,3 +1,4 @@
+import type { ReadCounts } from "../reads/read-plan.ts";
 import type { Outbox } from "../../effects/port.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
@@ -40,6 +41,8 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
    * polls of linearizable reads.
    */
   readonly runId?: number | undefined;
+  /** Counts the reads for which clients ask this replica without a slot. */
+  readonly readCounts?: ReadCounts | undefined;
   /** Without it, the replica compares only its checkpoints with its peers, and no results. */
   readonly lastCalls?: ResultComparisonOptions["lastCalls"] | undefined;
   /** Sources of certified reads in addition to the event log. */

@@ -9,7 +9,6 @@ import { Forward, forwardChecks } from "../../wire/forward.ts";
 import { FetchAnchor, HandoverShare } from "../../wire/handover.ts";
 import { ExecProof, ExecSig, type Message } from "../../wire/messages.ts";
 import { Milestones } from "../../wire/milestones.ts";
-import { Poll, PollAnswer } from "../../wire/poll-messages.ts";
 import { CheckpointProof, CheckpointSig, Status } from "../../wire/progress.ts";
 import { ReadAsk, ReadFollow, ReadShare } from "../../wire/read-messages.ts";
 import { ResultsAnswer, ResultsAsk } from "../../wire/result-messages.ts";
@@ -19,8 +18,7 @@ import type { RequestHandler } from "../intake/request-handler.ts";
 import type { TimedBatches } from "../intake/timed-batches.ts";
 import type { StatusExchange } from "../peers/status-exchange.ts";
 import type { CertifiedReads } from "../reads/certified-reads.ts";
-import type { Polls } from "../reads/polls.ts";
-import { isVouchMessage } from "../reads/unanimous/unanimous-reads.ts";
+import { isUnanimousMessage } from "../reads/unanimous/unanimous-reads.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 
 /** The handlers of messages that are addressed to the replica itself and not to an instance. */
@@ -31,11 +29,10 @@ export interface RootHandlers {
   readonly reads: CertifiedReads;
   readonly witness: ClockWitness;
   readonly timed: TimedBatches;
-  readonly polls: Polls | undefined;
 }
 
 const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
-  ...[ExecSig, ExecProof, Poll, PollAnswer, CheckpointSig, Status, Milestones],
+  ...[ExecSig, ExecProof, CheckpointSig, Status, Milestones],
   ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadFollow, ReadShare],
   ...[HandoverShare, FetchAnchor, ResultsAsk, ResultsAnswer, ClockAsk],
 ]);
@@ -52,26 +49,24 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
   // The messages in `UNCHECKED_KINDS` need no check on arrival. A share is verified when it is combined, a proof of
   // execution by the client, and a piece of a state against the certified root. For the rest, the
   // authenticated link suffices.
-  return UNCHECKED_KINDS.has(message.constructor) || isVouchMessage(message) ? [] : null;
+  return UNCHECKED_KINDS.has(message.constructor) || isUnanimousMessage(message) ? [] : null;
 }
 
 /** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */
 export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandlers): void {
   if (message instanceof ExecSig) parts.proofs.onExecSig(from, message);
   else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);
-  else if (message instanceof Poll) parts.polls?.onPoll(from, message);
-  else if (message instanceof PollAnswer) parts.polls?.onAnswer(from, message);
   else if (message instanceof ClockAsk) parts.witness.onAsk(from, message);
   else if (message instanceof ClockAnswer) parts.timed.onAnswer(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
   else if (isReadMessage(message)) parts.reads.receive(from, message);
-  else if (isVouchMessage(message)) parts.reads.unanimous?.receive(from, message);
+  else if (isUnanimousMessage(message)) parts.reads.unanimous?.receive(from, message);
   else if (message instanceof ResultsAsk) parts.proofs.comparison?.onAsk(from, message);
   else if (message instanceof ResultsAnswer) parts.proofs.comparison?.onAnswer(from, message);
   else {
     invariant(message instanceof Status, "the checks must let only a Status message through to here");
     parts.status.onStatus(from, message);
-    parts.reads.unanimous?.collector.onStatus(from);
+    parts.reads.unanimous?.collector?.onStatus(from);
   }
 }
 
@@ -79,8 +74,7 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
 export function enablesNothingElse(message: Message): boolean {
   const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
   if (isOfProof || message instanceof ResultsAsk || message instanceof ResultsAnswer) return true;
-  if (isVouchMessage(message)) return true;
-  return message instanceof ClockAsk || message instanceof Poll || message instanceof PollAnswer;
+  return message instanceof ClockAsk || isUnanimousMessage(message);
 }
 
 function isReadMessage(message: Message): message is ReadAsk | ReadFollow | ReadShare {

@@ -124,7 +124,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   }
   parts.reads.onExecuted();
   parts.queries.onExecuted(delivery);
-  parts.reads.unanimous?.voucher.onExecuted(delivery);
+  parts.reads.unanimous?.onExecuted(delivery);
   if (delivery.value.bytes.length >= COUNTED_BATCH_BYTES_MIN)
     parts.balancer?.onExecuted(delivery.coordinator, requestsOf(delivery.value, options.hash));
   if (delivery.coordinator !== options.self) return;

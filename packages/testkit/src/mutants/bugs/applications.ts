@@ -8,7 +8,7 @@ const BATCH_CLOCK = "packages/core/src/replica/execution/time/batch-clock.ts";
 const EVENT_SOURCE = "packages/core/src/replica/state/events/event-source.ts";
 const READ_LOG = "packages/client/src/events/read-log.ts";
 const STATE_READS = "docs/adr/ordered-reads.md";
-const POLLS = "packages/core/src/replica/reads/polls.ts";
+const POLLS = "packages/core/src/replica/reads/unanimous/polls.ts";
 const GATEWAY_TESTS = "packages/check/src/applications/simulated-gateway.test.ts";
 const RUN_REQUEST = "packages/core/src/key-value/run-request.ts";
 
@@ -144,8 +144,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "lets a read join a barrier that is already in flight",
     source: STATE_READS,
     file: "packages/core/src/replica/reads/read-barriers.ts",
-    find: "const reads = this.#take();\n    const found: OnOrdered = (result) => {",
-    replace: "const found: OnOrdered = (result) => { const reads = this.#take();",
+    find: "const reads = this.#take();\n    const found: OnFound = (result, reason) => {",
+    replace: "const found: OnFound = (result, reason) => { const reads = this.#take();",
     test: [GATEWAY_TESTS, "a read does not use an earlier"],
   },
   "applications-poll-of-a-quorum": {
@@ -160,7 +160,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "counts the answer of a member that has restarted, and has forgotten a write",
     source: STATE_READS,
     file: POLLS,
-    find: "if (this.#ordered?.runs.get(from) !== answer.run) return;",
+    find: "if (!this.#runs.check(from, answer.run)) return;",
     test: [GATEWAY_TESTS, "a poll does not believe the only correct witness"],
   },
   "applications-read-before-barrier": {

@@ -35,7 +35,7 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "vouches after a restart without a barrier",
     source,
     file: `${REPLICA}/unanimous/voucher.ts`,
-    find: "if (!this.#isPastBarrier) return this.#refuse(open, runId);",
+    find: "restart: !runs.check(self, runId),",
     oracle: "S12 linearizability",
   },
   "unanimous-unconfirmed-revision": {
@@ -65,7 +65,7 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "sends a read while an earlier write of its connection is under way",
     source,
     file: READER,
-    find: "if (this.#lastOrdered?.isSettled === false) return this.#orderAll();",
+    find: 'if (this.#lastOrdered?.isSettled === false) return this.#orderAll("call-order");',
     more: [{ file: READER, find: "this.#queue.hasCallsBesideLive", replace: "false" }],
     oracle: "S19 call order",
   },

@@ -18,6 +18,7 @@ import { bundleSubject, encodeBundle, VouchAnswer, VouchAsk } from "../../../wir
 import { START } from "../../base/order-position.ts";
 import { ReadTopic } from "../../base/read-source.ts";
 import { createExecutionState } from "../../execution/execution-state.ts";
+import { ReadCounts } from "../read-plan.ts";
 import { StateQueries } from "../state-queries.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { encodeRunBarrier } from "./run-barrier.ts";
@@ -55,15 +56,23 @@ function start(named = RUN) {
   const state = createExecutionState({ ...options, isPartitioned: () => true, push: () => {} });
   const outbox = { push: (effect: Effect) => void effects.push(effect) };
   const port = new Port(outbox, ROOT);
-  const parts = { state, outbox, port, jobs: new Jobs(port), checkpointer: { transfer: null } };
+  const parts = {
+    state,
+    outbox,
+    port,
+    readCounts: new ReadCounts(),
+    jobs: new Jobs(port),
+    checkpointer: { transfer: null },
+  };
   const reads = present(
     new StateQueries({ ...options, ...parts, orderer: { executed: 0 } }).unanimous,
     "reads",
   );
   const fields = { client: ALICE, timestamp: 1, operations: [encodeRunBarrier([named])] };
   const value = encodeBatch([Request.create(fields, hash, () => SIGNATURE)], hash, false);
-  reads.voucher.onExecuted({ seq: 1, entry: 0, value } as Delivery);
-  for (const peer of [1, 2]) reads.collector.onStatus(peer);
+  reads.polls.awaitedRuns();
+  reads.onExecuted({ seq: 1, entry: 0, value } as Delivery);
+  for (const peer of [1, 2]) reads.collector?.onStatus(peer);
   /** Signs, and returns the effects since the last call. */
   const drain = (): Effect[] => {
     for (const effect of effects)
@@ -115,7 +124,7 @@ test("a member refuses a stranger, another epoch, and all during a transfer or a
 
 test("a member asks for a barrier after that of another run, and after a state transfer", () => {
   const transferred = start();
-  transferred.reads.voucher.onInstalled();
+  transferred.reads.onInstalled();
   for (const { ask } of [start(RUN - 1), transferred])
     expect(ask()).toMatchObject({ vouch: null, newRun: RUN });
 });
@@ -176,4 +185,37 @@ test("bundles that reach no peer do not keep a late member from being asked agai
   drain();
   for (const bundle of [bundleOf("now"), bundleOf("caller", 1), bundleOf(), bundleOf("long")]) open(bundle);
   expect(drain().filter(({ type }) => type === "broadcast")).toHaveLength(1);
+});
+
+type Member = ReturnType<typeof start>;
+
+/** Opens a read, to which both peers answer as the member would, but for this change. */
+function collect({ ask, open, reads, drain }: Member, change: Partial<VouchAnswer> = {}): void {
+  const answer = new VouchAnswer({ ...ask(), ...change });
+  open(bundleOf());
+  drain();
+  for (const peer of [1, 2]) reads.receive(peer, answer);
+  drain();
+}
+
+const READS_BY_REASON: Record<string, (member: Member) => unknown> = {
+  present: (member) => collect(member),
+  restart: (member) => collect(member, { vouch: null, newRun: 9 }),
+  refused: (member) => collect(member, { vouch: null }),
+  "results-differ": (member) => collect(member, { vouch: member.ask(BOB).vouch }),
+  query: ({ open }) => open(bundleOf("now")),
+  "not-serving": ({ open }) => open(bundleOf("caller", 1)),
+  busy: ({ open }) => [open(bundleOf()), open(bundleOf())],
+  "member-down": ({ open, reads }) => [open(bundleOf()), reads.collector?.onLinkDown(1)],
+  "member-late"({ open, reads }) {
+    open(bundleOf());
+    for (let tick = 0; tick < VOUCH_LIMITS.lifeTicks; tick += 1) reads.tick();
+  },
+};
+
+test.each(Object.entries(READS_BY_REASON))("a collector counts a read with the reason %s", (reason, read) => {
+  const member = start();
+  read(member);
+  const way = reason === "present" ? "members" : "ordered";
+  expect(member.readCounts.rows.filter(([count]) => count > 0)).toEqual([[1, way, reason]]);
 });

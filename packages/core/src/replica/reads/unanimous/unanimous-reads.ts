@@ -1,7 +1,10 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import type { Delivery } from "../../../ordering/orderer.ts";
+import { requestsOf } from "../../../wire/batch.ts";
 import { ReadRefusal } from "../../../wire/client-reads.ts";
 import type { Message } from "../../../wire/messages.ts";
+import { Poll, PollAnswer } from "../../../wire/poll-messages.ts";
 import { unlessMalformed } from "../../../wire/reader.ts";
 import {
   bundleSubject,
@@ -12,38 +15,51 @@ import {
 } from "../../../wire/unanimous-reads.ts";
 import type { ClientRead } from "../../base/read-source.ts";
 import { VOUCH_TIMER } from "../../base/root-timers.ts";
+import type { BundleRunner } from "./bundle-runner.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
+import { Polls, type PollsOptions } from "./polls.ts";
+import { RunBarriers } from "./run-barrier.ts";
 import { VouchCollector, type VouchCollectorOptions } from "./vouch-collector.ts";
 import { type Asked, Voucher } from "./voucher.ts";
 
-type VouchMessage = VouchAsk | VouchAnswer | VouchAgain;
+type Options = PollsOptions & Omit<VouchCollectorOptions, "runner" | "runs">;
+type UnanimousMessage = Poll | PollAnswer | VouchAsk | VouchAnswer | VouchAgain;
 
 /** Whether a message is for {@link UnanimousReads}. */
-export function isVouchMessage(message: Message): message is VouchMessage {
+export function isUnanimousMessage(message: Message): message is UnanimousMessage {
+  if (message instanceof Poll || message instanceof PollAnswer) return true;
   return message instanceof VouchAsk || message instanceof VouchAnswer || message instanceof VouchAgain;
 }
 
 /**
- * Answers clients' queries without a slot, with a signature of every member (docs/adr/ordered-reads.md).
- * Without readers there is no timer and no message.
+ * Asks all members, so that a read of the present needs no slot (docs/adr/ordered-reads.md). The replica's
+ * own gateway gets their positions by a poll, and a client gets their signed results. Without readers there is
+ * no timer and no message.
  */
 export class UnanimousReads {
-  readonly voucher: Voucher;
-  readonly collector: VouchCollector;
-  readonly #options: VouchCollectorOptions;
+  readonly polls: Polls;
+  readonly voucher: Voucher | undefined;
+  readonly collector: VouchCollector | undefined;
+  readonly #options: Options;
+  readonly #runs = new RunBarriers();
   #isTicking = false;
 
-  constructor(options: VouchCollectorOptions) {
+  /** Without a runner, the replica vouches for nothing. */
+  constructor(options: Options, runner: BundleRunner | undefined) {
     const { self, port } = options;
     this.#options = options;
-    this.voucher = new Voucher(options, (to, answer) =>
-      to === self ? this.collector.onAnswer(self, answer) : port.send(to, answer),
+    this.polls = new Polls(options, this.#runs);
+    if (runner === undefined) return;
+    const vouching = { ...options, runner, runs: this.#runs };
+    this.voucher = new Voucher(vouching, (to, answer, reason) =>
+      to === self ? this.collector?.onAnswer(self, answer, reason) : port.send(to, answer),
     );
-    this.collector = new VouchCollector(options, this.voucher);
+    this.collector = new VouchCollector(vouching, this.voucher);
   }
 
   /** Begins a client's read. It cannot be cancelled, and ends within two seconds. */
   open({ client, request: view, reply }: ClientRead): void {
+    if (this.collector === undefined) return reply(ReadRefusal.Unsupported);
     const request = new Uint8Array(view);
     const asked = this.#decode(this.#options.self, client, request);
     if (asked === null) return reply(ReadRefusal.Malformed);
@@ -52,9 +68,12 @@ export class UnanimousReads {
     this.#setTimer();
   }
 
-  receive(from: ReplicaId, message: VouchMessage): void {
+  receive(from: ReplicaId, message: UnanimousMessage): void {
     if (from >= this.#options.faults.n) return;
-    if (message instanceof VouchAnswer) return this.collector.onAnswer(from, message);
+    if (message instanceof Poll) return this.polls.onPoll(from, message);
+    if (message instanceof PollAnswer) return this.polls.onAnswer(from, message);
+    if (this.voucher === undefined) return;
+    if (message instanceof VouchAnswer) return this.collector?.onAnswer(from, message);
     if (message instanceof VouchAgain) return this.voucher.again(message);
     const asked = this.#decode(from, message.caller, message.bundle);
     if (asked === null) return this.#options.port.report(from, Misbehaviour.BadValue);
@@ -63,11 +82,29 @@ export class UnanimousReads {
     this.#setTimer();
   }
 
+  onExecuted(delivery: Delivery): void {
+    this.voucher?.onExecuted(delivery);
+    if (this.#runs.awaited.size === 0) return;
+    for (const request of requestsOf(delivery.value, this.#options.hash)) this.#runs.onExecuted(request);
+  }
+
+  /** A fetched state does not say which entry was its last, so the replica waits for another barrier. */
+  onInstalled(): void {
+    this.#runs.forget(this.#options.self);
+    this.voucher?.onInstalled();
+  }
+
+  /** Must be called between entries. */
+  proceed(): void {
+    this.polls.proceed();
+    this.voucher?.proceed();
+  }
+
   tick(): void {
     this.#isTicking = false;
-    this.voucher.tick();
-    this.collector.tick();
-    if (!(this.voucher.isIdle && this.collector.isIdle)) this.#setTimer();
+    this.voucher?.tick();
+    this.collector?.tick();
+    if (!(this.voucher?.isIdle && this.collector?.isIdle)) this.#setTimer();
   }
 
   #decode(collector: ReplicaId, caller: Digest, request: Uint8Array): Asked | null {

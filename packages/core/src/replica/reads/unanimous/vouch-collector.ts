@@ -12,6 +12,7 @@ import {
 } from "../../../wire/unanimous-reads.ts";
 import { isBefore, type OrderPosition, START } from "../../base/order-position.ts";
 import type { ClientRead } from "../../base/read-source.ts";
+import { planRead, type ReadCounts, type ReadReason } from "../read-plan.ts";
 import { latestState } from "./latest-state.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { type Asked, needsConfirmation, type Voucher, type VoucherOptions } from "./voucher.ts";
@@ -21,6 +22,7 @@ const { bundles, clientBundles, usersBundles, heldBytes, clientHeldBytes } = VOU
 
 export interface VouchCollectorOptions extends VoucherOptions {
   readonly outbox: Outbox;
+  readonly readCounts?: ReadCounts | undefined;
 }
 
 interface Collection {
@@ -73,23 +75,26 @@ export class VouchCollector {
 
   /** While a member is away, a read is refused at once, so that its client loses no round trip. */
   open(asked: Asked, read: Pick<ClientRead, "request" | "reply">): void {
-    if (this.#unlinked.size > 0) return read.reply(ReadRefusal.Unavailable);
-    if (!this.#hasRoom(asked)) return read.reply(ReadRefusal.Busy);
-    if (this.#late.size === 0) return this.#begin(asked, read.request, read.reply);
+    const { way, reason } = planRead({
+      "member-down": this.#unlinked.size > 0,
+      busy: !this.#hasRoom(asked),
+      "member-late": this.#late.size > 0,
+    });
+    if (way === "members") return this.#begin(asked, read.request, read.reply);
 
-    read.reply(ReadRefusal.Unavailable);
-    if (this.#testedAtTick === this.#ticks) return;
+    this.#refuse(asked, read.reply, reason);
+    if (reason !== "member-late" || this.#testedAtTick === this.#ticks) return;
     this.#begin(asked, read.request, undefined);
     // A bundle that has ended at once has asked no peer.
     if (this.#open.has(asked.subject)) this.#testedAtTick = this.#ticks;
   }
 
-  onAnswer(from: ReplicaId, answer: VouchAnswer): void {
+  onAnswer(from: ReplicaId, answer: VouchAnswer, refusal: ReadReason = "refused"): void {
     const { self, faults } = this.#options;
     const open = this.#open.get(answer.subject);
     if (open === undefined) return;
     this.#late.delete(from);
-    if (answer.vouch === null && answer.newRun === null) return this.#end(open, ReadRefusal.Unavailable);
+    if (answer.vouch === null && answer.newRun === null) return this.#end(open, refusal);
     const earlier = open.answers.get(from)?.vouch;
     if (earlier && answer.vouch && !isBefore(earlier.state, answer.vouch.state)) return;
 
@@ -105,7 +110,7 @@ export class VouchCollector {
   onLinkDown(peer: ReplicaId): void {
     if (peer >= this.#options.faults.n) return;
     this.#unlinked.add(peer);
-    for (const open of this.#open.values()) this.#end(open, ReadRefusal.Unavailable);
+    for (const open of this.#open.values()) this.#end(open, "member-down");
   }
 
   tick(): void {
@@ -113,7 +118,7 @@ export class VouchCollector {
     this.#ticks += 1;
     for (const open of this.#open.values()) {
       const age = this.#ticks - open.startTick;
-      if (age >= VOUCH_LIMITS.lifeTicks) this.#end(open, ReadRefusal.Unavailable);
+      if (age >= VOUCH_LIMITS.lifeTicks) this.#end(open, "member-late");
       if (age !== VOUCH_LIMITS.lateTicks) continue;
       for (const peer of peersOf(self, faults.n)) if (!open.answers.has(peer)) this.#late.add(peer);
     }
@@ -181,7 +186,7 @@ export class VouchCollector {
     const { port, faults } = this.#options;
     if (!isBefore(open.target, target)) return;
     // The first answers name the latest position, so only a faulty member can raise it.
-    if (open.target !== START) return this.#end(open, ReadRefusal.Unavailable);
+    if (open.target !== START) return this.#end(open, "results-differ");
 
     open.target = target;
     const again = new VouchAgain({ ...open.asked, ...target });
@@ -189,20 +194,36 @@ export class VouchCollector {
     this.#voucher.again(again);
   }
 
-  #end({ asked, reply, bytes }: Collection, outcome: BundleAnswer | ReadRefusal): void {
+  #end({ asked, reply, bytes, digests }: Collection, outcome: BundleAnswer | ReadReason): void {
     this.#open.delete(asked.subject);
     this.#bundles.add(asked.payer, -1);
     this.#bytes.add(asked.payer, -bytes);
     if (reply === undefined) return;
-    if (typeof outcome === "number") return reply(outcome);
+    if (typeof outcome === "string") return this.#refuse(asked, reply, outcome);
+    for (const index of asked.bundle.queries.keys())
+      this.#options.readCounts?.add(reasonOf(outcome, index, digests?.[index]));
     const answer = { question: NO_BYTES, answer: encodeBundleAnswer(outcome), certificate: NO_BYTES };
     // The state may rest on an own vote that is not durable yet, so the answer waits like a reply.
     this.#options.outbox.push({ type: "answer", deliver: () => reply(answer) });
   }
 
+  #refuse({ bundle }: Asked, reply: ClientRead["reply"], reason: ReadReason): void {
+    this.#options.readCounts?.add(reason, bundle.queries.length);
+    reply(reason === "busy" ? ReadRefusal.Busy : ReadRefusal.Unavailable);
+  }
+
   #hasRoom({ payer, subject }: Asked): boolean {
     return this.#bundles.hasRoom(payer) && this.#bytes.hasRoom(payer) && !this.#open.has(subject);
   }
+}
+
+/** What the client will find for one query of an answer. */
+function reasonOf({ newRuns, results, vouches }: BundleAnswer, index: number, own?: Digest): ReadReason {
+  return planRead({
+    restart: newRuns.length > 0,
+    query: results[index]?.length === 0,
+    "results-differ": vouches.some(({ digests }) => digests.length > 0 && digests[index] !== own),
+  }).reason;
 }
 
 function withoutKnown(vouch: Vouch, known: readonly Digest[]): Vouch {

@@ -2,9 +2,7 @@ import type { Jobs } from "../../../effects/jobs.ts";
 import type { Port } from "../../../effects/port.ts";
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
-import type { Delivery } from "../../../ordering/orderer.ts";
 import { type Callers, isUser } from "../../../wire/accounts.ts";
-import { requestsOf } from "../../../wire/batch.ts";
 import {
   type QueryBundle,
   resultsDigest,
@@ -15,9 +13,10 @@ import {
 import type { Hash } from "../../../wire/value.ts";
 import { isBefore, type OrderPosition } from "../../base/order-position.ts";
 import { CallerBudget, ReadBudget } from "../../base/read-budget.ts";
+import { planRead, type ReadReason } from "../read-plan.ts";
 import type { BundleRunner, Findings } from "./bundle-runner.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
-import { namesRun } from "./run-barrier.ts";
+import type { RunBarriers } from "./run-barrier.ts";
 
 export interface VoucherOptions extends Callers {
   readonly self: ReplicaId;
@@ -26,6 +25,7 @@ export interface VoucherOptions extends Callers {
   readonly port: Port;
   readonly jobs: Jobs;
   readonly runId: number;
+  readonly runs: RunBarriers;
   readonly runner: BundleRunner;
   /** Whether this caller's queries may run on the present state as queries of this epoch. */
   readonly serves: (caller: Digest, epoch: number) => boolean;
@@ -50,6 +50,9 @@ interface OpenBundle extends Asked {
   vouches: number;
 }
 
+/** The reason for a refusal reaches only the own collector. */
+type Send = (collector: ReplicaId, answer: VouchAnswer, reason?: ReadReason) => void;
+
 /** Whether f + 1 members must name the same state. */
 export function needsConfirmation(bundle: QueryBundle, revisions: readonly number[]): boolean {
   return bundle.needsPosition || revisions.length > 0;
@@ -58,7 +61,7 @@ export function needsConfirmation(bundle: QueryBundle, revisions: readonly numbe
 /** A member's part in reads without a slot: it runs bundles, and signs what it has found. */
 export class Voucher {
   readonly #options: VoucherOptions;
-  readonly #send: (collector: ReplicaId, answer: VouchAnswer) => void;
+  readonly #send: Send;
   /** By subject, oldest first. Each collector has one map for keys, followed by one for users. */
   readonly #open: readonly Map<Digest, OpenBundle>[];
   /** The open bundles whose targets have not executed. */
@@ -67,12 +70,10 @@ export class Voucher {
   readonly #clients: readonly CallerBudget[];
   readonly #collectors = new ReadBudget<ReplicaId>(VOUCH_LIMITS.collectorUnits);
   readonly #total = new ReadBudget<null>(VOUCH_LIMITS.totalUnits);
-  /** Whether a barrier that names this run has executed since the start and the last state transfer. */
-  #isPastBarrier = false;
   #hasExecuted = false;
   #ticks = 0;
 
-  constructor(options: VoucherOptions, send: (collector: ReplicaId, answer: VouchAnswer) => void) {
+  constructor(options: VoucherOptions, send: Send) {
     this.#options = options;
     this.#send = send;
     this.#open = Array.from({ length: 2 * options.faults.n }, () => new Map());
@@ -120,17 +121,13 @@ export class Voucher {
     this.#continue(open);
   }
 
-  onExecuted(delivery: Delivery): void {
-    const { runner, runId, hash } = this.#options;
-    runner.onExecuted(delivery, this.#hasOpen);
+  onExecuted(position: OrderPosition): void {
+    this.#options.runner.onExecuted(position, this.#hasOpen);
     this.#hasExecuted = true;
-    this.#isPastBarrier ||= requestsOf(delivery.value, hash).some((request) => namesRun(request, runId));
   }
 
-  /** A fetched state does not say which entry was its last, so the member waits for another barrier. */
   onInstalled(): void {
-    this.#isPastBarrier = false;
-    for (const all of this.#open) for (const open of all.values()) this.#refuse(open);
+    for (const all of this.#open) for (const open of all.values()) this.#refuse(open, "not-serving");
   }
 
   /** Must be called between entries. */
@@ -158,15 +155,19 @@ export class Voucher {
   }
 
   #continue(open: OpenBundle): readonly Uint8Array[] | undefined {
-    const { runner, serves, runId } = this.#options;
-    if (!serves(open.caller, open.bundle.epoch) || !this.#hasBudget(open)) return this.#refuse(open);
-    if (!this.#isPastBarrier) return this.#refuse(open, runId);
+    const { runner, serves, runs, self, runId } = this.#options;
+    const { way, reason } = planRead({
+      "not-serving": !serves(open.caller, open.bundle.epoch),
+      busy: !this.#hasBudget(open),
+      restart: !runs.check(self, runId),
+    });
+    if (way === "ordered") return this.#refuse(open, reason);
     if (isBefore(runner.position, open.target)) return void this.#waiting.add(open);
 
     this.#waiting.delete(open);
     if (open.findings === null) return this.#runFirst(open);
     const findings = runner.advance(open.findings, open.target);
-    return findings === null ? this.#refuse(open) : this.#sign(open, findings);
+    return findings === null ? this.#refuse(open, "member-late") : this.#sign(open, findings);
   }
 
   #runFirst(open: OpenBundle): readonly Uint8Array[] {
@@ -207,9 +208,10 @@ export class Voucher {
     return isAllowed && this.#total.allows(null);
   }
 
-  #refuse(open: OpenBundle, newRun: number | null = null): undefined {
+  #refuse(open: OpenBundle, reason: ReadReason): undefined {
+    const newRun = reason === "restart" ? this.#options.runId : null;
     this.#close(open);
-    this.#send(open.collector, new VouchAnswer({ subject: open.subject, vouch: null, newRun }));
+    this.#send(open.collector, new VouchAnswer({ subject: open.subject, vouch: null, newRun }), reason);
   }
 
   #close(open: OpenBundle): void {

@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
-import type { Effect } from "../../effects/effects.ts";
-import { Port } from "../../effects/port.ts";
-import { FaultModel } from "../../kernel/fault-model.ts";
-import { type ReplicaId, ROOT } from "../../kernel/ids.ts";
-import { type Poll, PollAnswer } from "../../wire/poll-messages.ts";
+import type { Effect } from "../../../effects/effects.ts";
+import { Port } from "../../../effects/port.ts";
+import { FaultModel } from "../../../kernel/fault-model.ts";
+import { type ReplicaId, ROOT } from "../../../kernel/ids.ts";
+import { type Poll, PollAnswer } from "../../../wire/poll-messages.ts";
+import type { Request } from "../../../wire/request.ts";
 import { Polls } from "./polls.ts";
+import { encodeRunBarrier, RunBarriers } from "./run-barrier.ts";
 
 /** Replica 0, whose peers have the run id 1 unless a test says otherwise. */
 class Stage {
@@ -13,24 +15,37 @@ class Stage {
   ended: number | null = null;
   sent = { askerRun: 0, serial: 0 };
   readonly polls: Polls;
+  readonly #runs = new RunBarriers();
+  #lastBarrier = 0;
 
   constructor(n = 3) {
     const push = (effect: Effect): void => {
       if (effect.type === "answer") effect.deliver();
       if (effect.type === "broadcast") this.sent = effect.message as Poll;
     };
-    this.polls = new Polls({
-      ...{ faults: FaultModel.hybrid(n), outbox: { push }, port: new Port({ push }, ROOT), runId: 7 },
-      lastEntry: () => null,
-      hasReached: ({ seq }) => seq <= this.executed,
-    });
+    this.polls = new Polls(
+      {
+        ...{ faults: FaultModel.hybrid(n), outbox: { push }, port: new Port({ push }, ROOT), runId: 7 },
+        self: 0,
+        lastEntry: () => ({ seq: this.#lastBarrier, entry: 0 }),
+        hasReached: ({ seq }) => seq <= this.executed,
+      },
+      this.#runs,
+    );
+  }
+
+  /** Executes a barrier that names these runs. */
+  order(seq: number, runIds = this.polls.awaitedRuns()): void {
+    const soleOperation = encodeRunBarrier(runIds);
+    this.#lastBarrier = seq;
+    this.#runs.onExecuted({ firstKind: soleOperation[0], soleOperation } as Request);
   }
 
   /** A stage whose peers' runs have answered before an ordered barrier in slot 10. */
   static settled(): Stage {
     const stage = new Stage();
     stage.poll(0, 0);
-    stage.polls.onOrdering()({ seq: 10, entry: 0 });
+    stage.order(10);
     return stage;
   }
 
@@ -75,22 +90,21 @@ test("an answer to an earlier poll, or to a poll of an earlier run, does not cou
   expect(stage.answer(2, {})).toBe(20);
 });
 
-test("a restarted peer counts only after an ordered barrier that was submitted after its first answer", () => {
+test("a restarted peer counts only after a barrier that names its run", () => {
   const stage = Stage.settled();
-  const submittedBefore = stage.polls.onOrdering();
   const pollRestarted = (): number | null => stage.poll(5) ?? stage.answer(2, { run: 2 });
   expect(pollRestarted()).toBeNull();
-  submittedBefore({ seq: 11, entry: 0 });
+  stage.order(11, [1, 7]);
   expect(pollRestarted()).toBeNull();
-  stage.polls.onOrdering()({ seq: 30, entry: 0 });
+  stage.order(30);
   // The open poll began with slot 11, and the peer may have executed slot 29 before its restart.
-  expect(stage.answer(2, { run: 2 })).toBeNull();
+  expect(stage.answer(2, { run: 2 })).toBe(30);
   expect(pollRestarted()).toBe(30);
 });
 
 test("a replica's own earlier runs need an ordered barrier too, also without peers", () => {
   const stage = new Stage(1);
   expect(stage.poll()).toBeNull();
-  stage.polls.onOrdering()({ seq: 10, entry: 0 });
+  stage.order(10);
   expect(stage.poll()).toBe(10);
 });

@@ -1,0 +1,58 @@
+import { rulesOf } from "../../kernel/rules.ts";
+import type { Parameters } from "../../parameters.ts";
+import { VOUCHING_MEMBERS_MAX } from "../../wire/unanimous-reads.ts";
+
+/** The first reason that holds decides the way of a read. docs/monitoring.md explains each reason. */
+const PLANS = [
+  { reason: "past", way: "certified" },
+  { reason: "unsupported", way: "ordered" },
+  { reason: "query", way: "ordered" },
+  { reason: "local", way: "local" },
+  { reason: "not-serving", way: "ordered" },
+  { reason: "member-down", way: "ordered" },
+  { reason: "busy", way: "ordered" },
+  { reason: "restart", way: "ordered" },
+  { reason: "member-late", way: "ordered" },
+  { reason: "refused", way: "ordered" },
+  { reason: "results-differ", way: "ordered" },
+  { reason: "call-order", way: "ordered" },
+  { reason: "present", way: "members" },
+] as const;
+
+export type ReadPlan = (typeof PLANS)[number];
+export type ReadReason = ReadPlan["reason"];
+
+/**
+ * The past is certified, the present asks all members, and a read that meets an obstacle is ordered
+ * (docs/adr/ordered-reads.md). A client or a replica passes the reasons that it can see.
+ */
+export function planRead(holds: { readonly [Reason in ReadReason]?: boolean }): ReadPlan {
+  for (const plan of PLANS) if (holds[plan.reason] === true) return plan;
+  return { reason: "present", way: "members" };
+}
+
+/** Whether the `n` members of an epoch vouch for their clients' reads. */
+export function membersVouch(
+  parameters: Pick<Parameters, "featureLevel" | "uncountedCollections">,
+  n: number,
+): boolean {
+  // Outside the realm, a query shares the variables of its modules with the commands.
+  return rulesOf(parameters).unanimousReads && !parameters.uncountedCollections && n <= VOUCHING_MEMBERS_MAX;
+}
+
+/** Counts reads by the reason that has decided their way in the end. */
+export class ReadCounts {
+  readonly #counts = new Map<ReadReason, number>();
+
+  add(reason: ReadReason, count = 1): void {
+    this.#counts.set(reason, this.of(reason) + count);
+  }
+
+  of(reason: ReadReason): number {
+    return this.#counts.get(reason) ?? 0;
+  }
+
+  get rows(): [count: number, way: string, reason: string][] {
+    return PLANS.map(({ way, reason }) => [this.of(reason), way, reason]);
+  }
+}
