@@ -130,6 +130,11 @@ export class Client {
     return this.#session.coordinator;
   }
 
+  /** The order in which this client and its readers turn to the replicas of the newest epoch. */
+  get ranking(): Session["ranking"] {
+    return this.#session.ranking;
+  }
+
   /**
    * The reader that makes certified reads under this client's key and over this client's links. The reader
    * closes with the client.
@@ -140,6 +145,7 @@ export class Client {
     this.#reader ??= new CertifiedReader({
       ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool), timing: this.timing },
       ...{ proofs: proofs ?? undefined, first, home: () => this.coordinator, client: this.#clientId },
+      ranking: () => this.ranking,
     });
     if (this.#lifetime.signal.aborted) void this.#reader.close(key.user?.error);
     return this.#reader;

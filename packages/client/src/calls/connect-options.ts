@@ -4,6 +4,7 @@ import type { OnEpoch } from "../epochs/on-epoch.ts";
 import type { SigningKey } from "../keys/signing-key.ts";
 import type { LinkPoolOptions, LinkSource } from "../links/link-pool.ts";
 import type { ProofVerifier } from "../proof-verifier.ts";
+import { MILLIS, RETRY_MILLIS } from "../ranking/durations.ts";
 import type { CertificateSource } from "../users/fetch-registration.ts";
 
 /** Options of `openClient`. Times are in milliseconds. */
@@ -43,7 +44,10 @@ export interface ConnectOptions {
   readonly pipeline?: number;
   /** Maximum number of submissions that wait for room in the pipeline; 1024 by default. */
   readonly queueMax?: number;
-  /** Time to wait for a reply before the first retry; 1000 by default. */
+  /**
+   * Time to wait for a reply before the first retry; 1000 by default. A longer time also makes the client
+   * more patient with a slow coordinator, in proportion.
+   */
   readonly retryMillis?: number;
   /** Longest time between two attempts; 8000 by default. */
   readonly retryMaxMillis?: number;
@@ -91,8 +95,8 @@ export const CONNECT_DEFAULTS = {
   connectMillis: 10_000,
   pipeline: 8,
   queueMax: 1024,
-  retryMillis: 1000,
-  retryMaxMillis: 8000,
+  retryMillis: RETRY_MILLIS as number,
+  retryMaxMillis: MILLIS.recovery as number,
 } as const;
 
 /** Maximum delay that `setTimeout` supports. */

@@ -4,31 +4,19 @@ import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client
 import type { ClientId } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { toDigest } from "@destiny/core/wire/reader";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { openEd25519, SEED_BYTES } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { ClientKey } from "../keys/client-key.ts";
 import { drawClientId } from "../links/draw-session.ts";
 import { hellosOf } from "../links/hellos.ts";
 import { type Link, LinkPool } from "../links/link-pool.ts";
 import { SharedLinks } from "../links/shared-links.ts";
+import { BUSY_MILLIS, MILLIS } from "../ranking/durations.ts";
 
-const SEED_BYTES = 32;
 /** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
 const PROBED_REPLICAS_MAX = 32;
-/**
- * Round-trip times that differ by at most this much count as equal. Users do not notice such a difference,
- * and a busy machine causes similar delays.
- */
-const EQUAL_TRIP_MICROS: Micros = 20_000;
-/**
- * Time to wait for other replicas after the first answer, because one client's handshakes share a processor.
- */
-const GRACE_MILLIS = 50;
 /** Number of measurements in which a replica must be nearer than the coordinator. */
 const MEASUREMENTS_BEFORE_MOVE = 3;
-const MEASUREMENT_MILLIS = 5_000;
-/** Delay after connecting before a client with a given seed first looks for the nearest replica. */
-const SEEK_MILLIS = 3_000;
 /**
  * Interval between later searches. The nearest replica may have been down, or the client may have left that
  * replica for another reason.
@@ -64,7 +52,7 @@ export function keepNearest(client: LocatedClient, { key, prefer, signal, isPlac
     if (found !== undefined && cluster === client.cluster) prefer(found);
     timer = setTimeout(() => void seek(false), SEEK_AGAIN_MILLIS).unref();
   };
-  let timer = setTimeout(() => void seek(!isPlaced), isPlaced ? SEEK_AGAIN_MILLIS : SEEK_MILLIS).unref();
+  let timer = setTimeout(() => void seek(!isPlaced), isPlaced ? SEEK_AGAIN_MILLIS : MILLIS.timeout).unref();
   signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
 }
 
@@ -107,10 +95,10 @@ export async function probeNearest(
 ): Promise<Probe | undefined> {
   const { cluster } = survey;
   const replicas = sampleReplicas(cluster);
-  const measure = () => measureRoundTrips({ ...survey, replicas, graceMillis: GRACE_MILLIS });
+  const measure = () => measureRoundTrips({ ...survey, replicas, graceMillis: BUSY_MILLIS });
   let answers = await measure();
   // The first welcome of a certified key may have waited for its registration, and then measures no distance.
-  if (survey.key.user !== undefined && [...answers.trips.values()].some((trip) => trip > EQUAL_TRIP_MICROS)) {
+  if (survey.key.user !== undefined && [...answers.trips.values()].some((trip) => isLonger(trip, 0))) {
     for (const { link } of answers.probes) link?.close();
     answers = await measure();
   }
@@ -143,7 +131,7 @@ function drawFrom(answers: Answers, cluster: ClusterDescription): ReplicaId | un
  */
 export function chooseFrom({ trips, crowded }: Answers): ReplicaId | undefined {
   const least = Math.min(...trips.values());
-  const near = [...trips].flatMap(([replica, trip]) => (trip <= least + EQUAL_TRIP_MICROS ? [replica] : []));
+  const near = [...trips].flatMap(([replica, trip]) => (isLonger(trip, least) ? [] : [replica]));
   const free = near.filter((replica) => !crowded.has(replica));
   if (free.length > 0) return Math.min(...free);
   return near.length === 0 ? undefined : near[randomInt(near.length)];
@@ -164,7 +152,7 @@ export async function findNearer(
   const least = new Map<ReplicaId, Micros>();
   let nearest: ReplicaId | undefined;
   for (let i = 0; i < MEASUREMENTS_BEFORE_MOVE && !signal.aborted; i += 1) {
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(MEASUREMENT_MILLIS)]);
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(MILLIS.recovery)]);
     const { trips, probes } = await measureRoundTrips({ cluster, key, replicas, pool, signal: limit });
     for (const { link } of probes) link?.close();
     for (const [replica, trip] of trips) {
@@ -172,11 +160,15 @@ export async function findNearer(
     }
     const [first] = [...least].sort(([, a], [, b]) => a - b);
     // If the coordinator does not answer, no replica is returned: the session handles failed coordinators.
-    if (first === undefined || first[1] + EQUAL_TRIP_MICROS >= (least.get(coordinator) ?? 0))
-      return undefined;
+    if (first === undefined || !isLonger(least.get(coordinator) ?? 0, first[1])) return undefined;
     nearest = first[0];
   }
   return signal.aborted ? undefined : nearest;
+}
+
+/** Whether a round trip exceeds another by more than a busy machine explains. */
+function isLonger(trip: Micros, other: Micros): boolean {
+  return trip > other + MILLIS.noise * 1000;
 }
 
 function sampleReplicas({ replicas }: ClusterDescription): ReplicaId[] {

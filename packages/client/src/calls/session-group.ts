@@ -1,6 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Countdown } from "@destiny/system/time/running-time";
+import { RETRY_MILLIS } from "../ranking/durations.ts";
 import { Gathering } from "../session/gathering.ts";
 import type { Takers } from "../session/queue/takers.ts";
 import type { Client } from "./client.ts";
@@ -8,7 +9,6 @@ import type { ClientListener } from "./client-parts.ts";
 
 /** In a larger cluster, a group uses this many of the coordinators. */
 const SESSIONS_MAX = 32;
-const REVIEW_MILLIS = 1_000;
 
 /**
  * For a client whose commands may execute in any order. Once a coordinator says that links are the limit, a
@@ -37,7 +37,7 @@ class SessionGroup implements ClientListener {
     if (!rulesOf(cluster).clientSessions) return;
     this.#gathering.onAdvice(timing.runningMillis() * 1000);
     this.#takers.isSpread = true;
-    this.#timer ??= timing.inBackground(REVIEW_MILLIS, () => this.#review());
+    this.#timer ??= timing.inBackground(RETRY_MILLIS, () => this.#review());
     const { n } = cluster.faults;
     for (let step = this.#others.length + 1; step < Math.min(n, SESSIONS_MAX); step += 1) {
       const other = this.#client.openSession((coordinator + step) % n, { sharesQueue: true });
@@ -57,7 +57,7 @@ class SessionGroup implements ClientListener {
   #review(): void {
     const [takers, { timing }] = [this.#takers, this.#client];
     const now = timing.runningMillis() * 1000;
-    this.#timer = timing.inBackground(REVIEW_MILLIS, () => this.#review());
+    this.#timer = timing.inBackground(RETRY_MILLIS, () => this.#review());
     if (takers.isSpread) takers.isSpread = !this.#gathering.check(takers.takenBytes, now);
     else if (takers.all.slice(1).every((each) => each.bytesInFlight + each.unsignedCount === 0))
       this.closing();

@@ -1,6 +1,7 @@
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { expect, test } from "vitest";
 import type { Executed } from "../proofs/verified-reply.ts";
+import { Ranking } from "../ranking/ranking.ts";
 import type { ExecuteOptions } from "./calls.ts";
 import { SpareSessions } from "./spare-sessions.ts";
 
@@ -27,7 +28,7 @@ function stage(replicas = 7) {
         sent.set(position, { answer: () => resolve({ position } as Executed), fail, signal });
       }),
   });
-  const source = { coordinator: () => state.coordinator, replicas: () => replicas, open };
+  const source = { candidates: () => new Ranking(replicas).besides(state.coordinator), open };
   const sessions = new SpareSessions(open(MAIN), source, { ...REAL_TIMING, Countdown });
   /** Makes a call, and lets all of its timers expire. */
   const callLate = (sequencing: object = { mayRepeat: () => state.mayRepeat }) => {

@@ -2,11 +2,12 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import type { Executed } from "../proofs/verified-reply.ts";
+import { MILLIS, RETRY_MILLIS } from "../ranking/durations.ts";
 import type { Calls, ExecuteOptions } from "./calls.ts";
 import type { Client } from "./client.ts";
 
-/** A call without a reply goes to a further coordinator after each of these times. */
-const REPEAT_MILLIS = [2_000, 3_000, 4_000];
+/** A call without a reply goes to this many further coordinators: after a timeout, and then with each retry. */
+const SPARES_MAX = 3;
 
 /** A further client session of the connection's key. */
 interface SpareSession extends Pick<Calls, "execute"> {
@@ -15,9 +16,8 @@ interface SpareSession extends Pick<Calls, "execute"> {
 
 /** Where a connection can open further sessions. */
 interface SessionSource {
-  coordinator(): ReplicaId | null;
-  /** The number of replicas, or 0 if the cluster has no client sessions. */
-  replicas(): number;
+  /** All replicas, the best first and the coordinator last. None if the cluster has no client sessions. */
+  candidates(): readonly ReplicaId[];
   open(coordinator: ReplicaId): SpareSession;
 }
 
@@ -58,7 +58,10 @@ export class SpareSessions {
           .then((executed) => mayRepeat() && resolve(executed))
           .catch(() => undefined);
       };
-      countdowns = REPEAT_MILLIS.map((millis) => new this.#timing.Countdown(millis, repeat));
+      countdowns = Array.from(
+        { length: SPARES_MAX },
+        (_, retries) => new this.#timing.Countdown(MILLIS.timeout + retries * RETRY_MILLIS, repeat),
+      );
     });
     return Promise.race([first, repeated]).finally(() => {
       for (const countdown of countdowns) countdown.stop();
@@ -73,16 +76,15 @@ export class SpareSessions {
     this.#spares.clear();
   }
 
-  /** The session at the next replica in ring order that `tried` lacks. Adds that replica to `tried`. */
+  /** The session at the best replica that `tried` lacks. Adds that replica to `tried`. */
   #spareBesides(tried: ReplicaId[]): SpareSession | undefined {
-    const n = this.#source.replicas();
-    if (tried.length >= n || this.#isClosed) return undefined;
-    const replica = ((tried.at(-1) ?? this.#source.coordinator() ?? 0) + 1) % n;
+    const replica = this.#source.candidates().find((each) => !tried.includes(each));
+    if (replica === undefined || this.#isClosed) return undefined;
     tried.push(replica);
     const spare = this.#spares.get(replica) ?? this.#source.open(replica);
     this.#spares.delete(replica);
     this.#spares.set(replica, spare);
-    for (const [oldest, session] of [...this.#spares].slice(0, -REPEAT_MILLIS.length)) {
+    for (const [oldest, session] of [...this.#spares].slice(0, -SPARES_MAX)) {
       this.#spares.delete(oldest);
       session.close();
     }
@@ -93,8 +95,12 @@ export class SpareSessions {
 /** Executes calls through this client, and repeats late ones in further sessions of its key. */
 export function spareSessionsOf(client: Client): SpareSessions {
   const source: SessionSource = {
-    coordinator: () => client.coordinator,
-    replicas: () => (rulesOf(client.cluster).clientSessions ? client.cluster.faults.n : 0),
+    candidates() {
+      const coordinator = client.coordinator ?? 0;
+      return rulesOf(client.cluster).clientSessions
+        ? [...client.ranking.besides(coordinator), coordinator]
+        : [];
+    },
     open(coordinator) {
       const spare = client.openSession(coordinator);
       return { execute: (...call) => spare.calls.execute(...call), close: () => void spare.close() };

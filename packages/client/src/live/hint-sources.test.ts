@@ -1,6 +1,7 @@
 import { decodeFeedRequest, LONG_WAIT } from "@destiny/core/wire/live-messages";
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { expect, onTestFinished, test } from "vitest";
+import { Ranking } from "../ranking/ranking.ts";
 import type { Poll } from "../reads/read-links.ts";
 import { HintSources, type LiveClient } from "./hint-sources.ts";
 
@@ -17,7 +18,7 @@ test.each([
   };
   const links = { client: "c".repeat(32), start, closeUnused: (replica: number) => closed.push(replica) };
   const reader = { links, timing: REAL_TIMING, cluster: { faults: { n: 4, oneCorrect: 2 } } };
-  const client = { reader, timing: REAL_TIMING, coordinator: 0 };
+  const client = { reader, timing: REAL_TIMING, coordinator: 0, ranking: new Ranking(4) };
   const sources = new HintSources(client as unknown as LiveClient, {
     queries: () => [],
     onHint() {},

@@ -4,20 +4,11 @@ import type { FeedChange, Hint } from "@destiny/core/wire/live-messages";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Client } from "../calls/client.ts";
+import type { Fault } from "../ranking/ranking.ts";
 import { HintFeed } from "./hint-feed.ts";
 
-/** How long a replica is left out after its feed has failed or misled. The time doubles with each case. */
-const PAUSE_MILLIS = { failed: { min: 1_000, max: 8_000 }, misled: { min: 30_000, max: 3_600_000 } } as const;
-
-type Fault = keyof typeof PAUSE_MILLIS;
-
-interface Faults extends Record<Fault | "pausedUntil", number> {
-  /** Whether the replica's last feed has misled. */
-  isMisleading: boolean;
-}
-
 /** What live queries need of a client. */
-export type LiveClient = Pick<Client, "reader" | "coordinator" | "timing"> &
+export type LiveClient = Pick<Client, "reader" | "coordinator" | "ranking" | "timing"> &
   Partial<Pick<Client, "graceMillis">>;
 
 interface HintListener {
@@ -28,14 +19,13 @@ interface HintListener {
 }
 
 /**
- * Keeps feeds at f + 1 replicas, from the coordinator on. Any f + 1 include a correct one, so a replica can be
- * replaced on suspicion.
+ * Keeps feeds at f + 1 replicas: the coordinator and the best others. Any f + 1 include a correct one, so a
+ * replica can be replaced on suspicion.
  */
 export class HintSources {
   readonly #client: LiveClient;
   readonly #listener: HintListener;
   readonly #feeds = new Map<ReplicaId, HintFeed>();
-  readonly #faults = new Map<ReplicaId, Faults>();
   /** The replicas whose feeds have ended, and whose links may still be open. */
   readonly #left = new Set<ReplicaId>();
   #feedCount = 0;
@@ -61,12 +51,14 @@ export class HintSources {
   }
 
   #openFromCoordinator(): void {
-    const { reader, coordinator, timing } = this.#client;
-    const { n } = reader.cluster.faults;
+    const first = this.#client.coordinator ?? 0;
     let [chosen, open] = [0, 0];
-    for (let step = 0; step < n; step += 1) {
-      const replica = ((coordinator ?? 0) + step) % n;
-      if (timing.runningMillis() < (this.#faults.get(replica)?.pausedUntil ?? 0)) continue;
+    for (const replica of [first, ...this.#client.ranking.besides(first)]) {
+      if (
+        !this.#feeds.has(replica) &&
+        (this.#isAvoided(replica, "failed") || this.#isAvoided(replica, "misled"))
+      )
+        continue;
       if (open >= this.#needed) this.#leave(replica);
       else if (chosen < this.#needed && !this.#feeds.has(replica)) this.#open(replica);
       chosen += 1;
@@ -75,22 +67,20 @@ export class HintSources {
   }
 
   replace(replica: ReplicaId, fault: Fault): void {
-    const faults = this.#faults.get(replica) ?? { failed: 0, misled: 0, pausedUntil: 0, isMisleading: false };
     // The reads of many queries can end with the same verdict, which counts once.
-    if (fault === "misled" && faults.isMisleading) return;
-    faults.isMisleading = fault === "misled";
-    const { min, max } = PAUSE_MILLIS[fault];
-    faults.pausedUntil = this.#client.timing.runningMillis() + Math.min(min * 2 ** faults[fault], max);
-    faults[fault] += 1;
-    this.#faults.set(replica, faults);
+    if (!this.#isAvoided(replica, fault))
+      this.#client.ranking.avoid(replica, fault, this.#client.timing.runningMillis() * 1000);
     this.#leave(replica);
     this.choose();
   }
 
-  /** Closes all feeds, and forgets the faults, because the replicas of the next epoch have other ids. */
+  /** Closes all feeds. */
   close(): void {
     for (const replica of this.#feeds.keys()) this.#leave(replica);
-    this.#faults.clear();
+  }
+
+  #isAvoided(replica: ReplicaId, fault: Fault): boolean {
+    return this.#client.ranking.isAvoided(replica, fault, this.#client.timing.runningMillis() * 1000);
   }
 
   /** Overload makes many clients change their coordinators, and moving all their feeds would add to it. */
@@ -105,8 +95,6 @@ export class HintSources {
 
   #open(replica: ReplicaId): void {
     const { links, timing } = this.#client.reader;
-    const faults = this.#faults.get(replica);
-    if (faults !== undefined) faults.isMisleading = false;
     this.#feedCount += 1;
     const name = digestOf(writeClient(new Writer(), links.client).u48(this.#feedCount).finish());
     const feed = new HintFeed({

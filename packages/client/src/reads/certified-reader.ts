@@ -15,6 +15,7 @@ import { type ClientKey, callerOf } from "../keys/client-key.ts";
 import { drawClientId } from "../links/draw-session.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
+import { Ranking } from "../ranking/ranking.ts";
 import { PROCESS_READS } from "./process-reads.ts";
 import { ReadLinks } from "./read-links.ts";
 import { RunningRead } from "./running-read.ts";
@@ -48,6 +49,8 @@ export interface CertifiedReaderOptions {
   readonly isRelayed?: boolean | undefined;
   /** The replica that is asked first; a random one by default. */
   readonly first?: ReplicaId | undefined;
+  /** Returns the ranking of the `Client` whose links the reader shares. */
+  readonly ranking?: (() => Ranking) | undefined;
   /** Returns the replica from which streams read. While there is none, they read from `first`. */
   readonly home?: (() => ReplicaId | null) | undefined;
   /**
@@ -116,6 +119,7 @@ export class CertifiedReader {
   readonly #stopFollowing: (() => void) | undefined;
   #cluster: ClusterDescription;
   readonly #home: () => ReplicaId;
+  readonly #ranking: () => Ranking;
   #firstReplica: ReplicaId;
   #rotateAt = Number.POSITIVE_INFINITY;
   #closedBy: Error | undefined;
@@ -129,12 +133,14 @@ export class CertifiedReader {
     proofs,
     first,
     home,
+    ranking = () => new Ranking(this.#cluster.faults.n),
     onEpoch,
     isRelayed = false,
     timing = REAL_TIMING,
   }: CertifiedReaderOptions) {
     this.isRelayed = isRelayed;
     this.timing = timing;
+    this.#ranking = ranking;
     const signer = key ?? openEd25519().keyFromSeed(seed ?? randomBytes(32));
     this.key = toDigest(signer.publicKey);
     this.caller = callerOf(signer);
@@ -229,7 +235,8 @@ export class CertifiedReader {
         running = new RunningRead({
           faults: this.cluster.faults,
           timing: this.timing,
-          first: position,
+          first: position % this.cluster.faults.n,
+          others: () => this.#ranking().besides(position),
           ...{ preferred, skips, onRefusal },
           poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
           holds: async (read) =>

@@ -9,10 +9,9 @@ import type { ClientKey } from "../keys/client-key.ts";
 import { hellosOf } from "../links/hellos.ts";
 import type { Link, LinkSource } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/link-user.ts";
+import { MILLIS } from "../ranking/durations.ts";
 import { isUnlisted, userRefusalNamed } from "../users/user-errors.ts";
 
-/** How long the links stay open after the last read. */
-const IDLE_MILLIS = 2_000;
 const POLL_ID_MODULUS = 2 ** 32;
 /** All readers that share a client's links get each reply, so they draw their ids from one counter. */
 const nextIds = new WeakMap<LinkSource, number>();
@@ -38,7 +37,7 @@ interface ReadLinkParts {
 
 /**
  * Signs one client's read requests, sends them to replicas, and matches the replies to the requests. Opens
- * links when they are needed.
+ * links when they are needed, and closes them a timeout after the last read.
  */
 export class ReadLinks {
   readonly #preamble: Preamble;
@@ -153,7 +152,7 @@ export class ReadLinks {
     this.#unsentIds.delete(id);
     if (!this.#polls.delete(id) || this.#polls.size > 0) return;
     this.#idleTimer?.stop();
-    this.#idleTimer = this.#timing.inBackground(IDLE_MILLIS, () => this.#polls.size === 0 && this.close());
+    this.#idleTimer = this.#timing.inBackground(MILLIS.timeout, () => this.#polls.size === 0 && this.close());
   }
 }
 

@@ -3,12 +3,8 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { type CertifiedRead, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
 import { ReadRefusedError } from "../client-errors.ts";
+import { MILLIS } from "../ranking/durations.ts";
 
-/**
- * After each such period without an answer, one more replica is asked. No replica is asked twice in one
- * period.
- */
-const WIDEN_MILLIS = 500;
 /**
  * A request is cancelled after this many periods without an answer. That is twice the time for which a
  * correct replica keeps a read waiting.
@@ -25,6 +21,8 @@ export interface RunningReadOptions {
   readonly faults: FaultModel;
   readonly timing: Timing;
   readonly first: ReplicaId;
+  /** The other replicas, the best first. */
+  readonly others: () => readonly ReplicaId[];
   readonly preferred?: ReplicaId | undefined;
   readonly skips?: ((replica: ReplicaId) => boolean) | undefined;
   /** Asks one replica, and returns the function that cancels the request. */
@@ -54,16 +52,16 @@ export class RunningRead {
   /** The replicas whose latest reply was a permanent refusal, each with that refusal. */
   readonly #refusals = new Map<ReplicaId, number>();
   #timer: Pick<Countdown, "stop">;
-  #nextReplica: ReplicaId;
+  /** All replicas, the next to ask first. Most reads end before they need this list. */
+  #turns: Set<ReplicaId> | undefined;
   /** The number of replicas to ask at the same time. Grows by one in each period, up to f + 1. */
   #parallelMax = 1;
   #isStopped = false;
 
   constructor(options: RunningReadOptions) {
     this.#options = options;
-    this.#nextReplica = options.first;
     this.#timer = this.#beginPeriod();
-    this.#askReplicas();
+    if (!this.#ask(options.first)) this.#askReplicas();
   }
 
   /** Ends the read without a call of `resolve` or `reject`. */
@@ -74,8 +72,9 @@ export class RunningRead {
     this.#openRequests.clear();
   }
 
+  /** After each period without an answer, one more replica is asked. None is asked twice in one period. */
   #beginPeriod(): Pick<Countdown, "stop"> {
-    return new this.#options.timing.Countdown(WIDEN_MILLIS, () => this.#onPeriod());
+    return new this.#options.timing.Countdown(MILLIS.prompt, () => this.#onPeriod());
   }
 
   #onPeriod(): void {
@@ -92,12 +91,13 @@ export class RunningRead {
   }
 
   #askReplicas(): void {
-    const { faults, preferred = faults.n } = this.#options;
+    const { faults, first, others, preferred = faults.n } = this.#options;
     if (this.#parallelMax > 1 && preferred < faults.n) this.#ask(preferred);
-    const first = this.#nextReplica;
-    for (let step = 0; step < faults.n && this.#openRequests.size < this.#parallelMax; step += 1) {
-      const replica = (first + step) % faults.n;
-      if (this.#ask(replica)) this.#nextReplica = (replica + 1) % faults.n;
+    this.#turns ??= new Set([...others(), first]);
+    for (const replica of [...this.#turns]) {
+      if (!this.#ask(replica)) continue;
+      this.#turns.delete(replica);
+      this.#turns.add(replica);
     }
   }
 

@@ -1,6 +1,7 @@
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { AssignRequest } from "@destiny/core/wire/messages";
+import type { Ranking } from "../ranking/ranking.ts";
 
 /**
  * Maximum number of redirects followed between two replies. Further hints are ignored, so that a redirect
@@ -13,6 +14,7 @@ const REDIRECTS_MAX = 3;
  */
 export class Coordination {
   readonly #faults: FaultModel;
+  readonly #ranking: Ranking;
   /** For each replica, the coordinator that this replica last named for the client. */
   readonly #coordinatorHints = new Map<ReplicaId, ReplicaId>();
   /** For each replica, the coordinators that it last reported as away. */
@@ -28,7 +30,8 @@ export class Coordination {
   /** For each replica, whether it has reported that clients may choose their coordinator. */
   readonly #choices = new Map<ReplicaId, boolean>();
 
-  constructor(faults: FaultModel) {
+  constructor(faults: FaultModel, ranking: Ranking) {
+    this.#ranking = ranking;
     this.#faults = faults;
   }
 
@@ -94,16 +97,14 @@ export class Coordination {
   }
 
   /**
-   * Returns the next candidate for coordinator: the first replica in ring order after `after` that satisfies
-   * `may` and is not the current coordinator. Replicas that are not away are preferred.
+   * Returns the next candidate for coordinator: the best other replica of the ranking that satisfies `may`.
+   * Replicas that are not away are preferred, and of equal ones the first behind `after`.
    */
   successor(
     may: (replica: ReplicaId) => boolean,
     after: ReplicaId | null = this.#coordinator,
   ): ReplicaId | undefined {
-    const { n } = this.#faults;
-    const ring = Array.from({ length: n }, (_, step) => ((after ?? 0) + step + 1) % n);
-    const candidates = ring.filter((replica) => replica !== (this.#coordinator ?? 0) && may(replica));
+    const candidates = this.#ranking.besides(this.#coordinator ?? 0, after ?? 0).filter(may);
     return candidates.find((replica) => !this.isAway(replica)) ?? candidates[0];
   }
 

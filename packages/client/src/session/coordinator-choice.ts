@@ -1,41 +1,28 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
+import { Judge } from "../ranking/judge.ts";
+import type { Ranking } from "../ranking/ranking.ts";
 import type { Coordination } from "./coordination.ts";
 import { Gathering } from "./gathering.ts";
-import { LatencyComparison, SLOW_LATENCY } from "./latency-comparison.ts";
 import type { Links } from "./links.ts";
-import type { SendWindow } from "./send-window.ts";
 import type { SessionOptions } from "./session-port.ts";
-import { Slowdown } from "./slowdown.ts";
+import type { Submissions } from "./submissions.ts";
 
-/** How long links stay open for a trial of another coordinator, which begins with the next timed reply. */
-const SEEK_MICROS: Micros = 10_000_000;
-/** A client follows advice at most once in this time, and tries as long to reach the advised replica. */
-const ADVICE_MICROS: Micros = 3_000_000;
-/** A client avoids a coordinator that it has left for a slowdown this long. The time doubles with each absence. */
-const ABSENCE_MICROS = { min: 60_000_000, max: 3_600_000_000 };
-/** How long a client that leaves waits for its links to the other replicas. */
-const DIAL_MICROS: Micros = 1_000_000;
-/** How long a replica's report of full links counts. */
-const CONGESTION_MICROS: Micros = 60_000_000;
-/** While links are full, a client with more bytes in flight does not send them again for an overdue call. */
-const RESENT_BYTES_MAX = 90_000;
-/** A short call may be a lock's renewal, so it is overdue after this time whatever waits before it. */
-const SHORT_CALL_MICROS: Micros = 4_000_000;
+/** A call through a coordinator at another site takes up to this many round trips to that site. */
+const DISTANT_ROUND_TRIPS = 4;
 const NEVER = Number.POSITIVE_INFINITY;
 
 interface ChoiceOptions extends Pick<SessionOptions, "faults" | "leavesSlow" | "followsAdvice"> {
   /** A byte that differs among clients. */
   readonly seed: number;
-  /** Whether a short call is in flight or waits to be sent. */
-  readonly hasShortCall: () => boolean;
+  readonly ranking: Ranking;
+  readonly submissions: Pick<Submissions, "hasShortCall" | "hasLongInFlight" | "window">;
   readonly graceMicros?: (() => Micros) | undefined;
-  readonly window: Pick<SendWindow, "servedBytes" | "replyMicros">;
 }
 
 /**
- * Decides when a client leaves a working coordinator: for a replica given to `prefer`, for a faster one,
- * after a slowdown, or on the coordinator's advice.
+ * Decides when a client leaves a working coordinator: for a replica given to `prefer`, on the verdict of the
+ * {@link Judge}, or on the coordinator's advice. The client returns once neither reason holds.
  */
 export class CoordinatorChoice {
   /**
@@ -46,23 +33,23 @@ export class CoordinatorChoice {
   isOverdueMove = false;
   /** When {@link waiting} must be called again. */
   overdueAt: Micros = NEVER;
-  readonly #slowdown: Slowdown;
-  /** The coordinators that were left for a slowdown, in that order. The client returns to the first. */
-  #avoided: ReplicaId[] = [];
-  /** When each replica last reported that its links are full. */
-  readonly #congestedAt = new Map<ReplicaId, Micros>();
-  #dialledAt: Micros = Number.NEGATIVE_INFINITY;
-  #returnsAt: Micros = NEVER;
-  #absenceMicros: Micros = ABSENCE_MICROS.min;
+  /** Until when the links stay open for a trial of another coordinator. */
+  keepsLinksUntil: Micros = 0;
   readonly #coordination: Coordination;
   readonly #links: Links;
   readonly #options: ChoiceOptions;
-  readonly #comparison: LatencyComparison | null;
+  readonly #ranking: Ranking;
+  readonly #judge: Judge;
   readonly #gathering: Gathering;
+  /** When each replica last reported that its links are full. */
+  readonly #congestedAt = new Map<ReplicaId, Micros>();
+  /** Until when full links excuse late replies. */
+  #excusedUntil: Micros = Number.NEGATIVE_INFINITY;
+  /** Until when a client that leaves waits for its links to the other replicas. */
+  #dialsUntil: Micros = 0;
   #preferredReplica: ReplicaId | null = null;
-  #keepsLinksUntil: Micros = 0;
-  /** The replica to which the client returns once links are no longer the limit; null without advice. */
-  #home: ReplicaId | null = null;
+  /** Whether the client has had advice, and has not gathered since. */
+  #isSpread = false;
   #followedAt: Micros = Number.NEGATIVE_INFINITY;
   #answeredAt: Micros = 0;
 
@@ -70,8 +57,8 @@ export class CoordinatorChoice {
     this.#coordination = coordination;
     this.#links = links;
     this.#options = options;
-    this.#comparison = options.leavesSlow ? new LatencyComparison(options.seed) : null;
-    this.#slowdown = new Slowdown(options.faults);
+    this.#ranking = options.ranking;
+    this.#judge = new Judge(options.ranking, options.graceMicros);
     this.#gathering = new Gathering(options.seed);
   }
 
@@ -80,19 +67,16 @@ export class CoordinatorChoice {
    * open.
    */
   isChoosing(now: Micros): boolean {
-    return this.#preferredReplica !== null || now < this.#keepsLinksUntil;
+    return this.#preferredReplica !== null || now < this.keepsLinksUntil;
   }
 
-  /** Until when the links stay open for a trial of another coordinator. */
-  get keepsLinksUntil(): Micros {
-    return this.#keepsLinksUntil;
-  }
-
-  /** Moves to this replica: now, or when the client gathers if it has had advice. */
-  prefer(replica: ReplicaId): void {
-    if (this.#avoided.includes(replica)) return;
-    if (this.#home === null) this.#aimAt(replica);
-    else this.#home = replica;
+  /** Moves to this replica as soon as neither advice nor a verdict keeps the client away from it. */
+  prefer(replica: ReplicaId, now: Micros): void {
+    const mustWait = this.#isSpread || this.#ranking.isAvoided(replica, "slow", now);
+    this.#ranking.home = mustWait ? replica : null;
+    if (mustWait) return;
+    this.#judge.cancelTrial();
+    this.#aimAt(replica);
   }
 
   /**
@@ -102,14 +86,17 @@ export class CoordinatorChoice {
   advised(replica: ReplicaId, now: Micros): void {
     const { coordinator } = this.#coordination;
     const { faults, followsAdvice = true } = this.#options;
+    if (!followsAdvice) return;
     this.#gathering.onAdvice(now);
-    if (followsAdvice) this.#home ??= coordinator;
-    if (!followsAdvice || replica === coordinator || replica >= faults.n) return;
-    if (this.#avoided.includes(replica)) return;
+    this.#isSpread = true;
+    this.#ranking.home ??= coordinator;
+    if (replica === coordinator || replica >= faults.n || this.#ranking.isAvoided(replica, "slow", now))
+      return;
     // Two lying replicas must not pass a client back and forth without serving it.
-    if (now - this.#followedAt < ADVICE_MICROS || this.#answeredAt <= this.#followedAt) return;
+    if (this.#hasJustFollowed(now) || this.#answeredAt <= this.#followedAt) return;
 
     this.#followedAt = now;
+    this.#judge.cancelTrial();
     this.#aimAt(replica);
     this.isAdvisedMove = true;
   }
@@ -117,74 +104,54 @@ export class CoordinatorChoice {
   /** Notes a report of full links: advice of the coordinator, or a size for batches from another replica. */
   onNotice(from: ReplicaId, { queue, moveTo }: Notice, now: Micros): void {
     const isOther = from !== (this.#coordination.coordinator ?? from);
-    if (moveTo === undefined && !(isOther && (queue?.batchBytes ?? 0) > 0)) return;
-    this.#congestedAt.set(from, now);
-    if (this.#areLinksFull(now)) this.#comparison?.postpone(now);
+    if (moveTo !== undefined || (isOther && (queue?.batchBytes ?? 0) > 0)) this.#congestedAt.set(from, now);
   }
 
   /** Called when the coordinator reports high load. */
-  crowded(): void {
-    this.#comparison?.allowTrial();
+  crowded(now: Micros): void {
+    this.#judge.doubt(now);
   }
 
   /** Takes the start of the oldest open call's wait, or infinity, and leaves if that call is overdue. */
   waiting(since: Micros, bytes: number, now: Micros): void {
-    const isTimed = since !== NEVER && this.#options.leavesSlow;
-    const at = isTimed ? this.#overdueTime(since, bytes, now - this.#grace) + this.#grace : NEVER;
+    const at = since !== NEVER && this.#options.leavesSlow ? this.#overdueTime(since, bytes, now) : NEVER;
     this.overdueAt = at > now ? at : NEVER;
     if (at > now) return;
-    const isMoveCostly = bytes > RESENT_BYTES_MAX || this.#avoided.length > this.#options.faults.f;
-    // On full links a move raises no throughput, and can only help a short call.
-    if (this.#areLinksFull(now) && (isMoveCostly || !this.#options.hasShortCall())) return;
     if (this.#leave(true, now)) [this.isOverdueMove, this.overdueAt] = [true, now];
-    else if (now < this.#dialledAt + DIAL_MICROS) this.overdueAt = this.#dialledAt + DIAL_MICROS;
-  }
-
-  get #grace(): Micros {
-    return this.#options.graceMicros?.() ?? 0;
+    else if (now < this.#dialsUntil) this.overdueAt = this.#dialsUntil;
   }
 
   #overdueTime(since: Micros, bytes: number, now: Micros): Micros {
-    const { faults, hasShortCall } = this.#options;
-    const early = this.#slowdown.overdueAt(since, bytes, SHORT_CALL_MICROS);
+    const { faults, submissions } = this.#options;
+    // A short call may be a lock's renewal, which cannot wait for the long requests before it.
+    const early = this.#judge.overdueAt(since, bytes, 2 * this.#ranking.durations.timeout);
     if (now < early) return early;
-    // The client's own link may be the slow one, and each move sends the bytes in flight again.
-    const mayHurry =
-      bytes > RESENT_BYTES_MAX
-        ? this.#avoided.length < faults.f && !this.#areLinksFull(now)
-        : this.#avoided.length <= faults.f;
-    return mayHurry && hasShortCall() ? early : this.#slowdown.overdueAt(since, bytes);
+    // One of f + 1 slow coordinators is correct, so the cluster is slow, and further moves would add load.
+    const slow = this.#ranking.countSlow(now);
+    if (slow > faults.f) return NEVER;
+    // Each move sends the long requests again, over links that may be the cause of the wait.
+    if (submissions.hasShortCall && (slow < faults.f || !submissions.hasLongInFlight)) return early;
+    return this.#areLinksFull(now) ? NEVER : this.#judge.overdueAt(since, bytes);
   }
 
-  /** Records a reply to a request that was sent at `sentAt` among `bytes` in flight, and acts on the verdicts. */
+  /** Records a reply to a request that was sent at `sentAt` among `bytes` in flight, and acts on the verdict. */
   answered(sentAt: Micros, bytes: number, now: Micros): void {
     const { coordinator } = this.#coordination;
     this.#answeredAt = now;
     this.isOverdueMove = false;
-    if (this.#home !== null) this.#reviewAdvice(this.#home, now);
-    if (coordinator === null || this.#comparison === null) return;
-    const slowdown = this.#slowdown.answered(sentAt, bytes, now, this.#grace);
-    this.#onSlowdownVerdict(slowdown, now);
-    if (this.#slowdown.isUnproven && !this.#comparison.hasCompared) this.#comparison.allowTrial();
-    const verdict = this.#comparison.answered(coordinator, sentAt, now);
-    if (this.#slowdown.isInTrial || slowdown === "return") return;
-    if (verdict === "another") this.#tryAnother(this.#comparison, coordinator, now);
-    else if (verdict !== null) this.#aimAt(verdict);
+    if (this.#isSpread) this.#reviewAdvice(now);
+    if (this.#ranking.home !== null) this.prefer(this.#ranking.home, now);
+    if (coordinator === null || !this.#options.leavesSlow) return;
+    const verdict = this.#judge.answered(coordinator, sentAt, bytes, now);
+    if (typeof verdict === "number") this.#aimAt(verdict);
+    else if (verdict === "leave" && !this.#isExcused(now)) this.#leave(false, now);
   }
 
   /** Called when the client leaves a coordinator that is too slow. `isOverdue` if a call has had no reply. */
   onLeft(left: ReplicaId, isOverdue: boolean, now: Micros): void {
-    if (!this.#options.leavesSlow) return;
-    if (now - this.#slowdown.leftAt > 2 * ABSENCE_MICROS.max) this.#absenceMicros = ABSENCE_MICROS.min;
-    this.#slowdown.onLeft(isOverdue, now);
-    this.#avoided = [...this.#avoidedBesides(left), left];
-    this.#returnsAt = now + this.#absenceMicros;
-    if (this.#home === left) this.#home = null;
-  }
-
-  /** The last f other coordinators that the client has left. At most f are faulty, so it avoids no more. */
-  #avoidedBesides(left: ReplicaId): ReplicaId[] {
-    return this.#avoided.filter((replica) => replica !== left).slice(-this.#options.faults.f);
+    if (!this.#options.leavesSlow) return this.#ranking.demote(left, now);
+    this.#judge.onLeft(left, isOverdue, now);
+    this.#ranking.home ??= left;
   }
 
   /** Returns the replica to move to now, or null to stay. Each preference is returned at most once. */
@@ -196,30 +163,39 @@ export class CoordinatorChoice {
     return next === coordinator || !this.#coordination.mayChoose(next) ? null : next;
   }
 
-  #onSlowdownVerdict(verdict: "leave" | "return" | null, now: Micros): void {
-    if (verdict === "leave") return this.#areLinksFull(now) ? undefined : void this.#leave(false, now);
-    if (verdict === null && now < this.#returnsAt) return;
-    const former = verdict === "return" ? this.#avoided.pop() : this.#avoided.splice(0)[0];
-    if (this.#avoided.length === 0) this.#returnsAt = NEVER;
-    if (verdict === null) this.#absenceMicros = Math.min(ABSENCE_MICROS.max, 2 * this.#absenceMicros);
-    if (former !== undefined) this.prefer(former);
+  /**
+   * Full links make all coordinators slow. They excuse late replies for two to four horizons, so that clients
+   * leave one by one, and then not for one horizon, so that a slow coordinator cannot keep its clients.
+   */
+  #isExcused(now: Micros): boolean {
+    const { horizon } = this.#ranking.durations;
+    if (!this.#areLinksFull(now)) return false;
+    if (now > this.#excusedUntil + horizon)
+      this.#excusedUntil = now + 2 * horizon * (1 + this.#options.seed / 256);
+    return now < this.#excusedUntil;
   }
 
   /** Whether a correct replica has full links. Latencies then vary with the other clients' load. */
   #areLinksFull(now: Micros): boolean {
-    const recent = [...this.#congestedAt.values()].filter((at) => now - at < CONGESTION_MICROS);
+    const recent = [...this.#congestedAt.values()].filter((at) => now - at < this.#ranking.durations.horizon);
     return recent.length >= this.#options.faults.oneCorrect;
   }
 
-  /** Returns false while no other coordinator can be reached. */
+  /** Returns false if no other coordinator can be reached, or none can be faster. */
   #leave(isOverdue: boolean, now: Micros): boolean {
     const { faults, seed } = this.#options;
     const left = this.#coordination.coordinator;
     if (left === null || this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return false;
+    if (!isOverdue && this.#isBestByDistance(left)) {
+      this.#judge.tolerate(left, now);
+      return false;
+    }
     // Clients stay together at the lowest id, where they share batches, unless links are the limit. Clients
     // that advice has spread would otherwise all return to the full link.
-    const disperses = this.#areLinksFull(now) || (this.#home !== null && this.#home !== left);
-    const next = this.#nextAfter(disperses ? seed : faults.n - 1, this.#avoidedBesides(left));
+    const disperses = this.#areLinksFull(now) || (this.#isSpread && this.#ranking.home !== left);
+    const may = (replica: ReplicaId): boolean =>
+      this.#links.isUp(replica) && this.#coordination.mayChoose(replica);
+    const next = this.#coordination.successor(may, disperses ? seed : faults.n - 1);
     if (next === undefined) return false;
     this.onLeft(left, isOverdue, now);
     this.#aimAt(next);
@@ -228,16 +204,21 @@ export class CoordinatorChoice {
 
   /** Dials all replicas, and returns whether they have had the time to say whether their links are full. */
   #hasHeardAll(now: Micros): boolean {
-    if (now - this.#dialledAt > SEEK_MICROS) this.#dialledAt = now;
-    this.#keepsLinksUntil = now + SEEK_MICROS;
+    const { timeout, recovery } = this.#ranking.durations;
+    if (now >= this.keepsLinksUntil) this.#dialsUntil = now + timeout / 2;
+    this.keepsLinksUntil = now + recovery;
     this.#links.dialAll();
-    return !this.#links.isDialling || now >= this.#dialledAt + DIAL_MICROS;
+    return !this.#links.isDialling || now >= this.#dialsUntil;
   }
 
-  #nextAfter(after: ReplicaId | null, avoided: readonly ReplicaId[]): ReplicaId | undefined {
-    const may = (replica: ReplicaId): boolean =>
-      this.#links.isUp(replica) && this.#coordination.mayChoose(replica) && !avoided.includes(replica);
-    return this.#coordination.successor(may, after);
+  /** Whether f + 1 others are linked, so that one is correct, and all of them are too far away to be faster. */
+  #isBestByDistance(coordinator: ReplicaId): boolean {
+    const ranking = this.#ranking;
+    const others = this.#links.up().filter((replica) => replica !== coordinator);
+    const isTooFar = (replica: ReplicaId): boolean =>
+      ranking.isFarther(replica, ranking.roundTrip(coordinator)) &&
+      DISTANT_ROUND_TRIPS * ranking.roundTrip(replica) >= this.#judge.latency;
+    return others.length > this.#options.faults.f && others.every(isTooFar);
   }
 
   #aimAt(replica: ReplicaId): void {
@@ -247,29 +228,16 @@ export class CoordinatorChoice {
     this.#links.dial(replica);
   }
 
-  #reviewAdvice(home: ReplicaId, now: Micros): void {
-    if (this.isAdvisedMove && now - this.#followedAt > ADVICE_MICROS) this.#preferredReplica = null;
-    // While replies are this slow, a lower rate is due to the links and not to the caller.
-    if (this.#options.window.replyMicros > 4 * SLOW_LATENCY) return;
-    if (!this.#gathering.check(this.#options.window.servedBytes, now)) return;
-    this.#home = null;
-    this.#aimAt(home);
+  /** A client follows advice at most once in a timeout, and tries as long to reach the advised replica. */
+  #hasJustFollowed(now: Micros): boolean {
+    return now - this.#followedAt < this.#ranking.durations.timeout;
   }
 
-  #tryAnother(comparison: LatencyComparison, coordinator: ReplicaId, now: Micros): void {
-    if (this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return;
-    const next = this.#nextAfter(comparison.tried ?? coordinator, this.#avoided);
-    if (next === undefined) return;
-    const links = this.#links;
-    const others = links.up().filter((replica) => replica !== coordinator);
-    // Faulty replicas cannot raise the least of f + 1 round trips above that of a correct replica.
-    const nearest =
-      others.length > this.#options.faults.f ? Math.min(...others.map((it) => links.roundTrip(it))) : 0;
-    if (comparison.skipIfNearest(links.roundTrip(coordinator), nearest, now)) return;
-    comparison.try(next);
-    this.#slowdown.onComparing(now);
-    // The client must not return to a coordinator that it leaves for being slow.
-    if (this.#home === coordinator) this.#home = null;
-    this.#aimAt(next);
+  #reviewAdvice(now: Micros): void {
+    const { window } = this.#options.submissions;
+    if (this.isAdvisedMove && !this.#hasJustFollowed(now)) this.#preferredReplica = null;
+    // While replies are this slow, a lower rate is due to the links and not to the caller.
+    if (window.replyMicros > this.#ranking.durations.timeout) return;
+    this.#isSpread = !this.#gathering.check(window.servedBytes, now);
   }
 }

@@ -1,18 +1,15 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { RETRY_MILLIS } from "../ranking/durations.ts";
 import type { SessionPort } from "./session-port.ts";
 
 type LinksPort = Pick<SessionPort, "dial" | "hangUp" | "isSigning" | "graceMicros">;
 type LinkState = "dialling" | "up" | "down";
-
-/** How long spare links stay open after they were last needed. */
-const SPARE_MICROS = 1_000_000;
 
 /** Tracks the state of a session's link to each replica, dials links, and closes the spare ones. */
 export class Links {
   readonly #replicaCount: number;
   readonly #port: LinksPort;
   readonly #states = new Map<ReplicaId, LinkState>();
-  readonly #roundTrips = new Map<ReplicaId, Micros>();
   #expectedAt: Micros = Number.POSITIVE_INFINITY;
   #trimAt: Micros = Number.POSITIVE_INFINITY;
 
@@ -69,16 +66,6 @@ export class Links {
     this.dialAll();
   }
 
-  /** Takes the time from a hello to the replica's welcome, or 0 for a welcome that answers no hello. */
-  onRoundTrip(replica: ReplicaId, micros: Micros): void {
-    if (micros > 0) this.#roundTrips.set(replica, Math.min(micros, this.#roundTrips.get(replica) ?? micros));
-  }
-
-  /** The shortest round trip that was measured to a replica; 0 if none was. */
-  roundTrip(replica: ReplicaId): Micros {
-    return this.#roundTrips.get(replica) ?? 0;
-  }
-
   dial(replica: ReplicaId): void {
     this.#trimAt = Number.POSITIVE_INFINITY;
     if (this.#states.has(replica)) return;
@@ -101,7 +88,7 @@ export class Links {
       // An idle client has no other reason to wake when the need ends.
       return neededUntil > now && this.#port.hangUp !== undefined ? neededUntil : this.#trimAt;
     }
-    this.#trimAt = Math.min(this.#trimAt, now + SPARE_MICROS);
+    this.#trimAt = Math.min(this.#trimAt, now + RETRY_MILLIS * 1000);
     if (now < this.#trimAt) return this.#trimAt;
     for (const replica of [...this.#states.keys()]) {
       if (replica === only) continue;

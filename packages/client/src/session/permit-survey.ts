@@ -1,5 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
+import type { Ranking } from "../ranking/ranking.ts";
 import type { Coordination } from "./coordination.ts";
 import type { Links } from "./links.ts";
 import type { RequestSender } from "./request-sender.ts";
@@ -8,8 +9,6 @@ import type { Submission } from "./submission.ts";
 
 /** A permit is late if it would be late even at this multiple of the replica's rate. */
 const SPEED_UP_MAX = 1.5;
-/** The replicas are asked at most once in this time, for which their answers hold. */
-const SURVEY_MICROS: Micros = 16_000_000;
 /** The wait in a queue whose rate is not known. */
 const UNKNOWN_WAIT: Micros = 1;
 
@@ -25,6 +24,7 @@ export interface SurveyParts extends Pick<SessionOptions, "faults" | "retryMicro
   /** A byte that differs among clients. */
   readonly seed: number;
   readonly links: Links;
+  readonly ranking: Ranking;
   readonly coordination: Coordination;
   readonly sender: RequestSender;
 }
@@ -70,8 +70,8 @@ export class PermitSurvey {
 
   /** Decides on a call that needs its permit before `lastAt`, and whose coordinator has stated a later one. */
   judge(stated: StatedWait, { bytes, deadline }: Submission, lastAt: Micros, now: Micros): Verdict {
-    const { faults, retryMicros } = this.#parts;
-    if (now >= this.#beganAt + SURVEY_MICROS) this.#begin(now);
+    const { faults, retryMicros, ranking } = this.#parts;
+    if (now >= this.#beganAt + ranking.durations.memory) this.#begin(now);
     this.#waits.set(stated.from, stated);
     const late = [...this.#waits.values()].filter((each) => isLate(each, lastAt, now));
     // Faulty replicas cannot raise the least of the f + 1 longest waits above that of a correct replica.

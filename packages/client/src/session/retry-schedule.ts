@@ -1,5 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
+import { MILLIS } from "../ranking/durations.ts";
 
 /** The escalating steps that a session takes while its oldest request has no reply. */
 export const RetryStep = {
@@ -16,7 +17,6 @@ export const RetryStep = {
   Reassign: 3,
 } as const;
 
-const DOUBLINGS_MAX = 32;
 /**
  * Giving up costs a second copy of the requests in flight, so a client waits this much longer for each of
  * their bytes.
@@ -119,15 +119,13 @@ export class RetrySchedule {
   }
 
   #restartTimer(now: Micros): void {
-    const doublings = Math.min(Math.max(this.step - 1, 0), DOUBLINGS_MAX);
+    const doublings = Math.max(this.step - 1, 0);
     const delay = this.step === RetryStep.Wait ? this.#firstMicros : this.#retryMicros * 2 ** doublings;
     this.#remainingMicros = Math.min(delay, this.#retryMaxMicros);
     if (this.#nextStepAt !== Number.POSITIVE_INFINITY) this.#nextStepAt = now + this.#remainingMicros;
   }
 }
 
-const FIRST_PAUSE_MICROS = 20_000;
-const PAUSE_MICROS_MAX = 2_000_000;
 /**
  * Number of pauses that postpone the next retry step. After that many, a busy coordinator is treated like a
  * failed one.
@@ -137,7 +135,6 @@ const POSTPONING_PAUSES_MAX = 4;
 /** Exponential backoff with jitter, used while the coordinator refuses requests as busy. */
 export class BusyPause {
   readonly #random: Random;
-  #pauseMicros: Micros = FIRST_PAUSE_MICROS;
   #pauseCount = 0;
   #until: Micros = Number.POSITIVE_INFINITY;
 
@@ -157,8 +154,8 @@ export class BusyPause {
   /** Starts a pause unless one is active. Returns true if the next retry step should be postponed. */
   begin(now: Micros): boolean {
     if (this.active) return false;
-    this.#until = now + Math.ceil(this.#pauseMicros * (0.5 + this.#random.below(512) / 1024));
-    this.#pauseMicros = Math.min(this.#pauseMicros * 2, PAUSE_MICROS_MAX);
+    const half = (Math.min(MILLIS.noise * 2 ** this.#pauseCount, MILLIS.timeout) * 1000) / 2;
+    this.#until = now + half + this.#random.below(half);
     this.#pauseCount += 1;
     return this.#pauseCount <= POSTPONING_PAUSES_MAX;
   }
@@ -170,7 +167,6 @@ export class BusyPause {
 
   /** Resets the backoff to its shortest pause. Called when a reply has arrived. */
   reset(): void {
-    this.#pauseMicros = FIRST_PAUSE_MICROS;
     this.#pauseCount = 0;
   }
 }

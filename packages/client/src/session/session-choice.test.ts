@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 // Which replica a client has for its coordinator, though the present one serves it (DQBFT 3.2.5, 3.2.6).
 
 /** A client with links to all, of a cluster whose clients may choose unless said otherwise. */
-function begin({ choice = true } = {}): SessionStage {
-  const stage = new SessionStage(4);
+function begin({ choice = true, leavesSlow = true } = {}): SessionStage {
+  const stage = new SessionStage(4, { leavesSlow });
   for (const replica of [0, 1, 2, 3]) stage.notice(replica, 0, choice);
   stage.begin(0);
   return stage;
@@ -62,7 +62,7 @@ test("a coordinator that delays every third request is left, and is tried again 
   const millis = (coordinator: ReplicaId): number => (coordinator === 0 && ++count % 3 === 0 ? 450 : 90);
   expect(serve(stage, 150, millis)).toEqual([1]);
   const afterMinute = (): ReplicaId[] => {
-    stage.pass(60_000);
+    stage.pass(64_000);
     return serve(stage, 30, millis);
   };
   expect([afterMinute(), afterMinute(), afterMinute()]).toEqual([[0, 1], [], [0, 1]]);
@@ -95,9 +95,35 @@ test("when the whole cluster becomes slower, a client makes one trial and return
 test("where all are slow, a client tries one after the other, ever more rarely, and keeps its coordinator", () => {
   const stage = begin();
   const requested = serve(stage, 3_600, () => 1_000);
-  expect(requested.slice(0, 8)).toEqual([1, 0, 1, 0, 2, 0, 3, 0]);
+  expect(requested.slice(0, 8)).toEqual([1, 0, 2, 0, 3, 0, 1, 0]);
   expect(requested.length).toBeLessThan(20);
 });
+
+test("when every call is overdue at every replica, a client makes f + 1 moves and one trial", () => {
+  const stage = begin();
+  serve(stage, 30, () => 90);
+  expect(serve(stage, 16, () => 3_500)).toEqual([1, 2, 3, 2]);
+});
+
+test("a client that has fled to a slow coordinator does not take that latency for the cluster's", () => {
+  const stage = begin();
+  serve(stage, 30, () => 90);
+  expect(serve(stage, 1, () => 2_600)).toEqual([1]);
+  expect(serve(stage, 150, (coordinator) => (coordinator === 1 ? 400 : 90))).toEqual([2]);
+});
+
+test.each([
+  [350, []],
+  [900, [3]],
+])(
+  "with replies after %i ms, a client beside its coordinator tries the distant replicas %j",
+  (millis, tried) => {
+    const stage = begin();
+    for (const [replica, trip] of [1, 300, 300, 100].entries())
+      stage.session.linkUp(replica, 0, stage.now, trip * 1_000);
+    expect(serve(stage, 60, (coordinator) => (coordinator === 0 ? millis : 400))).toEqual(tried);
+  },
+);
 
 test("a coordinator that is crowded is left for a faster one, though it is not slow, and kept if there is none", () => {
   const stage = begin();
@@ -105,15 +131,15 @@ test("a coordinator that is crowded is left for a faster one, though it is not s
   stage.notice(3, 0, true, true);
   expect(serve(stage, 20, millis)).toEqual([]);
   stage.notice(0, 0, true, true);
-  expect(serve(stage, 20, millis)).toEqual([1, 0]);
+  expect(serve(stage, 100, millis)).toEqual([1, 0]);
   stage.pass(120_000);
   stage.notice(0, 0, true, true);
-  expect(serve(stage, 20, millis)).toEqual([2]);
+  expect(serve(stage, 250, millis)).toEqual([2]);
 });
 
 test("a coordinator that is slower than the one before is given up again", () => {
   const stage = begin();
-  expect(serve(stage, 12, (coordinator) => (coordinator === 0 ? 700 : 3_000))).toEqual([1, 0]);
+  expect(serve(stage, 24, (coordinator) => (coordinator === 0 ? 700 : 3_000))).toEqual([1, 2, 0]);
   expect(stage.session.coordinator).toBe(0);
 });
 
@@ -170,7 +196,7 @@ function advise(
   return stage.session.coordinator;
 }
 
-test("a client follows only its coordinator's advice, only to a replica, and at most once in three seconds", () => {
+test("a client follows only its coordinator's advice, only to a replica, and at most once in two seconds", () => {
   const stage = begin();
   expect([advise(stage, 2, 1), advise(stage, 4), advise(stage, 2)]).toEqual([0, 0, 2]);
   serve(stage, 1, () => 100);
@@ -190,12 +216,12 @@ test("an advised client stays while its rate holds, and returns when the rate ha
 test.each([0, 2])(
   "a client that is advised to use replica %i moves to a nearer one only after the advice has long ended",
   (to) => {
-    const stage = begin();
+    const stage = begin({ leavesSlow: false });
     advise(stage, to);
-    advise(stage, 3, 3);
     stage.session.prefer(1, stage.now);
-    for (let i = 0; i < 20; i += 1)
+    for (let i = 0; i < 20; i += 1) {
       expect([advise(stage, to), serve(stage, 25, () => 400)]).toEqual([to, []]);
+    }
     expect(serve(stage, 320, () => 400)[0]).toBe(1);
   },
 );

@@ -5,6 +5,7 @@ import type { Notice } from "@destiny/core/wire/client-link";
 import { type PlainReply, type ProvenReply, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { ClosedError, SupersededError } from "../client-errors.ts";
 import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
+import { Ranking } from "../ranking/ranking.ts";
 import { AwaitedProofs } from "./awaited-proofs.ts";
 import { Coordination } from "./coordination.ts";
 import { CoordinatorChoice } from "./coordinator-choice.ts";
@@ -38,6 +39,7 @@ export class Session {
   /** The limits on the bytes in flight and on a bundle. The sessions of later epochs have the same object. */
   readonly window: SendWindow;
   readonly queue: CallQueue;
+  readonly ranking: Ranking;
   readonly #options: SessionOptions;
   readonly #port: SessionPort;
   readonly #signer: RequestSigner;
@@ -71,12 +73,13 @@ export class Session {
     this.#submissions =
       from instanceof Session ? from.#submissions.enter(options, this) : new Submissions(options, from, this);
     this.window = this.#submissions.window;
-    this.#coordination = new Coordination(options.faults);
+    this.ranking = new Ranking(options.faults.n, options.retryMicros);
+    this.#coordination = new Coordination(options.faults, this.ranking);
     this.#retrySchedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros, port.graceMicros);
     const seed = signer.client.charCodeAt(signer.client.length - 1);
     this.#busyPause = new BusyPause(seed);
     const parts = {
-      ...{ port, signer, links: this.#links, submissions: this.#submissions },
+      ...{ port, signer, links: this.#links, submissions: this.#submissions, ranking: this.ranking },
       ...{ coordination: this.#coordination, schedule: this.#retrySchedule, busyPause: this.#busyPause },
     };
     this.#sender = new RequestSender(parts);
@@ -87,8 +90,7 @@ export class Session {
     const judges = { faults: options.faults, retries: this.#retries, pastTimestamps: this.#pastTimestamps };
     this.#refusals = new Refusals({ ...parts, ...judges });
     this.#awaitedProofs = new AwaitedProofs(this.#submissions);
-    const hasShortCall = (): boolean => this.#submissions.hasShortCall;
-    const choice = { ...options, seed, hasShortCall, window: this.window, graceMicros: port.graceMicros };
+    const choice = { ...options, ...parts, seed, graceMicros: port.graceMicros };
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
   }
 
@@ -123,7 +125,7 @@ export class Session {
   /** Asks to move to this coordinator, if the protocol allows that. Requests in flight are still answered. */
   prefer(replica: ReplicaId, now: Micros): void {
     if (this.#closed) return;
-    this.#coordinatorChoice.prefer(replica);
+    this.#coordinatorChoice.prefer(replica, now);
     this.advance(now);
   }
 
@@ -163,7 +165,7 @@ export class Session {
   linkUp(replica: ReplicaId, coordinator: ReplicaId, now: Micros, roundTrip: Micros = 0): void {
     if (this.#closed) return;
     this.#links.set(replica, "up");
-    this.#links.onRoundTrip(replica, roundTrip);
+    this.ranking.onRoundTrip(replica, roundTrip);
     const moved = this.#onHint(replica, coordinator, now);
     const serves = replica === this.coordinator && !moved;
     if (serves || this.#retrySchedule.step >= RetryStep.Broadcast) this.#sender.sendAllTo(replica);
@@ -191,7 +193,7 @@ export class Session {
   }
 
   #onCoordinatorNotice({ crowded, queue, moveTo }: Notice, now: Micros): void {
-    if (crowded) this.#coordinatorChoice.crowded();
+    if (crowded) this.#coordinatorChoice.crowded(now);
     if (moveTo !== undefined) this.#coordinatorChoice.advised(moveTo, now);
     if (queue !== undefined) this.window.onReport(queue, now);
   }

@@ -12,11 +12,8 @@ const PROMPT_MICROS: Micros = 8_000_000;
 const MEASURED_MICROS: Micros = 10_000_000;
 /** A waiting client asks again after this time. What the coordinator has said holds as long. */
 const REPEAT_MICROS: Micros = 4_000_000;
-/**
- * Without a permit for one to two times these multiples of `retryMaxMicros`, a client leaves its coordinator,
- * and sends anyway.
- */
-const PATIENCE = { leave: 3, send: 15 };
+/** Without a permit for one to two times this multiple of `retryMaxMicros`, a client sends anyway. */
+const PATIENCE = 15;
 
 interface PermitParts extends SurveyParts, Pick<SessionOptions, "retryMaxMicros"> {
   readonly submissions: Submissions;
@@ -46,12 +43,11 @@ export class UploadPermit {
   /** Since when the client has tried to send, whichever calls were refused in between. */
   #heldSince: Micros = NEVER;
   #checkedAt: Micros = 0;
-  #leaveAt: Micros = NEVER;
 
   constructor(parts: PermitParts) {
     this.#parts = parts;
     this.#survey = new PermitSurvey(parts);
-    this.#patience = Math.ceil(parts.retryMaxMicros * (1 + parts.seed / 256));
+    this.#patience = Math.ceil(PATIENCE * parts.retryMaxMicros * (1 + parts.seed / 256));
   }
 
   /**
@@ -72,7 +68,7 @@ export class UploadPermit {
     this.#hold(now);
     this.heldBytes = submission.bytes;
     if (now >= this.#sendAt) return this.#allow(submission, now);
-    if (isDown || now >= this.#leaveAt) this.#leave(now);
+    if (isDown) this.#leave(now);
     return this.#wait(submission, now);
   }
 
@@ -108,18 +104,14 @@ export class UploadPermit {
   }
 
   get #sendAt(): Micros {
-    return Math.min(
-      this.#silentSince + 2 * this.#parts.retryMicros,
-      this.#heldSince + PATIENCE.send * this.#patience,
-    );
+    return Math.min(this.#silentSince + 2 * this.#parts.retryMicros, this.#heldSince + this.#patience);
   }
 
   #hold(now: Micros): void {
     // A caller that has paused for long begins a new wait.
-    if (now - this.#checkedAt > PATIENCE.send * this.#patience) this.#endWait();
+    if (now - this.#checkedAt > this.#patience) this.#endWait();
     this.#checkedAt = now;
     this.#heldSince = Math.min(this.#heldSince, now);
-    this.#leaveAt = Math.min(this.#leaveAt, now + PATIENCE.leave * this.#patience);
   }
 
   #wait(submission: Submission, now: Micros): boolean | "refused" {
@@ -174,16 +166,13 @@ export class UploadPermit {
     this.#asked = null;
   }
 
-  /**
-   * Moves to the next coordinator in ring order that can be reached, so that f moves pass all faulty ones.
-   */
+  /** Moves to the best coordinator that can be reached. */
   #leave(now: Micros): void {
     const { coordination, links, sender, moveTo } = this.#parts;
     if (coordination.coordinator === null || coordination.hasNoChoice) return;
     const next = coordination.successor((replica) => !links.isDown(replica) && sender.mayAssignTo(replica));
     if (next === undefined) return;
     if (!links.isUp(next)) return links.dial(next);
-    this.#leaveAt = now + PATIENCE.leave * this.#patience;
     moveTo(next, now);
   }
 
@@ -199,6 +188,6 @@ export class UploadPermit {
     this.#answer = null;
     this.#survey.end();
     this.heldBytes = 0;
-    [this.at, this.#silentSince, this.#heldSince, this.#leaveAt] = [NEVER, NEVER, NEVER, NEVER];
+    [this.at, this.#silentSince, this.#heldSince] = [NEVER, NEVER, NEVER];
   }
 }

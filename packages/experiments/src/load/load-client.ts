@@ -1,4 +1,5 @@
-import type { LatencyComparison } from "@destiny/client/session/latency-comparison";
+import { Judge } from "@destiny/client/ranking/judge";
+import { Ranking } from "@destiny/client/ranking/ranking";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
@@ -33,8 +34,8 @@ export interface LoadClientOptions {
   readonly patience: Micros;
   /** Whether it may ask for another coordinator. */
   readonly mayLeave: boolean;
-  /** The real client's rule for leaving a slow coordinator; null if this client stays with one. */
-  readonly comparison: LatencyComparison | null;
+  /** Whether it leaves a slow coordinator on the verdict of the real client's judge. */
+  readonly leavesSlow: boolean;
   readonly listener: ClientListener;
   /** Where it works; takes no time if null. */
   readonly clientProcessor: ClientProcessor | null;
@@ -68,6 +69,7 @@ export class LoadClient implements Party {
   readonly #underWay = new Map<number, UnderWay>();
   /** When requests that wait here were due. */
   readonly #waiting: Micros[] = [];
+  readonly #choice: { readonly ranking: Ranking; readonly judge: Judge } | null;
   #target: ReplicaId;
   #timestamp = 0;
   #nonce = 0;
@@ -77,6 +79,8 @@ export class LoadClient implements Party {
     this.#options = options;
     this.key = options.key;
     this.#target = options.target;
+    const ranking = options.leavesSlow ? new Ranking(options.faults.n) : null;
+    this.#choice = ranking && { ranking, judge: new Judge(ranking) };
     this.address = options.world.join(this);
   }
 
@@ -154,17 +158,16 @@ export class LoadClient implements Party {
     if (this.#underWay.size > 0) this.#watch();
   }
 
-  /** Times an answered request, and moves to the coordinator that the comparison advises. */
+  /** Times an answered request, and moves to the coordinator that the judge advises. */
   #compareCoordinators({ sent }: UnderWay): void {
-    const { comparison, world, faults } = this.#options;
-    if (comparison === null) return;
-    const advice = comparison.answered(this.#target, sent, world.engine.now);
-    if (advice === null) return;
-    if (advice !== "another") return this.#moveTo(advice);
-    const next = ((comparison.tried ?? this.#target) + 1) % faults.n;
-    const other = next === this.#target ? (next + 1) % faults.n : next;
-    comparison.try(other);
-    this.#moveTo(other);
+    if (this.#choice === null) return;
+    const { ranking, judge } = this.#choice;
+    const { now } = this.#options.world.engine;
+    const verdict = judge.answered(this.#target, sent, 0, now);
+    if (verdict === null) return;
+    if (verdict !== "leave") return this.#moveTo(verdict);
+    judge.onLeft(this.#target, false, now);
+    this.#moveTo(ranking.besides(this.#target)[0] ?? this.#target);
   }
 
   /** Asks for another coordinator (DQBFT 3.2.6). */

@@ -1,4 +1,3 @@
-import { LatencyComparison } from "@destiny/client/session/latency-comparison";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Wan } from "@destiny/simulator/network/wan";
 import { RegionLoad } from "../load/load.ts";
@@ -98,7 +97,7 @@ function populate(scene: CrowdScene, region: number): Population {
       inFlight: closed ? cluster.parameters.pipeline : OPEN_IN_FLIGHT,
       patience: PATIENCE * cluster.parameters.suspicionDelay,
       mayLeave: cluster.mayLeave,
-      comparison: cluster.mayLeave && lagging.includes(target) ? new LatencyComparison(index) : null,
+      leavesSlow: cluster.mayLeave && lagging.includes(target),
       clientProcessor: cluster.clientProcessor,
     });
     cluster.links.placeClient(client.address, region);

@@ -12,8 +12,8 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../../cluster-description.ts";
 import type { LinkSource } from "../../links/link-pool.ts";
+import type { Ranking } from "../../ranking/ranking.ts";
 import type { ReadLinks } from "../read-links.ts";
-import { CollectorChoice } from "./collector-choice.ts";
 import { ReadAccount } from "./read-account.ts";
 import { MissingHostKeys } from "./released/missing-host-keys.ts";
 import { type Members, reasonAt, type Vouched, verifyVouches } from "./verify-vouches.ts";
@@ -28,6 +28,7 @@ export interface ReadingClient {
   readonly id: Digest;
   readonly cluster: ClusterDescription;
   readonly coordinator: ReplicaId | null;
+  readonly ranking: Ranking;
   readonly isLinked: boolean;
   readonly graceMillis?: number;
   readonly timing: Timing;
@@ -55,7 +56,6 @@ export class BundleSender {
   /** The functions that end the bundles under way. */
   readonly #underWay = new Set<() => void>();
   #epoch: (Members & { readonly links: ReadLinks }) | undefined;
-  #collectors = new CollectorChoice();
   #isOrderingBarrier = false;
 
   constructor(
@@ -86,7 +86,7 @@ export class BundleSender {
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
     const request = encodeBundle({ epoch: members.cluster.epoch ?? 0, nonce, needsPosition, queries });
     const began = timing.runningMillis();
-    const replica = this.#collectors.choose(coordinator ?? 0);
+    const replica = this.client.ranking.collector(coordinator ?? 0, began * 1000);
     const end = (answer: Vouched | ReadReason): void => {
       stop();
       const outcomes = typeof answer === "object" ? answer.outcomes : [undefined];
@@ -114,7 +114,6 @@ export class BundleSender {
     this.#epoch?.links.close();
     this.#epoch = undefined;
     this.#missingKeys.reset();
-    this.#collectors = new CollectorChoice();
   }
 
   #enterEpoch(): Members & { readonly links: ReadLinks } {
@@ -153,8 +152,8 @@ export class BundleSender {
       if (outcome?.ok === true) bytes += outcome.result.length;
     }
     const netMillis = Math.max(0, now - began - bytes / BYTES_PER_MILLI);
-    if (count < queries) this.#collectors.onFailed(replica);
-    else this.#collectors.onAnswered(replica, now - began, netMillis);
+    const { ranking, coordinator } = this.client;
+    ranking.onCollected(replica, coordinator ?? 0, count < queries ? null : netMillis * 1000, now * 1000);
     this.account.onAnswered(netMillis, count / queries, now);
     if (this.account.takeMeasurement()) this.#orderBarrier([]);
   }

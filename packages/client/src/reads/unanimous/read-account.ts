@@ -1,12 +1,4 @@
-/** A read waits for its vouches twice as long as an ordered read takes, within these bounds. */
-const PATIENCE_MILLIS = { min: 250, max: 1_000 };
-/** Reads may lose this much time against ordered reads before the client orders them all. */
-const CREDIT_MILLIS = 500;
-/** The pause before the first probe doubles with each overdraft, and halves for each `calm` without one. */
-const PAUSE_MILLIS = { min: 100, max: 30_000, calm: 10_000 };
-const PROBE_MILLIS = 250;
-/** An ordered read is measured once bundles have taken this long in all: at first, and since the last one. */
-const MEASURE_AFTER_MILLIS = { first: 10_000, next: 30_000 };
+import { MILLIS, RETRY_MILLIS } from "../../ranking/durations.ts";
 
 /**
  * Counts the time that reads without a slot save or lose against ordered reads. After an overdraft, reads are
@@ -16,22 +8,24 @@ const MEASURE_AFTER_MILLIS = { first: 10_000, next: 30_000 };
 export class ReadAccount {
   /** Whether reads try to do without a slot. */
   isOpen = true;
-  #credit = CREDIT_MILLIS;
+  /** Reads may lose this much time against ordered reads before the client orders them all. */
+  #credit = MILLIS.prompt;
   #orderedMillis: number | undefined;
-  #untilMeasurement = MEASURE_AFTER_MILLIS.first;
+  /** An ordered read is measured once bundles have taken this much longer in all. */
+  #untilMeasurement = MILLIS.recovery;
   #pause = 0;
   #openedAt = 0;
   #probeAt = 0;
 
+  /** A read waits for its vouches twice as long as an ordered read takes, within bounds. */
   get patience(): number {
-    const { min, max } = PATIENCE_MILLIS;
-    return Math.min(Math.max(2 * (this.#orderedMillis ?? max), min), max);
+    return Math.min(Math.max(2 * (this.#orderedMillis ?? RETRY_MILLIS), MILLIS.prompt / 2), RETRY_MILLIS);
   }
 
   onOrdered(millis: number): void {
-    const sample = Math.min(millis, PATIENCE_MILLIS.max);
+    const sample = Math.min(millis, RETRY_MILLIS);
     this.#orderedMillis = ((this.#orderedMillis ?? sample) + sample) / 2;
-    this.#untilMeasurement = MEASURE_AFTER_MILLIS.next;
+    this.#untilMeasurement = MILLIS.memory;
   }
 
   /** Counts a bundle or a probe. `share` is the part of its queries that needs no slot. */
@@ -39,21 +33,20 @@ export class ReadAccount {
     const saved = share * (this.#orderedMillis ?? millis) - millis;
     this.#untilMeasurement -= millis;
     if (this.isOpen) {
-      this.#credit = Math.min(this.#credit + saved, CREDIT_MILLIS);
+      this.#credit = Math.min(this.#credit + saved, MILLIS.prompt);
       if (this.#credit < 0) this.#close(now);
     } else if (share > 0 && saved >= 0 && now >= this.#openedAt) {
       this.isOpen = true;
-      this.#credit = CREDIT_MILLIS;
+      this.#credit = MILLIS.prompt;
       this.#openedAt = now;
     }
   }
 
+  /** The pause before the first probe doubles with each overdraft, and halves with each calm stretch. */
   #close(now: number): void {
-    if (!this.isOpen) return;
-    const { min, max, calm } = PAUSE_MILLIS;
-    const doublings = 1 - Math.floor((now - this.#openedAt) / calm);
+    const doublings = 1 - Math.floor((now - this.#openedAt) / MILLIS.recovery);
     this.isOpen = false;
-    this.#pause = Math.min(Math.max(this.#pause * 2 ** doublings, min), max);
+    this.#pause = Math.min(Math.max(this.#pause * 2 ** doublings, MILLIS.patience), MILLIS.horizon / 2);
     this.#probeAt = now + this.#pause;
     this.#openedAt = this.#probeAt;
   }
@@ -61,14 +54,14 @@ export class ReadAccount {
   /** Whether the caller must send a probe now. */
   takeProbe(now: number): boolean {
     if (now < this.#probeAt) return false;
-    this.#probeAt = now + PROBE_MILLIS;
+    this.#probeAt = now + MILLIS.patience;
     return true;
   }
 
   /** Whether the caller must measure an ordered operation now. */
   takeMeasurement(): boolean {
     if (this.#untilMeasurement > 0) return false;
-    this.#untilMeasurement = MEASURE_AFTER_MILLIS.next;
+    this.#untilMeasurement = MILLIS.memory;
     return true;
   }
 }
