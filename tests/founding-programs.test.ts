@@ -1,9 +1,14 @@
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { describeProgram, describeRestoredProgram } from "@destiny/node/operator/local/describe-program";
+import {
+  describeFirstProgram,
+  describeProgram,
+  describeRestoredProgram,
+} from "@destiny/node/operator/local/describe-program";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { TestCluster } from "./support/test-cluster.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-founding-"));
 symlinkSync(fileURLToPath(new URL("../node_modules", import.meta.url)), join(folder, "node_modules"));
@@ -41,4 +46,21 @@ test("under earlier rules, a founding only warns of the encoding", async () => {
   onTestFinished(() => write.mockRestore());
   expect(await describeProgram(programWith("", "0.6", "latin1"))).toMatchObject({ name: "shop" });
   expect(write).toHaveBeenCalledWith(expect.stringMatching(/^warning: line 3 .*UTF-8/));
+});
+
+test("a founding translates the program for the replicas on its own machine, and for no others", async () => {
+  const module = programWith('console.error("the shop loads");', "0.7");
+  const plan = { module, ...(await describeFirstProgram(module, undefined, [])) };
+  const here = await TestCluster.make(plan);
+  onTestFinished(() => here.close());
+  const elsewhere = await TestCluster.make({ ...plan, hostTemplate: "replica-{i}.example.org" });
+  onTestFinished(() => elsewhere.close());
+  const cacheOf = ({ local }: TestCluster): string => join(local.replicaDirectory(0), "program.cache");
+  expect(existsSync(cacheOf(elsewhere))).toBe(false);
+
+  // A replica replaces the file if it has translated anything.
+  const { ino } = statSync(cacheOf(here));
+  await here.local.startReplica(0);
+  expect(statSync(cacheOf(here)).ino).toBe(ino);
+  expect(here.log(0).match(/the shop loads/g)).toHaveLength(1);
 });

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { STORE_PROGRAM } from "@destiny/node/configuration/program";
+import { RUNTIME_OPTIONS } from "@destiny/node/process/launch";
 import { loadCopy, saveCopy } from "@destiny/node/service/approval/program-copy";
 import { inspectProgram, modulesOf } from "@destiny/node/service/approval/program-files";
 import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
@@ -62,6 +63,16 @@ function write(
   }
   return folder;
 }
+
+test("a replica reads the same modules by itself as a child process does", LIMIT, () => {
+  const entry = join(write(FILES), "shop.mts");
+  const script = `import { readProgram } from "${compiledUrlOf("../approval/read-program.js")}";
+    console.log(JSON.stringify(readProgram(process.argv[1])));`;
+  const args = [...RUNTIME_OPTIONS, "--input-type=module", "--eval", script, entry];
+  const read = JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" }));
+  expect(read).toHaveLength(6);
+  expect(read).toEqual(traceProgram(entry, { mode: "read" }));
+});
 
 test("the digest covers the modules of all forms of import and of packages, in any folder", LIMIT, () => {
   const folder = write(FILES);

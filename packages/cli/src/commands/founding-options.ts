@@ -80,7 +80,14 @@ export async function foundingPlan(
 ): Promise<
   Pick<
     ClusterPlan,
-    "service" | "isOutsideRealm" | "founding" | "admission" | "clientNames" | "issuers" | "history"
+    | "service"
+    | "isOutsideRealm"
+    | "translations"
+    | "founding"
+    | "admission"
+    | "clientNames"
+    | "issuers"
+    | "history"
   >
 > {
   const { program, with: file } = options;

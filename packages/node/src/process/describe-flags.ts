@@ -12,3 +12,6 @@ export const CONTINUES_STATE = "continues-state";
 export const OUTSIDE_REALM = "outside the realm";
 /** Flag that says, beside {@link CONTINUES_STATE}, that a new cluster would begin with that data. */
 export const FROM_EXPORT = "from-export";
+
+/** With this flag the process also sends the translated modules, for the folders of the new replicas. */
+export const WITH_TRANSLATIONS = "with-translations";

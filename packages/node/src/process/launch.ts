@@ -1,5 +1,6 @@
 // How a replica's process is launched: its entry point and the options of Node.
 import { fileURLToPath } from "node:url";
+import { RESOLVE_OPTION } from "../service/loading/import-record.ts";
 import { restartWith } from "./restart.ts";
 
 /**
@@ -28,6 +29,8 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times
   // a second under load.
   "--initial-old-space-size=256",
+  // Without it, a child process must find the modules of the service.
+  RESOLVE_OPTION,
   ...(process.versions.node.startsWith("20.") ? [...LIMITED_INLINING, LATE_OPTIMISATION] : []),
 ];
 

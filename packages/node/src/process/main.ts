@@ -5,7 +5,9 @@ import { present } from "@destiny/core/kernel/invariant";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { rememberedProgram } from "../configuration/service-memory.ts";
 import { modulesOf } from "../service/approval/program-files.ts";
+import { keepFirstEnvironment } from "../service/loading/first-environment.ts";
 import { loadService } from "../service/loading/load-service.ts";
+import { needsImport } from "../service/placement/choose-hosting.ts";
 import { openTranslations } from "../service/realm/translations.ts";
 import { prepareForProgram } from "../service/running/guard-process.ts";
 import { isDiskFailure } from "./disk-failure.ts";
@@ -39,11 +41,12 @@ async function runProgram(program: string): Promise<never> {
   process.argv = [runtime, program, ...args];
   const { config, edits } = parseArgs({ args, options: OPTIONS, strict: false }).values;
   if (typeof edits === "string") return editedReplicaProgram(edits);
-  if (typeof config === "string") {
-    openTranslations(resolve(config), program);
-    await prepareForProgram(modulesOf(program), present(readEpochs(resolve(config)).at(-1), "the genesis"));
-  }
-  return replicaProgram({ service: await loadService(program) });
+  const directory = typeof config === "string" ? resolve(config) : undefined;
+  openTranslations(directory, program);
+  const epoch = directory === undefined ? undefined : present(readEpochs(directory).at(-1), "the genesis");
+  const inRealm = epoch && (await prepareForProgram(modulesOf(program), epoch));
+  keepFirstEnvironment(process.env);
+  return replicaProgram({ service: inRealm && !needsImport(inRealm) ? inRealm : await loadService(program) });
 }
 
 try {

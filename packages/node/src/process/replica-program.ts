@@ -20,7 +20,7 @@ import { noteModules } from "../service/placement/placement.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { openTranslations, saveTranslations } from "../service/realm/translations.ts";
 import { mayBeginOutside } from "../service/running/foreseen-places.ts";
-import { checkForFounding } from "../service/running/founding-check.ts";
+import { checkForFounding, translateForFounding } from "../service/running/founding-check.ts";
 import { hardenWhenShared, shareBuiltIns, useFeatureLevel } from "../service/running/guard-process.ts";
 import { guardService } from "../service/running/guard-service.ts";
 import {
@@ -29,6 +29,7 @@ import {
   FOUNDING_ON_STDIN,
   FROM_EXPORT,
   OUTSIDE_REALM,
+  WITH_TRANSLATIONS,
 } from "./describe-flags.ts";
 import { endProcess } from "./end-process.ts";
 import { optimiseEarly } from "./launch.ts";
@@ -185,13 +186,8 @@ async function inspect(file: string, program: Program): Promise<ProgramCode | un
  */
 async function sendServiceId(program: Program): Promise<never> {
   const continues = process.argv.includes(`--${CONTINUES_STATE}`);
-  if ((!continues || process.argv.includes(`--${FROM_EXPORT}`)) && program !== STORE_PROGRAM) {
-    const modules = modulesOf(present(process.argv[1], "the program's file"));
-    await noteModules(program, modules);
-    const warning = checkForFounding(program, modules);
-    if (warning !== undefined) process.send?.({ warning });
-    if (mayBeginOutside(program)) process.send?.(OUTSIDE_REALM);
-  }
+  if ((!continues || process.argv.includes(`--${FROM_EXPORT}`)) && program !== STORE_PROGRAM)
+    await sendFoundingFacts(program);
   hardenWhenShared();
   if (program !== STORE_PROGRAM) shareBuiltIns();
   const service = newestOf(program);
@@ -203,6 +199,16 @@ async function sendServiceId(program: Program): Promise<never> {
     if (process.send === undefined) end();
     else process.send(service.id ?? null, end);
   });
+}
+
+async function sendFoundingFacts(program: Program): Promise<void> {
+  const modules = modulesOf(present(process.argv[1], "the program's file"));
+  await noteModules(program, modules);
+  const warning = checkForFounding(program, modules);
+  if (warning !== undefined) process.send?.({ warning });
+  if (mayBeginOutside(program)) process.send?.(OUTSIDE_REALM);
+  if (process.argv.includes(`--${WITH_TRANSLATIONS}`))
+    process.send?.({ translations: translateForFounding(program) ?? "" });
 }
 
 /**

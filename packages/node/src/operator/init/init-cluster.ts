@@ -1,4 +1,4 @@
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
@@ -40,6 +40,7 @@ import { chooseHistory, type HistoryChoice } from "../../genesis/history-readers
 import { checkIssuerNames, withIssuers } from "../../genesis/issuers.ts";
 import { protocolFileOf } from "../../genesis/own-protocol.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
+import { TRANSLATIONS_FILE } from "../../service/realm/translations.ts";
 import { withAccessRules } from "./access-file.ts";
 import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
 import { checkEmpty, writeNewFolder } from "./new-folder.ts";
@@ -67,6 +68,8 @@ export interface ClusterPlan {
   readonly program?: string | undefined;
   /** Whether `program` runs outside its realm, as `describeFirstProgram` tells. */
   readonly isOutsideRealm?: boolean | undefined;
+  /** The translated modules of `program`, as `describeFirstProgram` gives them. They shorten the first start. */
+  readonly translations?: string | undefined;
   /** Whether the genesis names the digest of `program`, so that no replica starts with other code. */
   readonly pinProgram?: boolean | undefined;
   /** The value that the service's function `initial` gets. The genesis holds this value. */
@@ -270,7 +273,7 @@ async function withBlsBackend<T>(
 async function writeCluster(
   directory: string,
   { cluster, addresses }: DealtKeysAndAddresses,
-  { logLevel = "info", origins = [], relayOnly, service, program }: ClusterPlan,
+  { logLevel = "info", origins = [], relayOnly, service, program, hostTemplate, translations }: ClusterPlan,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { genesis, replicas, clientSeed, adminSeed } = cluster;
@@ -296,6 +299,9 @@ async function writeCluster(
     }
     if (program !== undefined)
       writeServiceMemory(folder, { service: service ?? null, program: resolve(program) });
+    // No digest covers this file, so a replica on another machine makes its own. A checksum finds a lost write.
+    if (translations && hostTemplate === undefined)
+      writeFileSync(join(folder, TRANSLATIONS_FILE), translations, { mode: 0o600 });
     if (source !== undefined) writeProtocolMemory(folder, source.file);
     writeSecrets(folder, genesis, id, replica);
   }

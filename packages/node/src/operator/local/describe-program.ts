@@ -11,8 +11,9 @@ import {
   FOUNDING_ON_STDIN,
   FROM_EXPORT,
   OUTSIDE_REALM,
+  WITH_TRANSLATIONS,
 } from "../../process/describe-flags.ts";
-import { entryPath } from "../../process/launch.ts";
+import { entryPath, RUNTIME_OPTIONS } from "../../process/launch.ts";
 import { reportText } from "../../service/output/service-report.ts";
 import { isVersionFile, readVersion } from "../../service/version-file/version-file.ts";
 import { formatReport } from "./service-reports.ts";
@@ -27,12 +28,15 @@ export async function describeProgram(
   founding?: Json,
   execArgv?: string[],
 ): Promise<ServiceId> {
-  return (await describeFirstProgram(file, founding, execArgv)).service;
+  return (await askProgram(file, [], founding, execArgv)).service;
 }
+
+type Message = ServiceId | typeof OUTSIDE_REALM | { warning: string } | { translations: string } | null;
 
 interface DescribedProgram {
   readonly service: ServiceId;
   readonly isOutsideRealm: boolean;
+  readonly translations?: string;
 }
 
 /** Like {@link describeProgram}, with all that the plan of a new cluster takes from the program. */
@@ -41,7 +45,7 @@ export function describeFirstProgram(
   founding?: Json,
   execArgv?: string[],
 ): Promise<DescribedProgram> {
-  return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding, execArgv);
+  return askProgram(file, isVersionFile(file) ? [] : [`--${WITH_TRANSLATIONS}`], founding, execArgv);
 }
 
 /**
@@ -63,24 +67,32 @@ export function describePlacedProgram(file: string): Promise<DescribedProgram> {
   return askProgram(file, [`--${CONTINUES_STATE}`, `--${FROM_EXPORT}`]);
 }
 
+/** This process's options of Node, without a script that the command line gives. */
+function ownOptions(): string[] {
+  const at = process.execArgv.findIndex((option) => /^(-[pe]+|--eval|--print)$/.test(option));
+  return at < 0 ? process.execArgv : process.execArgv.toSpliced(at, 2);
+}
+
 async function askProgram(
   file: string,
   flags: readonly string[],
   founding?: Json,
-  execArgv?: string[],
+  execArgv = ownOptions(),
 ): Promise<DescribedProgram> {
   const path = resolve(file);
-  const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags], {
+  const input = founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`];
+  const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags, ...input], {
     stdio: [founding === undefined ? "ignore" : "pipe", "pipe", "pipe", "ipc"],
-    ...(execArgv && { execArgv }),
+    execArgv: [...RUNTIME_OPTIONS, ...execArgv],
   });
   // Ignore write errors: a program that cannot be loaded exits without reading its input, and gives the
   // reason on its standard error.
   child.stdin?.on("error", () => undefined).end(JSON.stringify(founding));
   let reportedId: ServiceId | null = null;
-  let isOutsideRealm = false;
-  child.on("message", (message: ServiceId | typeof OUTSIDE_REALM | { warning: string } | null) => {
-    if (message === OUTSIDE_REALM) isOutsideRealm = true;
+  const facts = { isOutsideRealm: false };
+  child.on("message", (message: Message) => {
+    if (message === OUTSIDE_REALM) facts.isOutsideRealm = true;
+    else if (message !== null && "translations" in message) Object.assign(facts, message);
     else if (message !== null && "warning" in message) process.stderr.write(`warning: ${message.warning}\n`);
     else reportedId = message;
   });
@@ -89,7 +101,7 @@ async function askProgram(
     child.stderr === null ? "" : text(child.stderr),
     once(child, "exit"),
   ]);
-  if (reportedId !== null) return { service: reportedId, isOutsideRealm };
+  if (reportedId !== null) return { service: reportedId, ...facts };
   if (code === 0) {
     throw new ConfigurationError(
       `the service of ${path} does not say what it is: make it with defineService, or give it an id`,

@@ -14,6 +14,7 @@ import { withoutComments } from "../instrumentation/syntax.ts";
 import { type ProgramModule, traceProgram } from "../loading/program-trace.ts";
 import { sourceDigestOf } from "../loading/source-digest.ts";
 import { ChangedFileError, noteModules, withModules } from "../placement/placement.ts";
+import { translated } from "../realm/translations.ts";
 import { hasBuiltVersions } from "../version-file/built-versions.ts";
 import { digestOfModules } from "../version-file/modules-digest.ts";
 import { programsIn } from "../version-file/succession.ts";
@@ -21,6 +22,7 @@ import { hasDigest, versionDigestOf } from "../version-file/version-digest.ts";
 import { isVersionFile, VERSION_ROOT } from "../version-file/version-file.ts";
 import type { ProgramCode } from "./approved-code.ts";
 import { dropUnboundCopy, loadCopy, saveCopy } from "./program-copy.ts";
+import { readProgram } from "./read-program.ts";
 
 /** A program that this process has loaded for the replica in `directory`. */
 interface LoadedProgram {
@@ -40,7 +42,10 @@ const NOT_FOR_TRACES =
 
 /** Whether a module has one of those marks outside its comments. */
 export function mayLoadAtRunTime(content: string): boolean {
-  return DYNAMIC_LOADING.test(content) && DYNAMIC_LOADING.test(withoutComments(content));
+  return (
+    DYNAMIC_LOADING.test(content) &&
+    translated("marks", content, () => DYNAMIC_LOADING.test(withoutComments(content)))
+  );
 }
 
 type Trace = { readonly modules: readonly ProgramModule[]; readonly digest: string } | Error;
@@ -173,7 +178,8 @@ function sourceDigestIfReadable(file: string): string | undefined {
 function traceOf(file: string, mode: "run" | "read" = "run"): Trace {
   try {
     const execArgv = process.execArgv.filter((option) => !NOT_FOR_TRACES.test(option));
-    const modules = traceProgram(file, { mode, execArgv, args: process.argv.slice(2) });
+    const read = mode === "read" ? readProgram(file) : undefined;
+    const modules = read ?? traceProgram(file, { mode, execArgv, args: process.argv.slice(2) });
     const paths = modules.map(({ path }) => path).filter((path) => !path.startsWith(VERSION_ROOT));
     const changed = [...linksIn(file), ...(isVersionFile(file) ? [file] : paths)].find(hasChangedSinceStart);
     if (changed !== undefined) return new ChangedFileError(changed);

@@ -8,12 +8,13 @@ import type { OutlinedModule } from "../version-file/outline.ts";
 import type { ProgramModule, TracedModule } from "../version-file/program-module.ts";
 import { isVersionFile, readVersion } from "../version-file/version-file.ts";
 import { withImportAdvice } from "./import-advice.ts";
+import { RESOLVE_OPTION } from "./import-record.ts";
 import { OWN_PACKAGES } from "./source-digest.ts";
 
 /** How long a program may take to load. */
 export const LOAD_MILLIS_MAX = 120_000;
 const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
-const TRACE_OPTIONS = ["--experimental-vm-modules", "--experimental-import-meta-resolve", "--no-warnings"];
+const TRACE_OPTIONS = ["--experimental-vm-modules", RESOLVE_OPTION, "--no-warnings"];
 
 export type { ProgramModule, TracedModule };
 

@@ -2,54 +2,37 @@
 // It imports no package beforehand, because Node resolves the imports of a module only once.
 
 import { once } from "node:events";
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import Module, { createRequire, register } from "node:module";
-import { dirname, isAbsolute, resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { json } from "node:stream/consumers";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { types } from "node:util";
 import vm from "node:vm";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { withImportAdvice } from "./import-advice.ts";
+import { ImportRecord, pathOf } from "./import-record.ts";
 import { literalRequiresIn } from "./literal-requires.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 import type { FailedTrace, TracedModule, TraceGuide } from "./program-trace.ts";
 import { readWithoutTypes, withoutTypes } from "./strip-types.ts";
 import { tolerateTakenPorts } from "./taken-ports.ts";
 
-const OWN_NAME = /^(destiny$|@?destiny\/)/;
 const TYPESCRIPT = /\.[cm]?ts$/i;
 
 const [runtime = "", , mode, ownFolder = "", program = "", ...args] = process.argv;
 const require = createRequire(import.meta.url);
 const entry = require.resolve(program);
 const { port1: reports, port2 } = new MessageChannel();
-/** For each importer, the files that its imports have led to. */
-const imports = new Map<string, Map<string, string>>();
-const loaded = new Set([entry]);
-/** The paths that imports name, and that lead to no file. */
-const missing = new Set<string>();
+const record = new ImportRecord(entry, ownFolder);
+const { imports, loaded, missing } = record;
 const guidedExports = new Map<string, TracedModule["exports"]>();
 let thrown: string | undefined;
 let follows: TracedModule["follows"];
-/** The folders of Destiny's packages. The program may import another installation than this one. */
-const ownFolders = new Set([ownFolder]);
-const isOwn = (path: string): boolean => [...ownFolders].some((folder) => path.startsWith(folder));
-
-const pathOf = (url: string): string => (url.startsWith("file:") ? fileURLToPath(url) : url);
-
-function note(importer: string, kind: "import" | "require", name: string, path: string): void {
-  if (path === "") missing.add(resolve(dirname(importer), pathOf(name)));
-  if (!isAbsolute(path) || statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return;
-  loaded.add(path);
-  if (OWN_NAME.test(name)) ownFolders.add(/^(.*\/(?:lib|packages)\/)[a-z]+\/dist\//.exec(path)?.[1] ?? path);
-  if (isOwn(path)) return;
-  imports.set(importer, (imports.get(importer) ?? new Map()).set(`${kind} ${name}`, path));
-}
 
 function noteRequire(importer: string, name: string): void {
   try {
-    note(importer, "require", name, createRequire(importer).resolve(name));
+    record.note(importer, "require", name, createRequire(importer).resolve(name));
   } catch {
     // A module may try to load an optional package.
     missing.add(resolve(dirname(importer ?? entry), String(name)));
@@ -59,7 +42,7 @@ function noteRequire(importer: string, name: string): void {
 function noteReports(): void {
   for (let report = receiveMessageOnPort(reports); report; report = receiveMessageOnPort(reports)) {
     const [importer, name, url] = report.message as [string, string, string];
-    note(pathOf(importer), "import", name, pathOf(url));
+    record.note(pathOf(importer), "import", name, pathOf(url));
   }
 }
 
@@ -69,9 +52,7 @@ function noteReports(): void {
 function noteDeclarations(path: string): void {
   if (/\.(json|node)$/.test(path)) return;
   const source = TYPESCRIPT.test(path) ? readWithoutTypes(path) : readFileSync(path, "utf8");
-  for (const name of declaredIn(source))
-    if (!OWN_NAME.test(name))
-      note(path, "import", name, pathOf(import.meta.resolve(name, pathToFileURL(path).href)));
+  for (const name of declaredIn(source)) record.noteImport(path, name);
   if (mode === "guess") for (const name of literalRequiresIn(source)) noteRequire(path, name);
 }
 
@@ -95,7 +76,7 @@ function tracedModules(): TracedModule[] {
   noteReports();
   // `createRequire` takes any path. What is loaded for a path that is no module counts as an import of the entry.
   for (const [importer, files] of [...imports])
-    if (!loaded.has(importer) && !isOwn(importer))
+    if (!loaded.has(importer) && !record.isOwn(importer))
       imports.set(entry, new Map([...files, ...(imports.get(entry) ?? [])]));
   const paths = new Set([entry]);
   const modules: TracedModule[] = [];
@@ -173,7 +154,7 @@ function noteKey(importer: string, key: string): string | undefined {
   const name = key.slice(key.indexOf(" ") + 1);
   try {
     if (key.startsWith("require ")) noteRequire(importer, name);
-    else note(importer, "import", name, pathOf(import.meta.resolve(name, pathToFileURL(importer).href)));
+    else record.noteImport(importer, name);
   } catch {
     // This machine lacks the module, so its digest will differ.
   }
@@ -182,7 +163,7 @@ function noteKey(importer: string, key: string): string | undefined {
 
 function failedTrace(): FailedTrace {
   noteReports();
-  return { thrown, paths: [...loaded, ...missing].filter((path) => !isOwn(path)) };
+  return { thrown, paths: [...loaded, ...missing].filter((path) => !record.isOwn(path)) };
 }
 
 process.on("uncaughtExceptionMonitor", (error) => {

@@ -6,6 +6,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { CURRENT_HOSTING, lineInRealm } from "../hosting/current-hosting.ts";
 import { type Hosting, type ModuleSource, NEW_VERSION } from "../hosting/hosting.ts";
+import { hasWithheldOutput } from "../realm/machine-modules.ts";
 import { EARLIER_HOSTING, isLikelyEarlier, loadEarlier } from "../released/hosting.ts";
 
 const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
@@ -26,4 +27,12 @@ export async function loadInRealm(source: ModuleSource, epoch: Genesis): Promise
   const line = isLikelyEarlier(source, epoch) ? undefined : lineInRealm(source);
   if (!line?.every(isCurrent)) return loadEarlier(source, epoch, fits);
   return line.every((version) => fits(version, NEW_VERSION)) ? line.at(-1) : undefined;
+}
+
+/**
+ * Whether a replica must also import a program that {@link loadInRealm} has loaded. Only the import prints, and the
+ * checks before an upgrade must not run in the realm of the running version.
+ */
+export function needsImport(newest: ServiceVersion): boolean {
+  return !isCurrent(newest) || (newest.previous ?? newest.inPlace) !== undefined || hasWithheldOutput();
 }

@@ -67,6 +67,13 @@ export function withoutOutput(run: () => void): void {
   }
 }
 
+let hasWithheld = false;
+
+/** Whether {@link quietWhileLoading} has left out some output. */
+export function hasWithheldOutput(): boolean {
+  return hasWithheld;
+}
+
 /** The console or a stream, without the output that the program's first run has printed already. */
 export function quietWhileLoading(output: object): object {
   const get = (_: object, key: PropertyKey): unknown => {
@@ -74,8 +81,11 @@ export function quietWhileLoading(output: object): object {
     if (typeof member !== "function" || !(key === "write" || (output === console && key !== "Console")))
       return member;
     const quietResult = key === "write" ? true : undefined;
-    return (...args: unknown[]) =>
-      isMuted || currentLoading() !== undefined ? quietResult : Reflect.get(output, key).apply(output, args);
+    return (...args: unknown[]) => {
+      if (!isMuted && currentLoading() === undefined) return Reflect.get(output, key).apply(output, args);
+      hasWithheld = true;
+      return quietResult;
+    };
   };
   return new Proxy(output, { get });
 }

@@ -1,3 +1,4 @@
+import { extname } from "node:path";
 import { pathToFileURL } from "node:url";
 import { present } from "@destiny/core/kernel/invariant";
 import { IS_OWN_MODULE } from "../guard/call-sites.ts";
@@ -5,6 +6,7 @@ import { isEsModule, sourceOf } from "../loading/import-copy.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { compileEsModule, type EsModule, type Imported } from "./es-module.ts";
 import { ModuleScript } from "./module-script.ts";
+import { translated } from "./translations.ts";
 
 /** A module whose script gives a function that runs the module. `es` is absent for CommonJS and JSON. */
 export interface CompiledModule {
@@ -128,9 +130,17 @@ function compiled(module: ProgramModule): CompiledModule {
   return result;
 }
 
+/** The JavaScript or JSON of a module, as the realm compiles it. */
+export function textOf(module: ProgramModule): string {
+  const extension = extname(module.path);
+  const read = (): string => sourceOf(module).replace(/^#!/, "//");
+  const kind = `${extension} ${Reflect.get(process.features, "typescript")}`;
+  return extension.endsWith("ts") ? translated(kind, module.content, read) : read();
+}
+
 function compile(module: ProgramModule): CompiledModule {
   const { path } = module;
-  const text = sourceOf(module).replace(/^#!/, "//");
+  const text = textOf(module);
   if (isEsModule(module)) {
     const es = compileEsModule(text);
     return {

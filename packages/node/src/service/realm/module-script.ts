@@ -34,10 +34,15 @@ export class ModuleScript {
     return script;
   }
 
+  /** The source, with its counters if it is counted. */
+  textUnder({ isCounted = false, markedMembers = false }: Compilation): string {
+    const counted = (): string => instrument(this.#source, markedMembers);
+    return isCounted ? translated(`counted ${markedMembers}`, this.#source, counted) : this.#source;
+  }
+
   #compile(isStrict: boolean, isCounted: boolean, markedMembers: boolean): readonly [Script, string] {
     const filename = this.#filename;
-    const counted = (): string => instrument(this.#source, markedMembers);
-    const source = isCounted ? translated(`counted ${markedMembers}`, this.#source, counted) : this.#source;
+    const source = this.textUnder({ isCounted, markedMembers });
     try {
       return [
         new Script(isStrict ? `"use strict"; ${source}` : source, { filename, lineOffset: -1 }),

@@ -65,6 +65,11 @@ export class RealmProgram {
     return withOwnPromises(this.realm, () => this.#evaluateIn(this.realm, rules));
   }
 
+  /** Translates all modules as {@link evaluate} would, and runs none. */
+  translate(rules: LoadingRules): void {
+    for (const { path } of this.modules) this.#graph.at(path)?.script.textUnder(rules);
+  }
+
   /** The program's versions, the oldest first, or why the program cannot run under these rules. */
   lineUnder(rules: LoadingRules): Evaluation["line"] | string {
     const key = `${rules.isStrict} ${rules.allowsEnvironment}`;

@@ -12,7 +12,8 @@ import { CODE_CACHE } from "../loading/code-cache.ts";
 import { OWN_PACKAGES } from "../loading/source-digest.ts";
 import { isVersionFile } from "../version-file/version-file.ts";
 
-const FILE_NAME = "program.cache";
+/** The file's name in a replica's folder. */
+export const TRANSLATIONS_FILE = "program.cache";
 const CHECKSUM_LENGTH = 64;
 
 /** The translations of a starting replica, by the digests of their kinds and sources. */
@@ -30,8 +31,9 @@ let translatorDigest: string | undefined;
  * Lets {@link translated} use the file in a replica's folder, until {@link saveTranslations} is called. A version file is
  * translated at each start, because no digest covers the cache.
  */
-export function openTranslations(directory: string, program = ""): void {
-  const path = isVersionFile(program) ? undefined : join(directory, FILE_NAME);
+export function openTranslations(directory: string | undefined, program = ""): void {
+  const path =
+    directory === undefined || isVersionFile(program) ? undefined : join(directory, TRANSLATIONS_FILE);
   starting ??= { path, saved: new Map(path ? entriesIn(path) : []), used: new Map() };
   if (starting.saved.size > 0) loadParsers();
 }
@@ -58,12 +60,21 @@ export function saveTranslations(): void {
   starting = undefined;
   if (path === undefined || [...used.keys()].every((key) => saved.has(key))) return;
   try {
-    const text = JSON.stringify([...used]);
     removeDraftsOf(path);
-    replaceFile(path, checksumOf(text) + text, 0o600);
+    replaceFile(path, contentOf(used), 0o600);
   } catch {
     // A replica whose folder is read-only or full translates at each start.
   }
+}
+
+/** The content of a file with the translations that have been used since {@link openTranslations}. */
+export function usedTranslations(): string | undefined {
+  return starting && contentOf(starting.used);
+}
+
+function contentOf(used: Translations["used"]): string {
+  const text = JSON.stringify([...used]);
+  return checksumOf(text) + text;
 }
 
 /** Empty if the file is missing, damaged, from another build, or another user's while this process is root's. */

@@ -1,7 +1,9 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isInstance, type Program } from "../../configuration/program.ts";
-import type { ModuleSource } from "../hosting/hosting.ts";
+import { type ModuleSource, NEW_VERSION } from "../hosting/hosting.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
+import { placeOf } from "../placement/placement.ts";
+import { usedTranslations } from "../realm/translations.ts";
 import { warningOfRepeatedConversion } from "../upgrades/repeated-conversions.ts";
 import { splitProgram } from "../version-file/succession.ts";
 import { flawOfPlace } from "./placed-service.ts";
@@ -20,4 +22,12 @@ export function checkForFounding(program: Program, modules: ModuleSource): strin
     // The modules of a program that cannot run twice are not known. Such a program runs outside the realm.
     return undefined;
   }
+}
+
+/** The `program.cache` that each replica of a new cluster would compute; undefined outside the realm. */
+export function translateForFounding(program: Program): string | undefined {
+  const placed = isInstance(program) ? undefined : placeOf(program, NEW_VERSION);
+  if (typeof placed !== "object") return undefined;
+  placed.program.translate(placed.rules);
+  return usedTranslations();
 }

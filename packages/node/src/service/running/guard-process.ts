@@ -4,6 +4,7 @@ import {
   rulesInForce,
   type ServiceLevels,
 } from "@destiny/core/service/interface/service-rules";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { setPortable } from "../built-ins/command-scope.ts";
 import { freezeBuiltIns } from "../built-ins/freeze-built-ins.ts";
@@ -28,11 +29,16 @@ export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): v
 
 /**
  * To be called before a program is loaded, because a module may compute a local date or keep a reference to
- * `Date.now`. The built-ins stay as they are if the program will run in the realm.
+ * `Date.now`. The built-ins stay as they are if the program will run in the realm. Returns what `loadInRealm` does.
  */
-export async function prepareForProgram(modules: ModuleSource, epoch: Genesis): Promise<void> {
+export async function prepareForProgram(
+  modules: ModuleSource,
+  epoch: Genesis,
+): Promise<ServiceVersion | undefined> {
   useFeatureLevel(parametersOf(epoch));
-  if ((await loadInRealm(modules, epoch)) === undefined) installDeterminismGuard();
+  const inRealm = await loadInRealm(modules, epoch);
+  if (inRealm === undefined) installDeterminismGuard();
+  return inRealm;
 }
 
 /**
