@@ -33,7 +33,7 @@ export interface SimulatedGatewayOptions {
   /** Gives the harness of the newest epoch. */
   readonly newest: () => Harness;
   readonly decision: GatewayDecision;
-  /** Submits the barriers. */
+  /** Submits the barriers. The client's other calls serve as barriers too. */
   readonly client: SessionClient;
   readonly tally: Tally;
 }
@@ -73,13 +73,19 @@ export class SimulatedGateway {
     });
     for (const each of this.#harness.clients) {
       each.listeners.push({
-        submitted: (call) => this.#onSubmitted(call),
+        submitted: (call) => this.#onSubmitted(call, each === client),
         settled: (call) => this.#after(1, () => this.#onSettled(call)),
       });
     }
   }
 
-  #onSubmitted(call: ClientCall): void {
+  #onSubmitted(call: ClientCall, isOwn: boolean): void {
+    const isWrite = isOwn && call.operations[0]?.[0] !== OperationKind.Barrier;
+    const done = isWrite ? this.#reads.barriers.onWrite() : null;
+    if (done !== null) {
+      this.#barriers.set(call, done);
+      this.#options.tally.add("writes as barriers");
+    }
     const key = writtenKeyOf(call);
     if (key === undefined || !this.#random.chance(RACES)) return;
     this.#read(key, null);

@@ -40,6 +40,7 @@ const APPLICATION_COUNTS = [
   "released requests",
   "linearizable reads: answered",
   "local reads: answered",
+  "writes as barriers",
   "polls",
 ];
 const APPLICATION_FAULTS = [

@@ -55,6 +55,11 @@ export interface Reads {
   ): Promise<GatewayReply>;
   /** A linearizable read whose result needs a reply of its own. Absent if reads share no replies. */
   readLarge?(operation: Uint8Array, deadlineMillis: number, isUrgent?: boolean): Promise<GatewayReply>;
+  /**
+   * Lets a write serve as the barrier of the waiting reads. Takes and returns the reply to a write that was
+   * just submitted.
+   */
+  alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply>;
 }
 
 /** What the routes for data need. A replica's gateway and `destiny gateway` both have it. */

@@ -62,7 +62,7 @@ function submit(
   }
   return kind === OperationKind.Query
     ? backend.reads.read(operation, deadlineMillis, localAfter ?? null, address)
-    : backend.execute(operation, deadlineMillis, isUrgent, resultBytesMax);
+    : backend.reads.alsoAsBarrier(backend.execute(operation, deadlineMillis, isUrgent, resultBytesMax));
 }
 
 /** The headers that say where an operation is in the order. */

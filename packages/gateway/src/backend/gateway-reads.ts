@@ -76,6 +76,12 @@ export class GatewayReads implements Reads {
     });
   }
 
+  alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply> {
+    const done = this.#reads.barriers.onWrite();
+    if (done !== null) report(reply, done);
+    return reply;
+  }
+
   /**
    * Seeks the barrier after the first turn of the event loop that brings no further read. Callers whose
    * reads were just answered can then share the barrier with the reads that have waited.

@@ -72,6 +72,10 @@ export class VerifiedReads implements Reads {
     return this.#read(operation, { ...large, deadlineMillis, lane: "largeReads", pack: this.#pack });
   }
 
+  alsoAsBarrier<Reply>(reply: Promise<Reply>): Promise<Reply> {
+    return reply;
+  }
+
   #read(operation: Uint8Array, options: ExecuteOptions): Promise<GatewayReply> {
     const { resultBytesMax, sequencing } = options;
     const deadline = this.#timing.runningMillis() + options.deadlineMillis;

@@ -1,8 +1,8 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { withEarlier } from "@destiny/client/epochs/vouching";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { membersVouch } from "@destiny/core/replica/reads/read-plan";
 import { lastingOf } from "@destiny/core/wire/statement";
+import { VOUCHING_MEMBERS_MAX } from "@destiny/core/wire/unanimous-reads";
 import { faultsOfGenesis, provesReplies } from "./check-genesis.ts";
 import { administratorsOf } from "./epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "./genesis.ts";
@@ -11,8 +11,9 @@ import { type Genesis, parametersOf, preambleOf } from "./genesis.ts";
 export function describeCluster(genesis: Genesis): ClusterDescription {
   const proves = provesReplies(genesis);
   const faults = faultsOfGenesis(genesis);
-  const parameters = parametersOf(genesis);
-  const { featureLevel } = parameters;
+  const { featureLevel, uncountedCollections } = parametersOf(genesis);
+  const vouches =
+    rulesOf({ featureLevel }).unanimousReads && !uncountedCollections && faults.n <= VOUCHING_MEMBERS_MAX;
   return {
     ...lastingOf(preambleOf(genesis)),
     epoch: genesis.epoch ?? 0,
@@ -30,7 +31,7 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
     ...(!proves && { handoverScheme: genesis.schemes.replies }),
     pipeline: genesis.parameters.pipeline,
     ...(rulesOf({ featureLevel }).predecessors && { featureLevel }),
-    ...(membersVouch(parameters, faults.n) && { hostKeys: genesis.replicas.map(({ hostKey }) => hostKey) }),
+    ...(vouches && { hostKeys: genesis.replicas.map(({ hostKey }) => hostKey) }),
   };
 }
 

@@ -1,5 +1,5 @@
 import type { OrderPosition } from "../base/order-position.ts";
-import { planRead, type ReadReason } from "./read-plan.ts";
+import { planRead, type ReadPlan, type ReadReason } from "./read-plan.ts";
 import type { PollSource } from "./unanimous/polls.ts";
 import { encodeRunBarrier } from "./unanimous/run-barrier.ts";
 
@@ -50,6 +50,16 @@ export class BarrierFinder {
     this.#options = options;
   }
 
+  /** The way that the next barrier is expected to take. */
+  plan(): ReadPlan {
+    const runIds = this.#options.source()?.polls?.awaitedRuns();
+    return planRead({
+      unsupported: runIds === undefined,
+      restart: runIds !== undefined && runIds.length > 0,
+      "member-late": this.#pollingMillisLeft <= 0,
+    });
+  }
+
   /**
    * Calls `found` with a barrier, and then `ended` when no operation is in flight. Call it again only after
    * that.
@@ -57,7 +67,7 @@ export class BarrierFinder {
   find(found: OnFound, ended: () => void): void {
     const polls = this.#options.source()?.polls;
     const search: Search = { polls, found, ended, isFound: false, isOrdering: false };
-    if (polls !== undefined && this.#pollingMillisLeft > 0) this.#pollAlone(search, polls);
+    if (polls !== undefined && this.plan().way === "members") this.#pollAlone(search, polls);
     else this.#race(search);
   }
 
@@ -88,13 +98,8 @@ export class BarrierFinder {
   #order(search: Search, onOvertaken?: () => void): void {
     search.isOrdering = true;
     this.#pollingMillisLeft = 0;
-    const runIds = search.polls?.awaitedRuns() ?? [];
-    const { reason } = planRead({
-      unsupported: !search.polls,
-      restart: runIds.length > 0,
-      "member-late": true,
-    });
-    this.#options.submit(encodeRunBarrier(runIds), (result) => {
+    const { reason } = this.plan();
+    this.#options.submit(encodeRunBarrier(search.polls?.awaitedRuns() ?? []), (result) => {
       if (search.isFound && !(result instanceof Error)) onOvertaken?.();
       finish(search, result, reason);
       search.ended();

@@ -1,5 +1,5 @@
 import type { OrderPosition } from "../base/order-position.ts";
-import { BarrierFinder, type BarrierFinderOptions, type OnFound } from "./barrier-finder.ts";
+import { BarrierFinder, type BarrierFinderOptions, type OnFound, type OnOrdered } from "./barrier-finder.ts";
 import type { ReadReason } from "./read-plan.ts";
 
 export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
@@ -12,7 +12,7 @@ export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
 /**
  * Gives each read a barrier: the position of a poll or an operation that began after the read arrived.
  * Whatever was answered before the read arrived is therefore no later than the barrier. All waiting reads
- * share the next barrier.
+ * share the next barrier. While barriers need a slot, a write of the same client serves as one.
  */
 export class ReadBarriers<Read> {
   readonly #options: ReadBarriersOptions<Read>;
@@ -53,6 +53,23 @@ export class ReadBarriers<Read> {
       this.#phase = "idle";
       this.#requestFlush();
     });
+  }
+
+  /**
+   * Makes a write that is being submitted the barrier of the reads that have none. Returns the function that
+   * must get the write's result; null if no read waits, or if a poll is faster.
+   */
+  onWrite(): OnOrdered | null {
+    if (this.#gathering.size === 0) return null;
+    const { way, reason } = this.#finder.plan();
+    // Only a barrier of its own names the runs that polls await.
+    if (way === "members" || reason === "restart") return null;
+    const reads = this.#take();
+    return (result) => {
+      // A write can fail for reasons of its own, such as its size, so the reads get another barrier.
+      for (const read of reads)
+        result instanceof Error ? this.add(read) : this.#options.release(read, result, reason);
+    };
   }
 
   #take(): ReadonlySet<Read> {

@@ -1,7 +1,3 @@
-import { rulesOf } from "../../kernel/rules.ts";
-import type { Parameters } from "../../parameters.ts";
-import { VOUCHING_MEMBERS_MAX } from "../../wire/unanimous-reads.ts";
-
 /** The first reason that holds decides the way of a read. docs/monitoring.md explains each reason. */
 const PLANS = [
   { reason: "past", way: "certified" },
@@ -29,15 +25,6 @@ export type ReadReason = ReadPlan["reason"];
 export function planRead(holds: { readonly [Reason in ReadReason]?: boolean }): ReadPlan {
   for (const plan of PLANS) if (holds[plan.reason] === true) return plan;
   return { reason: "present", way: "members" };
-}
-
-/** Whether the `n` members of an epoch vouch for their clients' reads. */
-export function membersVouch(
-  parameters: Pick<Parameters, "featureLevel" | "uncountedCollections">,
-  n: number,
-): boolean {
-  // Outside the realm, a query shares the variables of its modules with the commands.
-  return rulesOf(parameters).unanimousReads && !parameters.uncountedCollections && n <= VOUCHING_MEMBERS_MAX;
 }
 
 /** Counts reads by the reason that has decided their way in the end. */

@@ -7,13 +7,14 @@ import type { Orderer } from "../../ordering/orderer.ts";
 import { readsWithSlotOf } from "../../service/interface/service.ts";
 import type { Callers } from "../../wire/accounts.ts";
 import type { Outcome } from "../../wire/reply.ts";
+import { VOUCHING_MEMBERS_MAX } from "../../wire/unanimous-reads.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "../base/order-position.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../execution/operation-runner.ts";
 import type { Schedule } from "../execution/time/schedule.ts";
 import { LiveFeeds } from "./live/live-feeds.ts";
-import { membersVouch, type ReadCounts } from "./read-plan.ts";
+import type { ReadCounts } from "./read-plan.ts";
 import { BundleRunner } from "./unanimous/bundle-runner.ts";
 import type { PollSource } from "./unanimous/polls.ts";
 import { UnanimousReads } from "./unanimous/unanimous-reads.ts";
@@ -106,7 +107,10 @@ export class StateQueries {
   #createUnanimous(): UnanimousReads | undefined {
     const { parameters = {}, state, service, faults, hash, runId } = this.#options;
     if (runId === undefined || !rulesOf(parameters).polls) return undefined;
-    const vouches = membersVouch(parameters, faults.n) && readsWithSlotOf(service)?.verified !== true;
+    // Outside the realm, a query shares the variables of its modules with the commands.
+    const isInRealm = rulesOf(parameters).unanimousReads && parameters.uncountedCollections !== true;
+    const vouches =
+      isInRealm && faults.n <= VOUCHING_MEMBERS_MAX && readsWithSlotOf(service)?.verified !== true;
     return new UnanimousReads(
       {
         ...this.#options,

@@ -97,12 +97,21 @@ test("waiting reads share a barrier, and a read that arrives during a barrier wa
   expect([stage.results, stage.reads.isIdle]).toEqual([[1, 1, 2], true]);
 });
 
-test("a read fails with its barrier", () => {
+test("a write is the barrier of the reads before it, and they get another barrier if the write fails", () => {
   const stage = new Stage();
+  expect(stage.reads.barriers.onWrite()).toBeNull();
   stage.read();
+  const first = stage.reads.barriers.onWrite();
+  stage.read();
+  const second = stage.reads.barriers.onWrite();
+  stage.flush();
+  stage.replica.execute(1);
+  first?.(slot(1));
+  second?.(new Error("too large"));
+  expect([stage.results, stage.barriers]).toEqual([[1, null], []]);
   stage.flush();
   stage.barriers[0]?.(new Error("closed"));
-  expect(stage.results).toEqual(["failed"]);
+  expect(stage.results).toEqual([1, "failed"]);
 });
 
 test("a linearizable read is left to the order if the replica lags or does not serve, and fails without a quorum", () => {
@@ -147,13 +156,14 @@ test("a local read passes to the next epoch's replica, and without a token waits
   expect(stage.results).toEqual([3, "unavailable", 3]);
 });
 
-test("while polls are faster, a read waits for no operation", () => {
+test("while polls are faster, a read waits for neither a write nor an operation", () => {
   const stage = new Stage();
   stage.replica.polls = { start: (done) => done(START), awaitedRuns: () => [] };
   stage.read();
   stage.flush();
   stage.barriers[0]?.(START);
   stage.read();
+  expect(stage.reads.barriers.onWrite()).toBeNull();
   stage.flush();
   expect([stage.results, stage.barriers.length]).toEqual([[0, 0], 1]);
 });
