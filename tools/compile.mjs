@@ -23,6 +23,7 @@ const PROGRAMS = {
   client: ["destiny/src/index.ts"],
   command: commands("get"),
   replica: ["node/src/process/main.ts"],
+  earlier: ["node/src/service/released/realm/earlier-places.ts"],
   checker: ["check/src/campaign/worker-main.ts"],
   operator: commands("status", "clients", "quota", "members", "approve", "change"),
 };
