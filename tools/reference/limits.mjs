@@ -6,6 +6,7 @@ import { constantOf, load } from "./sources.mjs";
 const FORMATS = {
   bytes,
   count,
+  micros: (value) => millis(value / 1000),
   millis,
   seconds: (value) => millis(value * 1000),
   days: (value) => `${value / 86_400_000} days`,

@@ -37,6 +37,8 @@ export interface LinksScenario {
   readonly warmup: number;
   readonly seconds: number;
   readonly flowControl: boolean;
+  /** Whether all replicas tell their links that their processors are busy. */
+  readonly seemsBusy?: boolean;
   /** Whether client i names replica i mod n as its coordinator. */
   readonly spread?: boolean;
   readonly thin?: { readonly replica: ReplicaId; readonly mbit: number };
@@ -111,6 +113,7 @@ function createCluster({
   thin,
   loss = 0,
   flowControl,
+  seemsBusy,
   machine,
 }: LinksScenario): LinkedCluster {
   const rates = Array.from(
@@ -129,7 +132,7 @@ function createCluster({
     ...{ protocol, n, seed, delays: DELAYS },
     parameters: newClusterParameters(n, { replies: "proven" }),
     latency: () => constantLatency(Math.round(rtt * 500)),
-    mesh: { rates, packetLoss: loss / 100, lacksFlowControl: !flowControl },
+    mesh: { rates, packetLoss: loss / 100, lacksFlowControl: !flowControl, seemsBusy },
   });
   return cluster;
 }

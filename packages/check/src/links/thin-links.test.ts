@@ -14,20 +14,22 @@ const OVERLOAD = {
 test(
   "overloaded links carry twice what one leader could, and less than one leader could without flow control",
   async () => {
-    const result = await simulateLinks(OVERLOAD);
+    const load = { clients: 20, calls: 4 };
+    const result = await simulateLinks({ ...OVERLOAD, ...load });
     expect([result.viewChanges, result.errors]).toEqual([0, {}]);
     expect(result.ofLimit).toBeGreaterThan(0.5);
     expect(result.copies).toBeLessThan(1.25);
-    expect((await simulateLinks({ ...OVERLOAD, flowControl: false })).ofLimit).toBeLessThan(0.25);
+    expect((await simulateLinks({ ...OVERLOAD, ...load, flowControl: false })).ofLimit).toBeLessThan(0.25);
   },
   HANG_MILLIS,
 );
 
-test(
-  "19 replicas on 1 Mbit/s spread the clients of one coordinator and serve them, without a view change",
-  async () => {
+test.each(["idle", "busy"])(
+  "19 replicas with %s processors on 1 Mbit/s spread their clients and serve them, without a view change",
+  async (processors) => {
     const load = { clients: 38, calls: 12, bytes: 4_096, warmup: 15, seconds: 12 };
-    const { viewChanges, ofLimit } = await simulateLinks({ ...OVERLOAD, ...load, replicas: 19, mbit: 1 });
+    const cluster = { replicas: 19, mbit: 1, seemsBusy: processors === "busy" };
+    const { viewChanges, ofLimit } = await simulateLinks({ ...OVERLOAD, ...load, ...cluster });
     expect(viewChanges).toBe(0);
     expect(ofLimit).toBeGreaterThan(0.5);
   },

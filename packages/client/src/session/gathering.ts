@@ -1,10 +1,6 @@
+import { RateMeter, REPORT_MICROS } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
 
-/**
- * The period over which a rate is measured. A coordinator whose links are saturated gives advice several
- * times in it.
- */
-const PERIOD_MICROS: Micros = 5_000_000;
 /**
  * The time without advice after which a client gathers although its rate has not fallen. It doubles whenever
  * that was wrong.
@@ -21,7 +17,9 @@ export class Gathering {
   #patience: Micros = PATIENCE_MICROS_MIN;
   #advisedAt: Micros = 0;
   #gatheredAt: Micros = Number.NEGATIVE_INFINITY;
-  #period: { readonly start: Micros; readonly servedBytes: number } | null = null;
+  /** A coordinator whose links are saturated gives advice several times in the meter's period. */
+  #meter: RateMeter | null = null;
+  #servedBytes = 0;
   #peakRate = 0;
 
   /** `seed` is a byte that differs among clients, so that they return one by one. */
@@ -39,15 +37,15 @@ export class Gathering {
 
   /** Takes the client's total of served bytes, and returns true when it should gather. */
   check(servedBytes: number, now: Micros): boolean {
-    this.#period ??= { start: now, servedBytes };
-    const elapsed = now - this.#period.start;
-    if (elapsed < PERIOD_MICROS) return false;
-    const rate = (servedBytes - this.#period.servedBytes) / elapsed;
-    this.#period = { start: now, servedBytes };
+    const bytes = this.#meter === null ? 0 : servedBytes - this.#servedBytes;
+    this.#servedBytes = servedBytes;
+    this.#meter ??= new RateMeter(now, REPORT_MICROS);
+    if (!this.#meter.add(bytes, now)) return false;
+    const { rate } = this.#meter;
     this.#peakRate = Math.max(this.#peakRate, rate);
-    const wait = rate <= this.#peakRate / 2 ? PERIOD_MICROS : this.#patience * this.#jitter;
+    const wait = rate <= this.#peakRate / 2 ? REPORT_MICROS : this.#patience * this.#jitter;
     if (now - this.#advisedAt < wait) return false;
-    this.#period = null;
+    this.#meter = null;
     this.#peakRate = 0;
     this.#gatheredAt = now;
     return true;

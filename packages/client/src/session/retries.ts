@@ -5,7 +5,7 @@ import type { Links } from "./links.ts";
 import type { RequestSender } from "./request-sender.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import { type BusyPause, type RetrySchedule, RetryStep } from "./retry-schedule.ts";
-import type { Submission } from "./submission.ts";
+import { SHORT_BYTES_MAX, type Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
 import type { Witnesses } from "./witnesses.ts";
 
@@ -27,7 +27,7 @@ interface RetryParts {
 export class Retries {
   readonly #parts: RetryParts;
   /**
-   * Requests that were sent before this time have waited for a failover, so their latency says nothing about
+   * Short requests sent before this time have waited for a failover, so their latency says nothing about
    * the links.
    */
   #recoveredAt: Micros = 0;
@@ -69,8 +69,9 @@ export class Retries {
   onAnswered(submission: Submission, now: Micros): void {
     const { busyPause, schedule, submissions, coordination } = this.#parts;
     if (schedule.step >= RetryStep.Broadcast) this.#recoveredAt = now;
-    if (submission.sentAt < this.#recoveredAt) submissions.window.shrink();
-    else submissions.window.onAnswered(submission, now);
+    // On full links every long request is that late. Without its latency, calls would be sent only to time out.
+    if (submission.sentAt >= this.#recoveredAt || submission.bytes > SHORT_BYTES_MAX)
+      submissions.window.onAnswered(submission, now);
     busyPause.reset();
     if (!submissions.isOldest(submission)) return;
     this.#parts.witnesses.reset();

@@ -27,16 +27,6 @@ test("bundles reach the largest size on a fast link, and latency returns to a se
   expect(window.bundleBytes).toBeLessThan(50_000);
 });
 
-test("a coordinator's report limits bundles to its batches, but not below 32 KiB", () => {
-  const sizes = [100_000, 1].map((batchBytes) => {
-    const window = new SendWindow(8);
-    window.onReport({ wait: 0, batchBytes, isProgressing: true }, 0);
-    fill(window, 50_000_000, 16);
-    return window.bundleBytes;
-  });
-  expect(sizes).toEqual([100_000, 32_768]);
-});
-
 test.each([
   { cluster: "near", millis: [5], expected: [8, undefined] },
   { cluster: "distant", millis: [300], expected: [16, 20_000] },

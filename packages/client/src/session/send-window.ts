@@ -1,19 +1,7 @@
+import { GROWTH_MAX, QUEUE_MICROS, StageWindow, smoothed } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
+import { BATCH_BYTES_MIN } from "@destiny/core/kernel/peer-links";
 import type { QueueReport } from "@destiny/core/wire/client-link";
-
-/**
- * The time for which requests may wait in the cluster's queues. It is above a coordinator's own limit, so
- * that the coordinator has full batches.
- */
-const QUEUE_MICROS: Micros = 700_000;
-/** Smaller bundles would spend too much on signatures and proofs. */
-export const BUNDLE_BYTES_MIN = 32_768;
-/** The window falls below this size only while the coordinator reports a long queue. */
-const WINDOW_BYTES_MIN = 4 * BUNDLE_BYTES_MIN;
-/** The window grows to at most this multiple of the bytes that the cluster has just served. */
-const GROWTH_MAX = 8;
-/** A coordinator repeats its report every second while that report matters. */
-const REPORT_MICROS: Micros = 3_000_000;
 
 /**
  * A cluster is distant if no reply is quicker than `micros`. It has spare time while replies take at most
@@ -31,14 +19,12 @@ interface Answered {
 
 /**
  * Measures a connection's replies, and limits its bytes in flight to what the cluster serves during twice the
- * least latency and {@link QUEUE_MICROS}. The rest waits in the client, where it can still be refused as not
+ * least latency and its {@link QUEUE_MICROS}. The rest waits in the client, where it can still be refused as not
  * executed (docs/adr/waiting-clients.md).
  */
-export class SendWindow {
-  /** No further request is sent while this many bytes are in flight. */
-  bytes: number = WINDOW_BYTES_MIN;
+export class SendWindow extends StageWindow {
   /** The size at which a bundle is full. */
-  bundleBytes: number = BUNDLE_BYTES_MIN;
+  bundleBytes: number = BATCH_BYTES_MIN;
   servedBytes = 0;
   /**
    * The time within which nearly every reply has recently come: 1.5 to 2 times their mean latency; 0 before
@@ -52,11 +38,13 @@ export class SendWindow {
   #latency: Micros = 0;
   #deviation: Micros = 0;
   #leastLatency: Micros = Number.POSITIVE_INFINITY;
-  #report: QueueReport | undefined;
-  #reportedAt: Micros = 0;
+  /** When the queue that the coordinator has last reported ends. */
+  #reportedEnd: Micros = 0;
   #answeredAt: Micros = 0;
 
   constructor(pipeline: number, distantPipeline: number = pipeline) {
+    // The window must open sooner than the coordinator's, which grows only with the bytes that arrive.
+    super(QUEUE_MICROS.client, 2 * GROWTH_MAX);
     this.places = pipeline;
     this.#distantPipeline = distantPipeline;
     this.#pipeline = pipeline;
@@ -74,8 +62,7 @@ export class SendWindow {
 
   /** Takes the coordinator's report of its queue. */
   onReport(report: QueueReport, now: Micros): void {
-    this.#report = report;
-    this.#reportedAt = now;
+    this.#reportedEnd = now + report.wait;
   }
 
   /**
@@ -83,40 +70,25 @@ export class SendWindow {
    * replies were slow, and only as long after the last one: refused calls would bring no new measurement.
    */
   coordinatorWait(now: Micros): Micros {
-    const reportedEnd = this.#reportedAt + (this.#report?.wait ?? 0);
-    return Math.max(0, Math.min(reportedEnd, this.#answeredAt + this.#latency) - now);
+    return Math.max(0, Math.min(this.#reportedEnd, this.#answeredAt + this.#latency) - now);
   }
 
-  /** Called for a reply that came only after all replicas were asked. */
-  shrink(): void {
-    this.bytes = Math.min(this.bytes, Math.max(0.75 * this.bytes, WINDOW_BYTES_MIN));
-    this.bundleBytes = Math.max(0.75 * this.bundleBytes, BUNDLE_BYTES_MIN);
-  }
-
-  /** Called for every other reply. */
   onAnswered({ bytes, sentAt, servedBefore }: Answered, now: Micros): void {
     this.servedBytes += bytes;
     this.#answeredAt = now;
     const served = this.servedBytes - servedBefore;
     const latency = Math.max(1, now - sentAt);
-    if (this.#latency === 0) this.#latency = latency;
-    this.#deviation += (Math.abs(latency - this.#latency) - this.#deviation) / 4;
-    this.#latency += (latency - this.#latency) / 8;
+    this.#deviation = smoothed(this.#deviation, Math.abs(latency - (this.#latency || latency)));
+    this.#latency = smoothed(this.#latency, latency);
     const spread = Math.min(Math.max(4 * this.#deviation, this.#latency / 2), this.#latency);
     this.replyMicros = Math.ceil(this.#latency + spread);
     // A connection that begins under load never sees the latency of idle links.
-    this.#leastLatency = Math.min(this.#leastLatency, latency, QUEUE_MICROS);
+    this.#leastLatency = Math.min(this.#leastLatency, latency, QUEUE_MICROS.client);
     // While the places become fewer, every second reply still frees one.
     const places = this.places + (this.spacingMicros === undefined ? -0.5 : 1);
     this.places = Math.max(this.#pipeline, Math.min(places, this.#distantPipeline));
 
-    const report = now - this.#reportedAt < REPORT_MICROS ? this.#report : undefined;
-    const least = (report?.wait ?? 0) > QUEUE_MICROS ? BUNDLE_BYTES_MIN : WINDOW_BYTES_MIN;
-    const factor = (2 * this.#leastLatency + QUEUE_MICROS) / latency;
-    // One slow reply may be due to a pause of a process, so the window shrinks in steps.
-    const kept = factor >= 1 ? this.bytes : 0.75 * this.bytes;
-    this.bytes = Math.max(served * Math.min(factor, GROWTH_MAX), kept, least);
-    const batchBytes = report?.batchBytes || Number.POSITIVE_INFINITY;
-    this.bundleBytes = Math.max(BUNDLE_BYTES_MIN, Math.min(this.bytes / this.#pipeline, batchBytes));
+    this.resize(served, latency, this.#leastLatency);
+    this.bundleBytes = Math.max(BATCH_BYTES_MIN, this.bytes / this.#pipeline);
   }
 }

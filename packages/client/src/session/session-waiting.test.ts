@@ -199,16 +199,6 @@ test("a backlog of 512 MiB refuses a call although no rate is known", () => {
   expect(refusals).toEqual([null, expect.any(OverloadedError)]);
 });
 
-test.each([
-  [1, 32_768],
-  [40_000, 40_000],
-])("a coordinator's batches of %i bytes give bundles of %i", (batchBytes, expected) => {
-  const { window } = new Stage().session;
-  window.onReport({ ...IDLE, batchBytes }, 0);
-  window.onAnswered({ bytes: 1e6, sentAt: 0, servedBefore: 0 }, 1_000);
-  expect(window.bundleBytes).toBe(expected);
-});
-
 test("f witnesses do not keep a client at a silent coordinator", () => {
   const stage = new Stage();
   stage.put();
@@ -255,6 +245,19 @@ function answerSlowly(stage: Stage, count: number, seconds: number): void {
     stage.answer(request);
   }
 }
+
+test("after a reply of 20 s, a waiting call with less time left is refused and not sent", () => {
+  const stage = new Stage();
+  stage.submitAll([new Uint8Array(4_000)], 30_000);
+  const request = stage.takeRequest();
+  for (let second = 0; second < 20; second += 1) {
+    stage.pass(1_000);
+    for (const replica of [0, 1, 2]) stage.tell(replica, { queue: WORKING });
+  }
+  const ticket = stage.submitAll([new Uint8Array(100_000)], 5_000);
+  stage.answer(request);
+  expect([stage.error(ticket), stage.takeRequests()]).toEqual([expect.any(OverloadedError), []]);
+});
 
 test("after replies of 6 s a client asks after 4 s", () => {
   const stage = new Stage();

@@ -1,3 +1,4 @@
+import { REPORT_MICROS, STALE_MICROS } from "@destiny/core/kernel/flow";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { isLate, PermitSurvey, type StatedWait, type SurveyParts } from "./permit-survey.ts";
@@ -7,11 +8,6 @@ import type { Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** A reply within the first time lets the connection send without permits for the second. */
-const PROMPT_MICROS: Micros = 8_000_000;
-const MEASURED_MICROS: Micros = 10_000_000;
-/** A waiting client asks again after this time. What the coordinator has said holds as long. */
-const REPEAT_MICROS: Micros = 4_000_000;
 /** Without a permit for one to two times this multiple of `retryMaxMicros`, a client sends anyway. */
 const PATIENCE = 15;
 
@@ -76,7 +72,7 @@ export class UploadPermit {
   onNotice(from: ReplicaId, notice: Notice, now: Micros): void {
     if (from !== this.#parts.coordination.coordinator) return this.#survey.onNotice(from, notice, now);
     const { queue, uploadWait } = notice;
-    if (queue?.isContended === true) this.#contendedUntil = now + REPEAT_MICROS;
+    if (queue?.isContended === true) this.#contendedUntil = now + REPORT_MICROS;
     if (uploadWait === undefined || from !== this.#asked) return;
     this.#answer = { from, wait: uploadWait, at: now };
     this.#silentSince = NEVER;
@@ -89,9 +85,9 @@ export class UploadPermit {
     this.#answer = null;
   }
 
-  /** Called for the reply to a request that is not short. */
+  /** Called for the reply to a request that is not short. After a prompt one, no permit is needed for a while. */
   onAnswered({ sentAt }: Submission, now: Micros): void {
-    this.#measuredUntil = now - sentAt < PROMPT_MICROS ? now + MEASURED_MICROS : 0;
+    this.#measuredUntil = now - sentAt < this.#parts.retryMaxMicros ? now + STALE_MICROS : 0;
   }
 
   tick(now: Micros): void {
@@ -118,7 +114,7 @@ export class UploadPermit {
     const { deadline } = submission;
     const { coordination, submissions, retryMaxMicros, moveTo } = this.#parts;
     const answer = this.#answer;
-    const isCurrent = answer?.from === coordination.coordinator && now < answer.at + REPEAT_MICROS;
+    const isCurrent = answer?.from === coordination.coordinator && now < answer.at + REPORT_MICROS;
     const needed = Math.max(
       submissions.window.replyMicros,
       Math.min(retryMaxMicros, (deadline - this.#heldSince) / 2),
@@ -144,7 +140,7 @@ export class UploadPermit {
 
   #waitUntil(until: Micros, { bytes }: Submission, now: Micros): false {
     this.#ask(bytes, now);
-    this.at = Math.min(until, this.#sendAt, this.#asked === null ? NEVER : this.#askedAt + REPEAT_MICROS);
+    this.at = Math.min(until, this.#sendAt, this.#asked === null ? NEVER : this.#askedAt + REPORT_MICROS);
     return false;
   }
 
@@ -153,7 +149,7 @@ export class UploadPermit {
     const { coordinator } = coordination;
     const isUp = coordinator !== null && links.isUp(coordinator);
     if (!isUp || this.#asked !== coordinator) this.#withdraw();
-    if (this.#asked !== null && now < this.#askedAt + REPEAT_MICROS) return;
+    if (this.#asked !== null && now < this.#askedAt + REPORT_MICROS) return;
     this.#silentSince = Math.min(this.#silentSince, now);
     if (!isUp) return;
     this.#asked = coordinator;

@@ -1,9 +1,9 @@
+import { WINDOW_BYTES_MIN } from "../kernel/flow.ts";
+
 /**
  * On saturated links, this many bytes of bulk allow one byte of background traffic: a quarter of all bytes.
  */
 const BULK_PER_BACKGROUND_BYTE = 3;
-/** How far one sender may be ahead of its share. */
-const AHEAD_BYTES_MAX = 65_536;
 
 /**
  * Limits catch-up, state transfer and exports together to a share of what a replica sends, while its links
@@ -12,6 +12,7 @@ const AHEAD_BYTES_MAX = 65_536;
  */
 export class BackgroundShare {
   readonly #links: { readonly areSaturated: boolean };
+  /** How far each sender is ahead of its share. */
   readonly #aheadBytes = new Map<object, number>();
 
   constructor(links: { readonly areSaturated: boolean }) {
@@ -20,7 +21,7 @@ export class BackgroundShare {
 
   /** Whether `sender`, which is any object that stands for a connection, may send now. */
   allows(sender: object): boolean {
-    return (this.#aheadBytes.get(sender) ?? 0) < AHEAD_BYTES_MAX || !this.#links.areSaturated;
+    return (this.#aheadBytes.get(sender) ?? 0) < WINDOW_BYTES_MIN || !this.#links.areSaturated;
   }
 
   onBackgroundSent(sender: object, bytes: number): void {

@@ -1,12 +1,8 @@
+import { STALE_MICROS } from "../kernel/flow.ts";
 import type { InstanceId, Micros } from "../kernel/ids.ts";
 import type { Traffic } from "./traffic.ts";
 
-/**
- * Messages that have waited for this long are dropped, as long as their lane holds more than
- * {@link KEPT_BYTES}.
- */
-const STALE_MILLIS = 10_000;
-/** On a slow link a few large values take long although the peer keeps up. */
+/** Stale messages are dropped down to these bytes. On a slow link, even a few large values take long. */
 const KEPT_BYTES = 4_194_304;
 
 /** A message in a lane. */
@@ -60,7 +56,7 @@ export class LaneQueue<Item> {
     const index = this.offset === 0 ? 0 : 1;
     const oldest = this.messages[index];
     if (oldest === undefined || this.bytes <= KEPT_BYTES) return null;
-    if (now - oldest.queuedAt < STALE_MILLIS * 1_000) return null;
+    if (now - oldest.queuedAt < STALE_MICROS) return null;
     this.messages.splice(index, 1);
     this.bytes -= oldest.bytes;
     count(this.instances, oldest.traffic.instance, -1);

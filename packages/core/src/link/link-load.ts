@@ -1,27 +1,21 @@
+import { QUEUE_MICROS, RATE_MICROS, RateMeter } from "../kernel/flow.ts";
 import type { Micros } from "../kernel/ids.ts";
-
-const RATE_PERIOD_MICROS: Micros = 1_000_000;
-/** A link is saturated once its bulk has been late for this much longer than it has not. */
-const SATURATED_MICROS: Micros = 300_000;
-const LATE_MICROS_MAX: Micros = 1_300_000;
 
 /** Measures a link's rate, and whether its bulk is late for most of the time. */
 export class LinkLoad {
-  #periodStart: Micros;
-  #periodBytes = 0;
-  #rate = 0;
+  readonly #meter: RateMeter;
   /** The time in which bulk was late less the time in which it was not, up to `#lateAt`. */
   #lateBalance: Micros = 0;
   #lateAt: Micros;
 
   constructor(now: Micros) {
-    this.#periodStart = now;
+    this.#meter = new RateMeter(now);
     this.#lateAt = now;
   }
 
   onAcknowledged(bytes: number, now: Micros): void {
     this.rate(now);
-    this.#periodBytes += bytes;
+    this.#meter.add(bytes, now);
   }
 
   /** Notes bulk that was acknowledged late, `age` after it was queued. */
@@ -29,22 +23,20 @@ export class LinkLoad {
     const elapsed = now - this.#lateAt;
     const late = Math.min(age, elapsed);
     // The limit on one step keeps a single pause of a process from counting as saturation.
-    const balance = Math.max(0, this.#lateBalance - (elapsed - late)) + Math.min(late, SATURATED_MICROS / 2);
-    this.#lateBalance = Math.min(balance, LATE_MICROS_MAX);
+    const balance =
+      Math.max(0, this.#lateBalance - (elapsed - late)) + Math.min(late, QUEUE_MICROS.coordinator / 2);
+    this.#lateBalance = Math.min(balance, QUEUE_MICROS.coordinator + RATE_MICROS);
     this.#lateAt = now;
   }
 
   /** The acknowledged bytes per second in the last complete period. */
   rate(now: Micros): number {
-    const elapsed = now - this.#periodStart;
-    if (elapsed < RATE_PERIOD_MICROS) return this.#rate;
-    this.#rate = Math.round((this.#periodBytes * 1e6) / elapsed);
-    this.#periodStart = now;
-    this.#periodBytes = 0;
-    return this.#rate;
+    this.#meter.add(0, now);
+    return this.#meter.rate;
   }
 
+  /** Whether bulk has been late for longer than a coordinator's batches may wait. */
   isSaturated(now: Micros): boolean {
-    return this.#lateBalance - (now - this.#lateAt) > SATURATED_MICROS;
+    return this.#lateBalance - (now - this.#lateAt) > QUEUE_MICROS.coordinator;
   }
 }

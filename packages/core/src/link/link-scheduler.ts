@@ -1,3 +1,4 @@
+import { QUEUE_MICROS } from "../kernel/flow.ts";
 import type { Micros } from "../kernel/ids.ts";
 import type { LinkState } from "../kernel/peer-links.ts";
 import type { BackgroundShare } from "./background-share.ts";
@@ -14,8 +15,6 @@ const MESSAGES_MAX = 16_384;
  * the older values first.
  */
 const BACKGROUND_WEIGHT = 7;
-/** Bulk is late if its acknowledgement takes this much longer than on the empty link. */
-const LATE_MICROS: Micros = 50_000;
 
 /**
  * What the receiver learns with a chunk. A chunk of no bytes only announces `waitingBytes` and measures the
@@ -203,15 +202,15 @@ export class LinkScheduler<Item> {
     this.inFlightBytes -= ackedBytes;
     const isBusy = ack.isBusy || this.#host.isBusy();
     const roundTrip = Math.max(1, now - newest.sentAt - ack.heldMicros);
-    const { sentAt, queuedAt, inFlightBytes } = newest;
-    const [oneWay, waited] = [ack.arrivedAt - sentAt, sentAt - queuedAt];
-    this.#window.onSample({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }, now);
+    const { sentAt, inFlightBytes } = newest;
+    const oneWay = ack.arrivedAt - sentAt;
+    this.#window.onSample({ roundTrip, oneWay, inFlightBytes, ackedBytes, isBusy }, now);
     this.#host.ceiling.onAcknowledged(ackedBytes, roundTrip - this.#window.leastRoundTrip, now);
-    this.#window.limitTo(this.#host.ceiling.bytesFor(this.#window, now));
+    this.#window.limitTo(Math.min(this.#bytesMax, this.#host.ceiling.bytesFor(this.#window, now)));
     this.#load.onAcknowledged(ackedBytes, now);
     const age = now - bulkQueuedAt - ack.heldMicros;
     const isExcused = isBusy || this.#window.isStartingUp;
-    if (!isExcused && age > this.#window.base + LATE_MICROS) this.#load.onLate(age, now);
+    if (!isExcused && age > this.#window.base + QUEUE_MICROS.link) this.#load.onLate(age, now);
     return true;
   }
 

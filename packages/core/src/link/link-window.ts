@@ -1,34 +1,16 @@
+import { GROWTH_MAX, QUEUE_MICROS, smoothed, UNDER_WAY_MIN } from "../kernel/flow.ts";
 import type { Micros } from "../kernel/ids.ts";
 import { chunkBytesMinOf } from "../kernel/peer-links.ts";
 import { StartUp } from "./start-up.ts";
 
-/**
- * The time for which sent bytes may wait in the kernel and the network, beyond {@link ROUND_TRIP_SHARE} of
- * the rest of the round trip.
- */
-const QUEUE_MICROS: Micros = 30_000;
+/** Sent bytes may wait for this share of the rest of the round trip, beyond the link's target. */
 const ROUND_TRIP_SHARE = 0.25;
-/**
- * That time grows by a share of the wait for the window, so that a link that lags gains on those that share
- * its bottleneck.
- */
-const LAG = { share: 1 / 16, microsMax: 50_000 };
-/**
- * Takes the place of {@link QUEUE_MICROS} while a processor is busy: a smaller window would not shorten that
- * delay.
- */
-const BUSY_QUEUE_MICROS: Micros = 300_000;
 const CHUNK_BYTES_MAX = 1_048_576;
 /**
  * The first windows of all links are sent before the uplink's rate is known. Beyond this many links their sum
  * shrinks, because more votes share that uplink.
  */
 const FIRST_WINDOW = { bytes: 32_768, links: 6 };
-const WINDOW_BYTES_MAX = 67_108_864;
-/** The window grows to at most this multiple of the bytes that were in flight. */
-const GROWTH_MAX = 4;
-/** After a queue was too long, the window grows only by this factor in a round trip, for this time. */
-const CAUTIOUS = { growth: 1.25, micros: 1_000_000 };
 /** A round trip that exceeds the base by less than this confirms the base. */
 const BASE_TOLERANCE_MICROS: Micros = 10_000;
 /**
@@ -36,15 +18,12 @@ const BASE_TOLERANCE_MICROS: Micros = 10_000;
  * a longer period.
  */
 const BASE_PERIOD_MICROS = { near: 5_000_000, distant: 30_000_000 };
-const DISTANT_MICROS: Micros = 50_000;
 
 /** What one acknowledgement shows about the newest chunk that it covers. */
 export interface WindowSample {
   readonly roundTrip: Micros;
   /** The time on the way to the peer, plus the unknown difference between the two clocks. */
   readonly oneWay: Micros;
-  /** How long the chunk had waited for the window. */
-  readonly waited: Micros;
   /** The unacknowledged bytes just after the chunk was sent. */
   readonly inFlightBytes: number;
   /** The bytes of all chunks that the acknowledgement covers. */
@@ -72,8 +51,6 @@ export class LinkWindow {
   #leastOneWay: Micros = Number.POSITIVE_INFINITY;
   /** Null unless the base is being measured again. */
   #measuresUntil: Micros | null = null;
-  /** When a chunk last waited longer than it may. */
-  #exceededAt: Micros = Number.NEGATIVE_INFINITY;
   readonly #startUp = new StartUp();
 
   constructor(host: { readonly linkCount: number }) {
@@ -83,7 +60,7 @@ export class LinkWindow {
   get bytes(): number {
     if (this.#bytes !== null) return this.#bytes;
     const share = Math.min(1, FIRST_WINDOW.links / this.#host.linkCount);
-    return Math.max(2 * this.chunkBytesMin, share * share * FIRST_WINDOW.bytes);
+    return Math.max(UNDER_WAY_MIN * this.chunkBytesMin, share * share * FIRST_WINDOW.bytes);
   }
 
   get chunkBytesMin(): number {
@@ -92,12 +69,12 @@ export class LinkWindow {
 
   /** Whether a delay may still be due to TCP's slow start. */
   get isStartingUp(): boolean {
-    return this.leastRoundTrip >= DISTANT_MICROS && this.#startUp.windowBytes > 0;
+    return this.leastRoundTrip >= QUEUE_MICROS.link && this.#startUp.windowBytes > 0;
   }
 
   get chunkBytes(): number {
     // The time that a chunk takes to send counts as waiting, so it must not exceed the time that is allowed.
-    const chunks = Math.max(3, this.roundTrip / QUEUE_MICROS);
+    const chunks = Math.max(3, this.roundTrip / QUEUE_MICROS.link);
     return Math.min(Math.max(Math.floor(this.bytes / chunks), this.chunkBytesMin), CHUNK_BYTES_MAX);
   }
 
@@ -115,7 +92,7 @@ export class LinkWindow {
 
   onSample(sample: WindowSample, now: Micros): void {
     const { roundTrip, oneWay } = sample;
-    this.roundTrip += Math.round((roundTrip - this.roundTrip) / (this.roundTrip === 0 ? 1 : 4));
+    this.roundTrip = Math.round(smoothed(this.roundTrip, roundTrip));
     this.base = Math.min(this.base, roundTrip);
     this.leastRoundTrip = Math.min(this.leastRoundTrip, roundTrip);
     // The wait on one way is at most that on both, which corrects a drift of the clocks.
@@ -125,37 +102,34 @@ export class LinkWindow {
         ? roundTrip < this.base + BASE_TOLERANCE_MICROS
         : now >= this.#measuresUntil
     ) {
-      const period = this.base < DISTANT_MICROS ? BASE_PERIOD_MICROS.near : BASE_PERIOD_MICROS.distant;
+      const period = this.base < QUEUE_MICROS.link ? BASE_PERIOD_MICROS.near : BASE_PERIOD_MICROS.distant;
       // A replica's links measure at the same moments. Otherwise each would take the others' queue in their uplink for its base.
       this.baseExpiresAt = Math.ceil(now / period + 0.5) * period;
       this.#measuresUntil = null;
     }
-    if (this.#bytes !== null || sample.ackedBytes > 0) this.#resize(sample, now);
+    if (this.#bytes !== null || sample.ackedBytes > 0) this.#resize(sample);
   }
 
   /** Lowers the window to `bytes`, but not below its minimum. */
   limitTo(bytes: number): void {
-    if (bytes < this.bytes) this.#bytes = Math.max(bytes, 2 * this.chunkBytesMin);
+    if (bytes < this.bytes) this.#bytes = Math.max(bytes, UNDER_WAY_MIN * this.chunkBytesMin);
   }
 
-  #resize({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
-    const { chunkBytesMin } = this;
+  #resize({ roundTrip, oneWay, inFlightBytes, ackedBytes, isBusy }: WindowSample): void {
     const queued = oneWay - this.#leastOneWay;
-    const allowed = isBusy ? BUSY_QUEUE_MICROS : QUEUE_MICROS + Math.min(LAG.share * waited, LAG.microsMax);
+    // A smaller window would not shorten the wait for a busy processor.
+    const allowed = isBusy ? QUEUE_MICROS.coordinator : QUEUE_MICROS.link;
     const factor = 1 + (ROUND_TRIP_SHARE * (roundTrip - queued) + allowed - queued) / roundTrip;
-    if (factor < 1) this.#exceededAt = now;
-    const isCautious = now - this.#exceededAt < CAUTIOUS.micros;
     // A link without a queue may be far from full, however long its round trip is.
     const isEmpty = queued < BASE_TOLERANCE_MICROS;
     const growth = isEmpty ? GROWTH_MAX : Math.min(factor, GROWTH_MAX);
     // The constant term makes links that share a bottleneck converge to equal windows.
-    const fitting = Math.min(inFlightBytes, this.bytes) * growth + chunkBytesMin;
-    const step = ((isCautious ? CAUTIOUS.growth : GROWTH_MAX) - 1) * ackedBytes;
-    if (fitting > this.bytes) this.#bytes = Math.min(fitting, this.bytes + step, WINDOW_BYTES_MAX);
+    const fitting = Math.min(inFlightBytes, this.bytes) * growth + this.chunkBytesMin;
+    if (fitting > this.bytes) this.#bytes = Math.min(fitting, this.bytes + (GROWTH_MAX - 1) * ackedBytes);
     // One late acknowledgement may be due to a pause or a lost packet, so a round trip at most halves the window.
-    else if (factor < 1) this.#bytes = Math.max(fitting, this.bytes - ackedBytes / 2, 2 * chunkBytesMin);
-    if (this.leastRoundTrip < DISTANT_MICROS) return;
+    else if (factor < 1) this.limitTo(Math.max(fitting, this.bytes - ackedBytes / 2));
+    if (this.leastRoundTrip < QUEUE_MICROS.link) return;
     this.#startUp.onSample((inFlightBytes * this.leastRoundTrip) / roundTrip, factor < 1 ? ackedBytes : 0);
-    this.#bytes = Math.max(this.bytes, Math.min(this.#startUp.windowBytes, WINDOW_BYTES_MAX));
+    this.#bytes = Math.max(this.bytes, this.#startUp.windowBytes);
   }
 }

@@ -1,7 +1,5 @@
-/** The window is at least this multiple of what a round trip has carried. TCP's own window doubles meanwhile. */
-const GAIN = 3;
-/** A rate counts as higher if it exceeds the last such rate by this factor. */
-const GROWTH_MIN = 1.25;
+import { GROWTH_MAX, RISE_MIN } from "../kernel/flow.ts";
+
 /** The link is full once the bytes of this many round trips were late, and its rate has not grown. */
 const LATE_ROUNDS_MAX = 3;
 
@@ -18,14 +16,14 @@ export class StartUp {
 
   /** The least window; 0 once the link is full. */
   get windowBytes(): number {
-    return this.#lateBytes < LATE_ROUNDS_MAX * this.#peakBytes ? GAIN * this.#peakBytes : 0;
+    return this.#lateBytes < LATE_ROUNDS_MAX * this.#peakBytes ? GROWTH_MAX * this.#peakBytes : 0;
   }
 
   /** Takes an acknowledgement's rate in bytes for each round trip, and its bytes if they have waited too long. */
   onSample(carriedBytes: number, lateBytes: number): void {
     this.#peakBytes = Math.max(this.#peakBytes, carriedBytes);
     this.#lateBytes += lateBytes;
-    if (carriedBytes <= GROWTH_MIN * this.#grownBytes) return;
+    if (carriedBytes <= RISE_MIN * this.#grownBytes) return;
     this.#grownBytes = carriedBytes;
     this.#lateBytes = 0;
   }

@@ -1,12 +1,11 @@
 import { MESSAGES } from "../frames.ts";
+import { BULK_BYTES_MIN } from "../kernel/flow.ts";
 import type { InstanceId, SequenceNumber } from "../kernel/ids.ts";
 import { Forward } from "../wire/forward.ts";
 import type { MessageRole } from "../wire/message-table.ts";
 import { type Message, MessageKind, Proposal } from "../wire/messages.ts";
 import { Value } from "../wire/value.ts";
 
-/** A shorter message or value delays a vote too little to be worth an acknowledgement. */
-const BULK_BYTES_MIN = 4_096;
 const URGENT_ROLES: readonly MessageRole[] = ["vote", "proof", "view-change", "new-view"];
 
 /**

@@ -20,6 +20,8 @@ export type Occasion = "direct" | "broadcast" | "history";
 export interface MeshOptions extends InterfaceOptions {
   /** Whether each connection has a single queue, and replicas learn nothing about their links. */
   readonly lacksFlowControl?: boolean | undefined;
+  /** Whether all replicas tell their links that their processors are busy. */
+  readonly seemsBusy?: boolean | undefined;
 }
 
 /** Is told when the replica `self` notices a change of its connection to `peer`. */
@@ -60,7 +62,10 @@ export class Mesh {
   /** Connects a replica that starts to all running replicas. */
   start(self: ReplicaId): void {
     const { engine, latency } = this.interfaces;
-    const links = new ScheduledLinks<Delivery>({ now: () => engine.now, isBusy: () => false });
+    const links = new ScheduledLinks<Delivery>({
+      now: () => engine.now,
+      isBusy: () => this.#options.seemsBusy === true,
+    });
     const own: Station = { links, ends: new Map(), toClients: new Map(), fromClients: new Map() };
     for (const [peer, other] of this.#stations) {
       const near = this.#createEnd(own, { from: self, to: peer });

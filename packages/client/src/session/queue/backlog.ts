@@ -1,3 +1,4 @@
+import { QUEUE_MICROS, RATE_MICROS, RISE_MIN } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { OverloadedError } from "../../client-errors.ts";
 
@@ -6,13 +7,8 @@ import { OverloadedError } from "../../client-errors.ts";
  * the cluster's rate.
  */
 const BACKLOG_BYTES_MAX = 536_870_912;
-/** The least time over which a rate is measured. */
-const INTERVAL_MICROS: Micros = 1_000_000;
 /** A queued item is refused if it would be late even at this multiple of the measured rate. */
 const SPEED_UP_MAX = 2;
-/** A rate counts as rising if it exceeds all earlier rates by this factor. */
-const RISE_MIN = 1.25;
-const MARGIN_MICROS_MAX: Micros = 1_000_000;
 
 /** The queue whose backlog is measured. */
 interface Queue<Item> {
@@ -114,7 +110,7 @@ export class Backlog<Item extends { readonly bytes: number }> {
   /** The time that an item must have left when it is sent, with this many margins. */
   #timeNeeded(margins: number): Micros {
     const replyMicros = this.#queue.replyMicros();
-    return replyMicros + margins * Math.min(replyMicros / 2, MARGIN_MICROS_MAX);
+    return replyMicros + margins * Math.min(replyMicros / 2, QUEUE_MICROS.client);
   }
 
   /** Returns whether an interval has ended. */
@@ -126,7 +122,7 @@ export class Backlog<Item extends { readonly bytes: number }> {
       current.count += count;
       current.micros += passed;
       // Replies come in groups, so an interval lasts at least as long as a reply takes.
-      if (current.micros < Math.max(INTERVAL_MICROS, this.#queue.replyMicros())) return false;
+      if (current.micros < Math.max(RATE_MICROS, this.#queue.replyMicros())) return false;
       this.#measured = [...this.#measured.slice(-1), current];
       const rate = current.bytes / current.micros;
       this.isRateSteady = rate <= RISE_MIN * this.#peakRate;

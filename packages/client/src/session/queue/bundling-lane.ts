@@ -1,3 +1,4 @@
+import { UNDER_WAY_MIN } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { needsOwnRequest } from "@destiny/core/key-value/refusal";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
@@ -20,8 +21,6 @@ import type { Takers } from "./takers.ts";
 
 /** `waitMillisMax` applies to a lane with more operations or bytes. Fewer are normal for callers that await their replies. */
 const SHORT_LANE = { operations: 256, bytes: 4_194_304 };
-/** The large reads in flight. The replicas execute one while the client verifies the other. */
-const LARGE_READS_MAX = 2;
 const REPLY_LOST_MESSAGE = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
 
 /** What a client's callers expect of their operations. */
@@ -181,7 +180,8 @@ export class BundlingLane extends Lane<OperationCall> {
 
   #hasRoomForResults(calls: readonly OperationCall[], hasBudget: boolean): boolean {
     if (hasBudget && this.#budgets.inFlight === this.#inFlight.size) return true;
-    if (this.#name === "largeReads") return this.#inFlight.size < LARGE_READS_MAX;
+    // The replicas execute one large read while the client verifies the other.
+    if (this.#name === "largeReads") return this.#inFlight.size < UNDER_WAY_MIN;
     return this.#inFlight.size === 0 || this.results.fits([...this.#inFlight, calls]);
   }
 

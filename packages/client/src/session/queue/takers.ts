@@ -1,6 +1,7 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { BUNDLE_BYTES_MIN, type SendWindow } from "../send-window.ts";
+import { BATCH_BYTES_MIN } from "@destiny/core/kernel/peer-links";
+import type { SendWindow } from "../send-window.ts";
 import type { Submission } from "../submission.ts";
 
 /**
@@ -63,7 +64,7 @@ export class Takers {
     if (!this.isSpread) return this.first.window.bundleBytes;
     const linked = this.#linked();
     const inFlight = linked.reduce((sum, { bytesInFlight }) => sum + bytesInFlight, 0);
-    const share = Math.max(BUNDLE_BYTES_MIN, inFlight / (BUNDLES_EACH * linked.length));
+    const share = Math.max(BATCH_BYTES_MIN, inFlight / (BUNDLES_EACH * linked.length));
     return Math.min(share, ...linked.map(({ window }) => window.bundleBytes));
   }
 

@@ -1,4 +1,5 @@
 import { BatchPacer } from "../../effects/batch-pacer.ts";
+import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import type { TimerId } from "../../kernel/ids.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Batches } from "../../ordering/orderer.ts";
@@ -11,8 +12,6 @@ import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import { ProposalWindow } from "./proposal-window.ts";
 import { TimedBatches, type TimedBatchesOptions } from "./timed-batches.ts";
-
-const LIGHT_BATCH_BYTES = 4_096;
 
 export interface BatchSourceOptions extends TimedBatchesOptions {
   readonly parameters: Pick<Parameters, "batchDelay" | "batchBytes" | "suspicionDelay">;
@@ -94,9 +93,9 @@ export class BatchSource implements Batches {
   #lightBatch(): readonly Request[] | null {
     const { handler, checkpointer } = this.#options;
     this.#mayPassDisk = false;
-    if (!checkpointer.holds(handler.queuedBytes) || this.window?.allows(LIGHT_BATCH_BYTES) === false)
+    if (!checkpointer.holds(handler.queuedBytes) || this.window?.allows(BULK_BYTES_MIN) === false)
       return null;
-    const requests = handler.takeBatch(LIGHT_BATCH_BYTES, "takeLight");
+    const requests = handler.takeBatch(BULK_BYTES_MIN, "takeLight");
     return requests.length === 0 ? null : requests;
   }
 

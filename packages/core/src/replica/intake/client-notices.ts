@@ -1,4 +1,5 @@
 import type { Outbox } from "../../effects/port.ts";
+import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import type { Digest, Micros, ReplicaId } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Transit } from "../../kernel/transit.ts";
@@ -17,8 +18,6 @@ import { answerAgain } from "../replies/replies.ts";
 import type { ProposalWindow } from "./proposal-window.ts";
 import type { RequestHandler } from "./request-handler.ts";
 import { UploadQueue } from "./upload-queue.ts";
-
-const LONG_BYTES = 2_048;
 
 interface NoticeParts {
   readonly options: Callers & {
@@ -76,7 +75,7 @@ export class ClientNotices {
     if (options.links !== undefined) this.#deliveredAt = options.links.now();
     if (this.uploads.permitted.size > 0)
       for (const { client, bytes } of requests)
-        if (bytes.length > LONG_BYTES) this.uploads.onExecuted(client, bytes.length);
+        if (bytes.length >= BULK_BYTES_MIN) this.uploads.onExecuted(client, bytes.length);
     if (window?.isCongested !== true && !this.uploads.isContended) return;
     for (const { client } of requests) {
       if (!this.#told.has(client)) this.send(client);
@@ -133,7 +132,8 @@ export class ClientNotices {
    */
   #holdsLong(client: Digest): boolean {
     const { orderer, handler } = this.#parts;
-    const isLong = (request: Request): boolean => request.bytes.length > LONG_BYTES && !request.mayBeControl;
+    const isLong = (request: Request): boolean =>
+      request.bytes.length >= BULK_BYTES_MIN && !request.mayBeControl;
     return orderer.routing.partitioned && handler.queue.of(client).some(isLong);
   }
 

@@ -1,20 +1,7 @@
+import { LOST_MICROS, QUEUE_MICROS, StageWindow, smoothed, UNDER_WAY_MIN } from "../../kernel/flow.ts";
 import type { Digest, Micros } from "../../kernel/ids.ts";
 import { BATCH_BYTES_MIN, type PeerLinks } from "../../kernel/peer-links.ts";
 import type { Value } from "../../wire/value.ts";
-
-/** The time for which proposed bytes may wait in queues, beyond the latency of a batch on idle links. */
-const QUEUE_MICROS: Micros = 200_000;
-/**
- * This many batches may always be under way, so that the links carry one while another waits for its votes.
- */
-const BATCHES_MIN = 2;
-const WINDOW_BYTES_MIN = BATCHES_MIN * BATCH_BYTES_MIN;
-/** The window grows to at most this multiple of the bytes that a quorum has just taken. */
-const GROWTH_MAX = 4;
-/** A batch has waited in a queue if it took this much longer than twice the latency of idle links. */
-const CONGESTED_MICROS: Micros = 40_000;
-/** A batch of which nothing was heard for this long no longer counts as under way. */
-const LOST_MICROS: Micros = 30_000_000;
 
 interface ProposedBatch {
   readonly digest: Digest;
@@ -26,7 +13,7 @@ interface ProposedBatch {
 
 /**
  * Limits the bytes that a coordinator has proposed and that no quorum has taken yet. The limit is what a
- * quorum takes during the latency of idle links and {@link QUEUE_MICROS}. Only a quorum's votes count, so a
+ * quorum takes during the latency of idle links and its {@link QUEUE_MICROS}. Only a quorum's votes count, so a
  * slow or lying peer cannot lower the limit.
  */
 export class ProposalWindow {
@@ -36,10 +23,8 @@ export class ProposalWindow {
   readonly #underWay: ProposedBatch[] = [];
   #underWayBytes = 0;
   #takenBytes = 0;
-  #windowBytes = 2 * WINDOW_BYTES_MIN;
+  readonly #window = new StageWindow(QUEUE_MICROS.coordinator);
   #leastLatency: Micros = Number.POSITIVE_INFINITY;
-  /** The size at which the next batch is full. */
-  batchBytes: number;
   /** Whether the last batch has waited in a queue. */
   isCongested = false;
   /** The bytes that a quorum has recently taken in a second, while batches were under way; 0 if unknown. */
@@ -48,13 +33,17 @@ export class ProposalWindow {
   constructor(clock: Pick<PeerLinks, "now">, batchBytesMax: number) {
     this.#clock = clock;
     this.#batchBytesMax = batchBytesMax;
-    this.batchBytes = Math.min(batchBytesMax, this.#windowBytes / BATCHES_MIN);
+  }
+
+  /** The size at which the next batch is full. */
+  get batchBytes(): number {
+    return Math.min(this.#batchBytesMax, this.#window.bytes / UNDER_WAY_MIN);
   }
 
   /** Whether a batch may be proposed now. A batch that would only wait in a queue is filled first. */
   allows(queuedBytes: number): boolean {
-    if (this.#underWay.length < BATCHES_MIN) return true;
-    const hasRoom = this.#underWayBytes + Math.min(queuedBytes, this.batchBytes) <= this.#windowBytes;
+    if (this.#underWay.length < UNDER_WAY_MIN) return true;
+    const hasRoom = this.#underWayBytes + Math.min(queuedBytes, this.batchBytes) <= this.#window.bytes;
     return hasRoom && (!this.isCongested || queuedBytes >= this.batchBytes);
   }
 
@@ -78,16 +67,10 @@ export class ProposalWindow {
     this.#leastLatency = Math.min(this.#leastLatency, latency);
     // Short batches cannot have filled a queue, so the quorum may have moved farther away.
     if (taken < BATCH_BYTES_MIN)
-      this.#leastLatency += Math.min(latency - this.#leastLatency, QUEUE_MICROS) / 64;
-    this.isCongested = latency > 2 * this.#leastLatency + CONGESTED_MICROS;
-    this.rate += ((taken * 1e6) / latency - this.rate) / (this.rate === 0 ? 1 : 4);
-
-    const factor = (2 * this.#leastLatency + QUEUE_MICROS) / latency;
-    const fitting = taken * Math.min(factor, GROWTH_MAX);
-    // One slow batch may be due to a pause of a process, so the window shrinks in steps.
-    const kept = factor >= 1 ? this.#windowBytes : 0.75 * this.#windowBytes;
-    this.#windowBytes = Math.max(fitting, kept, WINDOW_BYTES_MIN);
-    this.batchBytes = Math.min(this.#batchBytesMax, this.#windowBytes / BATCHES_MIN);
+      this.#leastLatency += Math.min(latency - this.#leastLatency, QUEUE_MICROS.coordinator) / 64;
+    this.isCongested = latency > 2 * this.#leastLatency + QUEUE_MICROS.link;
+    this.rate = smoothed(this.rate, (taken * 1e6) / latency);
+    this.#window.resize(taken, latency, this.#leastLatency);
   }
 
   /** Stops counting a batch, and returns it if it was under way. */

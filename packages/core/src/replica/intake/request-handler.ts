@@ -16,11 +16,6 @@ import { Responder } from "./responder.ts";
  * request.
  */
 const FORWARDED_SHARE = 4;
-/**
- * Maximum bytes of requests forwarded to a new primary at once: 8 MiB. The remaining requests are forwarded
- * when half of their timeout has passed.
- */
-const FORWARD_AT_ONCE_BYTES_MAX = 8_388_608;
 
 /**
  * Admits clients' requests, and keeps each until it is ordered (DQBFT 3.2.6; dqbft.md 4.1). An accepted
@@ -242,7 +237,8 @@ export class RequestHandler {
     if (routing.partitioned) return;
     const isOurs = (client: Digest): boolean => this.#policy.coordinates(client);
     this.#queue.adoptParked(isOurs);
-    let room = FORWARD_AT_ONCE_BYTES_MAX;
+    // The new primary would drop more. The rest is forwarded when half of its timeout has passed.
+    let room = this.#options.parameters.intakeBytesMax / FORWARDED_SHARE;
     for (const request of this.#queue.yield(isOurs)) {
       room -= request.bytes.length;
       if (room >= 0) this.#forward(request);

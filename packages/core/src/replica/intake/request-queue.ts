@@ -1,4 +1,5 @@
 import { isWithinShare } from "../../kernel/fair-share.ts";
+import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { type Callers, isUser } from "../../wire/accounts.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -7,11 +8,9 @@ import { inTurns, RequestSizes } from "./fair-batches.ts";
 
 /**
  * An account's further requests stay in the queue while 4 MiB of its requests are proposed, so that others
- * need not wait behind more.
+ * need not wait behind more. Short requests do not count: verifying their signatures limits their rate.
  */
 const PROPOSED_BYTES_MAX = 4_194_304;
-/** Shorter requests do not count against that limit. Verifying their signatures limits their rate. */
-const COUNTED_BYTES_MIN = 4_096;
 const NONE = { count: 0, bytes: 0 } as const;
 
 export interface IntakeLimits extends Callers {
@@ -102,7 +101,7 @@ export class RequestQueue {
       else if (may(request)) {
         batch.push(request);
         bytes += request.bytes.length;
-        if (request.bytes.length >= COUNTED_BYTES_MIN) this.#countProposed(request);
+        if (request.bytes.length >= BULK_BYTES_MIN) this.#countProposed(request);
       } else this.#park(request);
     }
     this.#requeue(later, bytes < fullBytes);
@@ -110,12 +109,12 @@ export class RequestQueue {
   }
 
   /** Removes and returns the requests of the accounts that hold only a few bytes here, up to `bytesMax`. */
-  takeLight(may: (request: Request) => boolean, bytesMax: number = COUNTED_BYTES_MIN): readonly Request[] {
+  takeLight(may: (request: Request) => boolean, bytesMax: number = BULK_BYTES_MIN): readonly Request[] {
     const batch: Request[] = [];
     const later: Request[] = [];
     let bytes = 0;
     for (const request of this.#queue) {
-      const isLight = this.#held.bytes.ofAccount(this.#callerOf(request)) < COUNTED_BYTES_MIN;
+      const isLight = this.#held.bytes.ofAccount(this.#callerOf(request)) < BULK_BYTES_MIN;
       const isTaken = isLight && bytes < bytesMax && may(request);
       (isTaken ? batch : later).push(request);
       if (isTaken) bytes += request.bytes.length;

@@ -1,36 +1,26 @@
 import { Counts } from "../../kernel/counts.ts";
+import {
+  LOST_MICROS,
+  REPORT_MICROS,
+  SAMPLE_WEIGHT,
+  SESSIONS_MAX,
+  STALE_MICROS,
+  UNDER_WAY_MIN,
+  WINDOW_BYTES_MIN,
+} from "../../kernel/flow.ts";
 import type { Digest, Micros } from "../../kernel/ids.ts";
 import type { Callers } from "../../wire/accounts.ts";
 import type { ClientId } from "../../wire/client-id.ts";
 import { ClientPlaces } from "../../wire/client-places.ts";
 import { accountOf } from "../../wire/user-id.ts";
 
-/** Permits cover the bytes that a quorum takes in this time. */
-const PERMITTED_SECONDS = 1;
-const PERMITTED_BYTES_MIN = 65_536;
-/** One request may always arrive while another is proposed. */
-const PERMITS_MIN = 2;
 /** Further clients get no answer, and then send without a permit. */
-const CLIENTS_MAX = 16_384;
-const ROOMS = { keys: CLIENTS_MAX, key: CLIENTS_MAX, users: CLIENTS_MAX, user: 1_024 } as const;
-/** A client that has not asked again for this long has gone. */
-const SILENCE_MICROS: Micros = 10_000_000;
+const ROOMS = { keys: SESSIONS_MAX, key: SESSIONS_MAX, users: SESSIONS_MAX, user: 1_024 } as const;
 /**
- * A permit ends if its request has not arrived after the first time, or has not executed after the second.
- */
-const ARRIVAL_MICROS: Micros = 5_000_000;
-const PERMIT_MICROS: Micros = 30_000_000;
-/**
- * A permit that was held for `ARRIVAL_MICROS` and not used adds this many, and a shorter or partly used one
+ * A permit that was held for `REPORT_MICROS` and not used adds this many, and a shorter or partly used one
  * adds its part. Names without requests thus cannot hold up the queue for long, however many keys they have.
  */
 const SPARES_PER_UNUSED = 8;
-/** The spares shrink by a quarter whenever this part of the permitted bytes has executed. */
-const SHRINKING_PART = 1 / 4;
-/** The permits that pass the queue at one time, for accounts with less than half of the average number of places. */
-const PASSING_MAX = 2;
-/** Once a client has waited this long, all clients need permits. */
-const CONTENDED_MICROS: Micros = 3_000_000;
 /** The status periods over which the rate is measured. Clients first need about as long to spread. */
 const MEASURED_PERIODS = 6;
 
@@ -104,7 +94,7 @@ export class UploadQueue {
   onExecuted(client: ClientId, bytes: number): void {
     if (!this.permitted.has(client)) return;
     this.#servedBytes += bytes;
-    this.#spares *= 1 - 0.25 * Math.min(1, bytes / (SHRINKING_PART * this.#bytesMax));
+    this.#spares *= 1 - Math.min(SAMPLE_WEIGHT, bytes / this.#bytesMax);
     this.#end(client, bytes);
   }
 
@@ -115,21 +105,22 @@ export class UploadQueue {
     let bytesAhead = 0;
     for (const [client, upload] of this.waiting) {
       upload.bytesAhead = bytesAhead;
-      if (now - upload.askedAt < SILENCE_MICROS) bytesAhead += upload.bytes;
+      if (now - upload.askedAt < STALE_MICROS) bytesAhead += upload.bytes;
       else this.#remove(client);
     }
     this.#permit();
 
     const [oldest] = this.waiting.values();
-    this.isContended = oldest !== undefined && now - oldest.since >= CONTENDED_MICROS;
+    this.isContended = oldest !== undefined && now - oldest.since >= REPORT_MICROS;
     const mark = { bytes: this.#servedBytes, since: now };
     this.#marks = oldest === undefined ? [] : [...this.#marks.slice(-MEASURED_PERIODS), mark];
-    if (this.permitted.size === 0) this.#spares = Math.floor(0.75 * this.#spares);
+    if (this.permitted.size === 0) this.#spares = Math.floor((1 - SAMPLE_WEIGHT) * this.#spares);
   }
 
+  /** Ends the permits whose requests have not arrived in time, or seem to be lost. */
   #expirePermits(now: Micros): void {
     for (const [client, { since }] of this.permitted) {
-      if (now - since < (this.#parts.holdsRequestOf(client) ? PERMIT_MICROS : ARRIVAL_MICROS)) continue;
+      if (now - since < (this.#parts.holdsRequestOf(client) ? LOST_MICROS : REPORT_MICROS)) continue;
       this.#remove(client);
       this.#addSpares(1);
     }
@@ -142,19 +133,22 @@ export class UploadQueue {
     return Math.ceil((bytes * (now - first.since)) / (this.#servedBytes - first.bytes));
   }
 
+  /** Permits cover what a quorum takes in a second. */
   get #bytesMax(): number {
-    return Math.max(PERMITTED_BYTES_MIN, this.#parts.rate() * PERMITTED_SECONDS);
+    return Math.max(WINDOW_BYTES_MIN, this.#parts.rate());
   }
 
+  /** An account with less than half of the average number of places passes the queue. */
   #mayPass(client: ClientId): boolean {
     const places = this.#places;
     return (
-      this.#passing.size < PASSING_MAX && 2 * places.of(this.#accountOf(client)) * places.size < places.total
+      this.#passing.size < UNDER_WAY_MIN &&
+      2 * places.of(this.#accountOf(client)) * places.size < places.total
     );
   }
 
   #permit(): void {
-    const [bytesMax, countMin] = [this.#bytesMax, PERMITS_MIN + Math.floor(this.#spares)];
+    const [bytesMax, countMin] = [this.#bytesMax, UNDER_WAY_MIN + Math.floor(this.#spares)];
     for (const [client, { bytes }] of this.waiting) {
       if (this.permitted.size - this.#passing.size >= countMin && this.#permittedBytes >= bytesMax) return;
       this.#grant(client, bytes);
@@ -172,7 +166,7 @@ export class UploadQueue {
   #end(client: ClientId, usedBytes: number): void {
     const permit = this.permitted.get(client);
     if (permit !== undefined && usedBytes < permit.bytes) {
-      const held = Math.min(1, (this.#parts.now() - permit.since) / ARRIVAL_MICROS);
+      const held = Math.min(1, (this.#parts.now() - permit.since) / REPORT_MICROS);
       this.#addSpares(held * (1 - usedBytes / permit.bytes));
     }
     this.#remove(client);
@@ -180,7 +174,7 @@ export class UploadQueue {
   }
 
   #addSpares(unusedPermits: number): void {
-    this.#spares = Math.min(this.#spares + SPARES_PER_UNUSED * unusedPermits, CLIENTS_MAX);
+    this.#spares = Math.min(this.#spares + SPARES_PER_UNUSED * unusedPermits, SESSIONS_MAX);
   }
 
   #remove(client: ClientId): void {

@@ -1,4 +1,5 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
+import { SAMPLE_WEIGHT, SESSIONS_MAX } from "../../kernel/flow.ts";
 import { peersOf, type ReplicaId } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Transit } from "../../kernel/transit.ts";
@@ -11,12 +12,6 @@ import { Laggards } from "./laggards.ts";
 import { type Placement, planMoves } from "./plan-moves.ts";
 import type { StatusExchange } from "./status-exchange.ts";
 
-/** Shorter batches take less of a link than their votes do, and are not counted. */
-export const COUNTED_BATCH_BYTES_MIN = 2_048;
-/** Further sessions are neither counted nor advised. */
-const SESSIONS_MAX = 16_384;
-/** The share of a session's bytes that is forgotten in a status period. */
-const DECAY = 0.25;
 const ACTIVE_BYTES_MIN = 64;
 /** A session is busy if it sends at least this share of the median session's bytes. */
 const BUSY_SHARE = 0.25;
@@ -123,7 +118,7 @@ export class ClientBalancer {
     const heldBytes = isLimited ? this.#countHeld() : 0;
     if (isLimited) this.#advise();
     // Behind long queues a busy session is served rarely, and must not be forgotten in between.
-    this.#age((DECAY / batchSeconds) * Math.min(1, (this.#servedBytes + 1) / (heldBytes + 1)));
+    this.#age((SAMPLE_WEIGHT / batchSeconds) * Math.min(1, (this.#servedBytes + 1) / (heldBytes + 1)));
     this.#servedBytes = 0;
     this.#period += 1;
   }

@@ -1,3 +1,4 @@
+import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery, Orderer, OrdererSuperior } from "../../ordering/orderer.ts";
 import { batchBytesOf, encodeBatch, requestsOf } from "../../wire/batch.ts";
@@ -12,7 +13,7 @@ import type { ClientNotices } from "../intake/client-notices.ts";
 import type { ProposalWindow } from "../intake/proposal-window.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
 import type { TimedBatches } from "../intake/timed-batches.ts";
-import { type ClientBalancer, COUNTED_BATCH_BYTES_MIN } from "../peers/client-balancer.ts";
+import type { ClientBalancer } from "../peers/client-balancer.ts";
 import type { CertifiedReads } from "../reads/certified-reads.ts";
 import type { StateQueries } from "../reads/state-queries.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
@@ -125,7 +126,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   parts.reads.onExecuted();
   parts.queries.onExecuted(delivery);
   parts.reads.unanimous?.onExecuted(delivery);
-  if (delivery.value.bytes.length >= COUNTED_BATCH_BYTES_MIN)
+  if (delivery.value.bytes.length >= BULK_BYTES_MIN)
     parts.balancer?.onExecuted(delivery.coordinator, requestsOf(delivery.value, options.hash));
   if (delivery.coordinator !== options.self) return;
   const requests = requestsOf(delivery.value, options.hash);

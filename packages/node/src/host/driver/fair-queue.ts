@@ -9,9 +9,6 @@ interface PeerQueue {
   totalCost: number;
 }
 
-/** Number of taken frames above which they are removed from the array. */
-const COMPACT_FRAMES = 1_024;
-
 /**
  * Fair queuing of frames: the peer with the lowest accumulated cost is served next, so a peer that sends more
  * delays only its own frames. Costs are in any unit. The caller must bound the size of the queue.
@@ -63,7 +60,7 @@ export class FairQueue {
     const frame = line.frames[line.head];
     line.head += 1;
     this.#length -= 1;
-    if (line.head === line.frames.length || line.head > COMPACT_FRAMES) {
+    if (2 * line.head >= line.frames.length) {
       line.frames.splice(0, line.head);
       line.head = 0;
     }

@@ -11,8 +11,6 @@ const COPY_BELOW_BYTES = 16_384;
  * frames would otherwise use several times the allowed memory.
  */
 export const FRAME_COST_BYTES = 128;
-/** The array of frames is compacted once this many entries at its front have been consumed. */
-const COMPACT_AT = 1024;
 
 /**
  * Frames that wait to be written to one peer, in order, bounded in bytes of memory: their own, their headers'
@@ -129,8 +127,9 @@ export class SendQueue {
     this.#takenBytes = 0;
   }
 
+  /** Removes the taken entries once they are half of the array. */
   #compact(): void {
-    if (this.#bytes > 0 && this.#firstIndex < COMPACT_AT) return;
+    if (this.#firstIndex < this.length) return;
     this.#frames.splice(0, this.#firstIndex);
     this.#firstIndex = 0;
   }
