@@ -59,7 +59,7 @@ test.each([
   (link, after, isReady) => {
     let now = 100;
     const links = { ...UNMEASURED_LINKS, now: () => now, of: () => ({ ...UNMEASURED_LINKS.of(1), ...link }) };
-    const transit = new Transit(0, FaultModel.byzantine(4), links);
+    const transit = new Transit(0, FaultModel.byzantine(4), links, 2_000_000);
     transit.survey();
     const { pacer } = made(transit);
     begin(pacer);

@@ -18,13 +18,21 @@ export class DelayAccount {
     this.#limit = limit;
   }
 
-  /** Counts the delay from `since` to `now`, but no moment twice. Returns whether the limit is reached. */
-  charge(since: Micros, now: Micros): boolean {
+  /**
+   * Counts the delay from `since` to `now`, but no moment twice. Returns whether the limit is reached. With the
+   * balance at `since`, a delay counts in full even if a shorter one within it was charged first.
+   */
+  charge(since: Micros, now: Micros, balanceBefore: Micros = Number.NEGATIVE_INFINITY): boolean {
     const start = Math.max(since, this.#countedUntil);
-    const kept = Math.max(0, this.#balance - FORGIVEN_SHARE * (start - this.#countedUntil));
-    this.#balance = Math.min(BALANCE_MAX * this.#limit, kept + now - start);
+    const sum = Math.max(this.balanceAt(start) + now - start, balanceBefore + now - since);
+    this.#balance = Math.min(BALANCE_MAX * this.#limit, sum);
     this.#countedUntil = now;
     return this.#balance >= this.#limit;
+  }
+
+  /** The balance at a time after the last charge. */
+  balanceAt(time: Micros): Micros {
+    return Math.max(0, this.#balance - FORGIVEN_SHARE * (time - this.#countedUntil));
   }
 
   /** Forgives all delays up to `now`. */

@@ -2,7 +2,7 @@
  * Each of the first `DOUBLINGS` failures doubles a timeout. After that, the timeout doubles only once per n
  * failures, which is one rotation through all primaries (dqbft.md 8, `tcap`).
  */
-const DOUBLINGS = 6;
+export const DOUBLINGS = 6;
 /** Upper bound on the number of doublings: a timeout multiplied by 2^24 practically never expires. */
 const DOUBLINGS_MAX = 24;
 

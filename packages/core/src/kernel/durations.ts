@@ -4,6 +4,8 @@ import type { Micros } from "./ids.ts";
 const SCALE = 10;
 /** The longest time scale, in timeouts. */
 export const HORIZON_TIMEOUTS = 32;
+/** A timeout lasts at least this many round trips. It is counted in as many ticks. */
+export const TICKS_PER_DELAY = 8;
 
 /** The time scales on which slowness is judged. The examples are for a timeout of 2 s. */
 export interface Durations {

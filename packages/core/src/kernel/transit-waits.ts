@@ -1,9 +1,6 @@
 import type { Micros, ReplicaId } from "./ids.ts";
 import type { Transit } from "./transit.ts";
 
-/** No announcement makes a replica wait longer for one message. */
-const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
-
 /**
  * The wait for a message that a peer has queued at least a round trip ago, if the peer has sent it at all.
  */
@@ -18,12 +15,12 @@ export class Arrival {
 
   /**
    * The peer is believed for `patience`, and for longer only while correct peers wait for this replica's link
-   * too.
+   * too, but never beyond the horizon.
    */
   constructor(transit: Transit, peer: ReplicaId, patience: Micros) {
     this.#transit = transit;
     this.#peer = peer;
-    this.#patience = Math.min(patience, ARRIVAL_MICROS_MAX);
+    this.#patience = patience;
     this.#since = transit.links.now();
     const { receivedBytes, incomingBytes } = transit.links.of(peer);
     // Later messages of the link's other lane may take three quarters of it.
@@ -37,7 +34,7 @@ export class Arrival {
   isPending(): boolean {
     const transit = this.#transit;
     const waited = transit.links.now() - this.#since;
-    if (waited >= ARRIVAL_MICROS_MAX || (waited >= this.#patience && !transit.isCrowded)) return false;
+    if (waited >= transit.durations.horizon || (waited >= this.#patience && !transit.isCrowded)) return false;
     const wasInTransit = this.#wasInTransit;
     this.#wasInTransit =
       transit.isSending(this.#peer) && transit.links.of(this.#peer).receivedBytes < this.#dueBytes;

@@ -11,7 +11,12 @@ function stage(n = 5) {
   let now = 10_000_000;
   const states = Array.from({ length: n }, () => ({ ...UNMEASURED_LINKS.of(0) }));
   const of = (peer: number) => states[peer] as (typeof states)[number];
-  const transit = new Transit(0, FaultModel.hybrid(n), { now: () => now, of, areSaturated: false });
+  const transit = new Transit(
+    0,
+    FaultModel.hybrid(n),
+    { now: () => now, of, areSaturated: false },
+    2_000_000,
+  );
   /**
    * The seconds for which `holds` stays true, while each peer with announced bytes delivers `rate` bytes per
    * second.
@@ -83,7 +88,7 @@ test("a postponement with a lasting reason lets every third expiry through", () 
 test.each([
   { roundTrip: 100_000, queueDelay: 140_000, retryDelay: 240_000, isQueueing: false },
   { roundTrip: 100_000, queueDelay: 300_000, retryDelay: 400_000, isQueueing: true },
-  { roundTrip: 9_000_000, queueDelay: 20_000_000, retryDelay: 4_500_000, isQueueing: true },
+  { roundTrip: 9_000_000, queueDelay: 20_000_000, retryDelay: 4_600_000, isQueueing: true },
 ])(
   "f + 1 links with round trip $roundTrip and queue $queueDelay give the retry delay $retryDelay",
   ({ retryDelay, isQueueing, ...link }) => {

@@ -1,9 +1,8 @@
+import { type Durations, durationsOf } from "./durations.ts";
 import type { FaultModel } from "./fault-model.ts";
 import { type InstanceId, type Micros, peersOf, type ReplicaId } from "./ids.ts";
 import { BATCH_BYTES_MIN, chunkBytesMinOf, type LinkState, type PeerLinks } from "./peer-links.ts";
 
-/** The longest pause in a peer's bulk, besides round trips. TCP needs this long after repeated losses. */
-const PAUSE_MICROS: Micros = 1_000_000;
 /** Bulk that a peer has not acknowledged this long after one round trip waits in a queue. */
 const QUEUED_MICROS: Micros = 50_000;
 /**
@@ -13,9 +12,6 @@ const QUEUED_MICROS: Micros = 50_000;
 const [BACKLOG_MICROS, BACKLOG_MEMORY_MICROS] = [600_000, 5_000_000];
 /** The measurements of all links are read at most once in this time. */
 const SURVEY_MICROS: Micros = 200_000;
-const ROUND_TRIP_MAX: Micros = 2_000_000;
-/** Queues delay the repeat of a vote by at most this time. */
-const QUEUE_DELAY_MAX: Micros = 500_000;
 /**
  * A link is far slower than the others if its bulk has waited this many times as long as theirs, and this
  * much longer.
@@ -25,7 +21,7 @@ const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 const LOAD_DELAYS = 4;
 /** Links are long from this round trip on. Processors have spare time while load causes at most this share of it. */
 const LONG_LINKS = { micros: 20_000, loadShare: 1 / 8 };
-/** Rates are averages over about this time. */
+/** Rates are averages over about this time. So a sender may pause this long, as TCP does after repeated losses. */
 const RATE_MICROS: Micros = 1_000_000;
 /**
  * A link's best rate fades over about this time, so a network that has become slower is judged by its new
@@ -35,7 +31,7 @@ const PEAK_MICROS: Micros = 300_000_000;
 /** A leader must send at this share of the best rates that links have shown. */
 const PEAK_SHARE_MIN = 1 / 8;
 /** The bytes of a slot with the largest request. */
-const SLOT_BYTES = 1_048_576;
+export const SLOT_BYTES = 1_048_576;
 /** Any link carries this many bytes without a notable delay. */
 const BURST_BYTES = 16_384;
 const BATCH_SECONDS_MAX = 8;
@@ -63,6 +59,9 @@ interface Inflow {
  */
 export class Transit {
   readonly links: PeerLinks;
+  readonly durations: Durations;
+  /** For this long, one peer is believed that a message is on its way. */
+  readonly credit: Micros;
   readonly #self: ReplicaId;
   readonly #faults: FaultModel;
   /** A peer that delivers less of its announced bulk than a chunk in a second does not count as sending. */
@@ -106,7 +105,9 @@ export class Transit {
    */
   isFetchingState = false;
 
-  constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks) {
+  constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks, suspicionDelay: Micros) {
+    this.durations = durationsOf(suspicionDelay);
+    this.credit = 2 * suspicionDelay;
     this.#self = self;
     this.#faults = faults;
     this.links = links;
@@ -162,13 +163,15 @@ export class Transit {
   }
 
   #noteDelays(states: readonly LinkState[], elapsed: Micros): void {
+    const { timeout } = this.durations;
     const connected = states.filter(({ isUp }) => isUp);
     const roundTrips = connected.map(({ roundTrip }) => roundTrip);
     const queueDelays = states.map((link) => Math.max(0, link.queueDelay - link.roundTrip));
-    const loadDelay = Math.min(ROUND_TRIP_MAX, this.#confirmed(connected.map((link) => link.loadDelay ?? 0)));
+    const loadDelay = Math.min(timeout, this.#confirmed(connected.map((link) => link.loadDelay ?? 0)));
     this.loadDelay = Math.max(loadDelay, (this.loadDelay * RATE_MICROS) / (RATE_MICROS + elapsed));
-    const queueDelay = Math.min(QUEUE_DELAY_MAX, this.#confirmed(queueDelays));
-    this.roundTrip = Math.min(ROUND_TRIP_MAX, this.#confirmed(roundTrips));
+    // Votes overtake a backlog, so it does not delay their repeats further.
+    const queueDelay = Math.min(BACKLOG_MICROS, this.#confirmed(queueDelays));
+    this.roundTrip = Math.min(timeout, this.#confirmed(roundTrips));
     this.retryDelay = 2 * this.roundTrip + queueDelay;
     this.isQueueing = queueDelay > QUEUED_MICROS || this.links.areSaturated;
     if (queueDelay > QUEUED_MICROS || this.#senderCount >= this.#faults.quorum)
@@ -286,12 +289,12 @@ export class Transit {
       };
       this.#inflows.set(peer, inflow);
     }
-    const longestPause = PAUSE_MICROS + 2 * this.roundTrip;
+    const longestPause = RATE_MICROS + 2 * this.roundTrip;
     const earned = ((receivedBytes - inflow.receivedBytes) * 1e6) / this.#rateMin;
     inflow.receivedBytes = receivedBytes;
     inflow.movesUntil = Math.min(
       now + longestPause,
-      Math.max(inflow.movesUntil, now - PAUSE_MICROS / 2) + earned,
+      Math.max(inflow.movesUntil, now - RATE_MICROS / 2) + earned,
     );
     const isSending = incomingBytes > 0 && now < inflow.movesUntil;
     if (isSending && !inflow.isSending) inflow.firstSeenAt = now;

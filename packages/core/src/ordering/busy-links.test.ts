@@ -1,6 +1,5 @@
 import { expect, test, vi } from "vitest";
 import { FaultModel } from "../kernel/fault-model.ts";
-import { SlowCoordinators, type SlowCoordinatorsOptions } from "./dqbft/slow-coordinators.ts";
 import { Fetching, type FetchingOptions } from "./hotstuff/fetching.ts";
 import { Repair, type RepairOptions } from "./prime/repair.ts";
 import { Blame, type BlameOptions } from "./suspicion/blame.ts";
@@ -29,27 +28,6 @@ test("Prime looks for missing batches at the eighth tick of busy links", () => {
   const empty = { preOrdering: { reached: [], streams: [] }, summaries: { rows: [] }, ordered: () => [] };
   const repair = new Repair({ ...BUSY, ...empty, port: openPort() } as unknown as RepairOptions);
   expect(Array.from({ length: 9 }, () => repair.tick(0)).indexOf(false)).toBe(7);
-});
-
-test.each([
-  [true, 0],
-  [false, 1],
-])("a late coordinator that is sending (%s) has its votes pulled %i times", (isSending, pulls) => {
-  const port = openPort();
-  const instances = {
-    order: { primary: 0 },
-    of: () => ({ decided: 0, known: 1, active: true }),
-    port: () => port,
-  };
-  const options = { self: 0, port, instances, firstTimer: 0, pullDelay: 100, log: { next: () => 2 } };
-  const slow = new SlowCoordinators({
-    ...options,
-    transit: { isSending: () => isSending },
-  } as unknown as SlowCoordinatorsOptions);
-  for (const instance of [1, 2]) slow.onProgress(instance);
-  slow.onTimer(1);
-  slow.onTimer(1);
-  expect(port.broadcast).toHaveBeenCalledTimes(pulls);
 });
 
 test("a tick of the failure detector lasts at least one round trip", () => {

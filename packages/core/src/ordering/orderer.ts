@@ -140,6 +140,8 @@ export interface OrdererContext {
   readonly unheard: ReadonlySet<ReplicaId>;
   /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
   readonly transit?: Transit | undefined;
+  /** Milliseconds from any origin. Without `transit` and this clock, only timeouts reveal a slow replica. */
+  readonly monotonicClock?: (() => number) | undefined;
   readonly observer?: BatchObserver | undefined;
 }
 

@@ -109,7 +109,7 @@ export class Replica {
     const { self, faults, parameters, hash, memory: origin, identities = null } = given;
     this.#memory = origin === undefined ? null : new MemoryCheck({ ...given, origin });
     const outbox = new EffectFilter(given.outbox, this.#memory, () => this.#checkpointer.isFetching);
-    const transit = given.links && new Transit(self, faults, given.links);
+    const transit = given.links && new Transit(self, faults, given.links, parameters.suspicionDelay);
     const callerOf = given.clientPolicy.issuers && ((key: Digest) => this.#state.users?.callerOf(key) ?? key);
     const options = { ...given, outbox, transit, callerOf, replies: repliesOf(given, parameters) };
     this.#options = options;

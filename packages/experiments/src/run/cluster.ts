@@ -99,7 +99,9 @@ export class EvaluationCluster {
         this.services[self] = service;
         const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
         const common = { self, faults, parameters, clientPolicy, service, outbox, hash: fastDigest };
-        const replica = new Replica({ ordering, replies: repliesOf(protocol, parameters), ...common });
+        const monotonicClock = (): number => this.world.monotonicClockOf(self);
+        const replies = repliesOf(protocol, parameters);
+        const replica = new Replica({ ordering, replies, monotonicClock, ...common });
         this.#replicas[self] = replica;
         return replica;
       },

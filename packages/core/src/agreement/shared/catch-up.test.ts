@@ -194,7 +194,7 @@ function lackingStage() {
     receivedBytes: 1e5,
     incomingBytes: senders.has(peer) ? 1e5 : 0,
   });
-  const transit = new Transit(2, FaultModel.hybrid(N), { now: () => 0, of, areSaturated: false });
+  const transit = new Transit(2, FaultModel.hybrid(N), { now: () => 0, of, areSaturated: false }, 2_000_000);
   const stage = new Stage(1, transit);
   stage.known = 20;
   for (let seq = 1; seq <= 20; seq += 1) stage.slots.obtain(seq).lacksValue = true;

@@ -1,7 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
-import type { Transit } from "../../kernel/transit.ts";
+import { SLOT_BYTES, type Transit } from "../../kernel/transit.ts";
 import { Arrival } from "../../kernel/transit-waits.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
@@ -12,20 +12,15 @@ import { PULL_TIMER } from "./timers.ts";
 const PULL_SLOTS_MAX = 64;
 /** On measured links a range starts at this many slots, because an answer that is queued cannot be taken back. */
 const PULL_SLOTS_MIN = 2;
-/**
- * The limit on the bytes of values in an answer to a Pull: 1 MiB. The last slot of the answer may exceed it.
- */
-const RANGE_BYTES_MAX = 1_048_576;
 /** Maximum number of stalled slots handled per tick, lowest first. */
 const SLOTS_PER_TICK = 16;
 /** A missing value is asked of this many peers, one at a time, before several peers are asked at once. */
 const SINGLE_PULLS = 2;
-/** One peer's word that a value is on its way holds for this many pull delays. The time doubles with each peer that is asked. */
-const ARRIVAL_PULL_DELAYS = 20;
-/** Votes are repeated this many ticks later while the primary is sending, because the other voters may still lack the value. */
-const VOTE_TICKS = 4;
-/** An answer is slow if it is still arriving at this many ticks. */
-const SLOW_ANSWER_TICKS = 3;
+/**
+ * A value may take this many ticks to cross a link. Votes are repeated that much later while the primary is
+ * sending, and an answer that needs them all is slow.
+ */
+const TRANSIT_TICKS = 4;
 
 /** The fields of a slot that `CatchUp` uses. */
 export interface WaitingSlot {
@@ -219,12 +214,12 @@ export class CatchUp<Slot extends WaitingSlot> {
     const leader = this.#rules.leaderOf(stall.seq);
     if (!this.#lacksValue(stall.seq)) {
       stall.ticksWithValue += 1;
-      return stall.ticksWithValue <= VOTE_TICKS && transit.mayBeSending(leader);
+      return stall.ticksWithValue <= TRANSIT_TICKS && transit.mayBeSending(leader);
     }
     if (stall.seq <= this.#pulledUpTo) {
       if (!this.#isArriving(transit, this.#firstPeer % faults.n)) return false;
       this.#answerTicks += 1;
-      if (this.#answerTicks < SLOW_ANSWER_TICKS) return true;
+      if (this.#answerTicks < TRANSIT_TICKS) return true;
       transit.slowAnswers += 1;
       this.#span = Math.max(PULL_SLOTS_MIN, this.#span >> 1);
       return true;
@@ -236,14 +231,10 @@ export class CatchUp<Slot extends WaitingSlot> {
   }
 
   #isArriving(transit: Transit, sender: ReplicaId): boolean {
-    const { parameters, self } = this.#context;
+    const { self } = this.#context;
     const stall = this.#currentStall();
     if (sender === self) return false;
-    stall.arrival ??= new Arrival(
-      transit,
-      sender,
-      ARRIVAL_PULL_DELAYS * parameters.pullDelay * 2 ** stall.pulls,
-    );
+    stall.arrival ??= new Arrival(transit, sender, transit.credit * 2 ** stall.pulls);
     return stall.arrival.isPending();
   }
 
@@ -305,7 +296,10 @@ export class CatchUp<Slot extends WaitingSlot> {
     if (!stall.hasFetched) this.#pullRange();
   }
 
-  /** Answers a peer's Pull. Slots up to the low watermark are served from the log. */
+  /**
+   * Answers a peer's Pull, until the values exceed the bytes of one large slot. Slots up to the low watermark are
+   * served from the log.
+   */
   onPull(from: ReplicaId, pull: Pull): void {
     const { slots } = this.#progress;
     const last = Math.min(pull.last, pull.first + PULL_SLOTS_MAX - 1);
@@ -316,7 +310,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     for (let seq = Math.max(first, slots.low + 1); seq <= last; seq += 1) {
       const slot = slots.find(seq);
       if (slot !== undefined) bytes += this.#rules.answer(from, slot, pull.values);
-      if (bytes > RANGE_BYTES_MAX) return;
+      if (bytes > SLOT_BYTES) return;
     }
   }
 
@@ -347,7 +341,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     const all = this.#ticksWithoutProgress > f && this.#asksSeveral;
     const first = this.#progress.decided + 1;
     const last = this.#endOfRange(first, all ? SLOTS_PER_TICK : this.#span);
-    const wasSlow = this.#answerTicks >= SLOW_ANSWER_TICKS;
+    const wasSlow = this.#answerTicks >= TRANSIT_TICKS;
     this.#answerTicks = 0;
     this.#pulledUpTo = last < first ? 0 : last;
     if (last < first) return;

@@ -1,4 +1,5 @@
 import { multiplierAfter } from "../../kernel/doublings.ts";
+import { TICKS_PER_DELAY } from "../../kernel/durations.ts";
 import type { TimerId } from "../../kernel/ids.ts";
 import type { AgreementContext } from "../agreement.ts";
 import { CHAIN_MAX } from "./trusted/messages.ts";
@@ -9,8 +10,6 @@ import { CHAIN_MAX } from "./trusted/messages.ts";
  * slowly that the limit of {@link CHAIN_MAX} consecutive failed view changes would be reached within days.
  */
 const ROUND_MAX: number = CHAIN_MAX / 16;
-/** A view change gets the time of this many questions and answers on the present links. */
-const EXCHANGES = 4;
 
 /**
  * Limits how long a view change may take before the next view is tried (hybster.md 6.6, pbft.md 11, dqbft.md
@@ -39,7 +38,8 @@ export class ViewChangeTimer {
     this.#running = true;
     const { faults, parameters, port, transit } = this.#context;
     const round = Math.min(faults.n, ROUND_MAX);
-    const delay = Math.max(parameters.viewChangeDelay, EXCHANGES * (transit?.retryDelay ?? 0));
+    // The retry delay has two round trips.
+    const delay = Math.max(parameters.viewChangeDelay, (TICKS_PER_DELAY / 2) * (transit?.retryDelay ?? 0));
     port.setTimer(this.#timer, delay * multiplierAfter(this.#failures, round));
   }
 

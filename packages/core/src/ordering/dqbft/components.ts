@@ -1,4 +1,3 @@
-import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { OrdererContext } from "../orderer.ts";
 import { Delays } from "./delays/delays.ts";
 import type { FailureDetector } from "./failure-detector.ts";
@@ -16,8 +15,7 @@ export interface Components {
   readonly state: DqbftState;
   readonly failures: FailureHandling;
   readonly sequencer: Sequencer;
-  /** Absent if the driver measures nothing. */
-  readonly delays: Delays | undefined;
+  readonly delays: Delays;
   readonly orderPrimary: OrderPrimary;
 }
 
@@ -28,13 +26,7 @@ export function createComponents(environment: DqbftEnvironment): Components {
   const failures = createFailureHandling(environment, state);
   const sequencer = createSequencer(context, state, failures.detector);
   const { instances, headers, log, assignments } = state;
-  const { lagDetector, slowCoordinators, detector } = failures;
-  const { transit } = context;
-  const delays = transit && new Delays({ context, transit, port, state, detector, sequencer });
-  const isSlow = (instance: ReplicaId, seq: SequenceNumber): boolean =>
-    delays?.mustAwaitDecision(instance, seq) === true ||
-    lagDetector.isSlow(instance) ||
-    slowCoordinators?.isSlow(instance) === true;
+  const delays = new Delays({ ...environment, state, detector: failures.detector, sequencer });
   const timer = Timer.OrderBatch;
   const orderPrimary = new OrderPrimary({
     context,
@@ -44,7 +36,7 @@ export function createComponents(environment: DqbftEnvironment): Components {
     headers,
     log,
     assignments,
-    isSlow,
+    isSlow: (instance, seq) => delays.mustAwaitDecision(instance, seq),
   });
   return { state, failures, sequencer, delays, orderPrimary };
 }

@@ -72,7 +72,7 @@ class Dqbft implements Orderer {
     this.#failures = failures;
     this.#sequencer = sequencer;
     this.#delays = components.delays;
-    this.proofWait = components.delays?.order.proof;
+    this.proofWait = components.delays.order.proof;
     this.#orderPrimary = orderPrimary;
     this.#router = router;
     this.routing = {
@@ -175,11 +175,11 @@ class Dqbft implements Orderer {
     const agreement = instances.of(instance);
     const { known } = agreement;
     if (message instanceof Proposal && from !== agreement.primary)
-      this.#delays?.pulls.onAnswer(from, instance, message.seq);
+      this.#delays.pulls.onAnswer(from, instance, message.seq);
     agreement.receive(from, message);
     // An instance gives notice of decisions and views. Otherwise a vote can only show that a further slot exists.
     const isPlainVote = message instanceof Vote && !instances.hasNotices && agreement.known === known;
-    if (isPlainVote && this.#delays?.awaitingVotes.has(instance) !== true) return false;
+    if (isPlainVote && !this.#delays.awaitingVotes.has(instance)) return false;
     this.#router.settle(instance);
     return true;
   }
@@ -208,9 +208,9 @@ class Dqbft implements Orderer {
   }
 
   pursue(from: ReplicaId, status: Status): void {
-    this.#failures.detector.onStatus(from, status, this.executed);
+    this.#delays.order.onStatus(from);
     const { decided, views } = status;
-    this.#delays?.execution.onStatus(from, decided);
+    this.#delays.execution.onStatus(from, decided);
     const { progress, instances } = this.#state;
     for (let instance = 0; instance <= this.#n; instance += 1) {
       const seq = decided[instance] ?? 0;
@@ -273,23 +273,8 @@ class Dqbft implements Orderer {
     else if (timer === Timer.Blame) detector.onTimer();
     else if (timer === Timer.Relay) relays.onTimer();
     else if (timer === Timer.Grace) evidenceReview.onTimer();
-    else if (timer === Timer.Pace) this.#onPaceTimer();
-    else if (timer === Timer.Blocked) this.#delays?.execution.onTimer();
-    else if (timer >= Timer.Deadline) this.#failures.slowCoordinators?.onTimer(timer);
+    else if (timer === Timer.Blocked) this.#delays.execution.onTimer();
     else reinstatement.onTimer(timer);
-  }
-
-  /**
-   * Handles the timer that detects a slow O-primary. The measurement is discarded if the window is full,
-   * links are busy or this replica is behind, because the order would then be delayed under any O-primary.
-   */
-  #onPaceTimer(): void {
-    const { orderPace, detector } = this.#failures;
-    const { transit, superior } = this.#context;
-    const areLinksBusy =
-      transit?.isCrowded || transit?.isQueueing || transit?.mayBeSending(this.#state.instances.order.primary);
-    if (detector.isOrderWindowFull || superior.behind || areLinksBusy) orderPace.reset();
-    else orderPace.onTimer(superior.hasBacklog?.());
   }
 
   #onAssignRequest(request: AssignRequest): void {
@@ -312,10 +297,9 @@ export function dqbft(recipe: DqbftRecipe): OrderingProtocol {
       [Timer.Relay]: "relay",
       [Timer.Grace]: "grace",
       [Timer.Rejoin]: "rejoin",
-      [Timer.Pace]: "pace",
       [Timer.Blocked]: "blocked execution",
     },
-    replicaTimerNames: { [Timer.Grant]: "reinstatement", [Timer.Deadline]: "decision deadline" },
+    replicaTimerNames: { [Timer.Grant]: "reinstatement" },
     create: (context) => new Dqbft(recipe, context),
   };
 }

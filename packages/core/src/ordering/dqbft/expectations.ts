@@ -1,8 +1,6 @@
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/request.ts";
-
-/** Maximum number of awaited clients per coordinator. */
-const CLIENTS_MAX = 4096;
+import { ITEMS_MAX } from "../suspicion/stopwatches.ts";
 
 /**
  * The newest request of each client that this replica has received and that the client's coordinator has yet
@@ -25,7 +23,7 @@ export class Expectations {
     if (before !== undefined && before !== coordinator) this.#byCoordinator[before]?.delete(client);
     const clients = this.#byCoordinator[coordinator] ?? new Map<Digest, number>();
     this.#byCoordinator[coordinator] = clients;
-    if (!clients.has(client) && clients.size >= CLIENTS_MAX) return null;
+    if (!clients.has(client) && clients.size >= ITEMS_MAX) return null;
     clients.set(client, Math.max(timestamp, clients.get(client) ?? 0));
     this.#coordinators.set(client, coordinator);
     return before !== undefined && before !== coordinator ? before : null;

@@ -7,7 +7,6 @@ import { requestsOf } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
 import type { Contradiction } from "../../wire/contradiction.ts";
 import type { Proposal } from "../../wire/messages.ts";
-import type { Status } from "../../wire/progress.ts";
 import type { Request } from "../../wire/request.ts";
 import type { Complaint } from "../../wire/suspicion.ts";
 import type { Value } from "../../wire/value.ts";
@@ -21,7 +20,6 @@ import type { GapFilling } from "./gap-filling.ts";
 import type { Headers } from "./headers.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
-import { PrimaryLag } from "./primary-lag.ts";
 
 /**
  * The O-primary may propose this many slots without a reference to a disseminated slot before it is overdue
@@ -69,7 +67,6 @@ export class FailureDetector {
   readonly #fullWindows = new Set<InstanceId>();
   /** Instances whose stopwatches do not reflect their latest progress yet. See {@link onProgress}. */
   readonly #outdated = new Set<InstanceId>();
-  readonly #primaryLag = new PrimaryLag();
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
@@ -108,20 +105,6 @@ export class FailureDetector {
   onLinkDown(peer: ReplicaId): void {
     this.#updateOutdated();
     this.#blame.onLinkDown(peer);
-  }
-
-  /**
-   * Complains about an O-primary that cannot keep up with the batches. `executed` is this replica's last
-   * executed slot.
-   */
-  onStatus(from: ReplicaId, status: Status, executed: SequenceNumber): void {
-    const { instances, context } = this.#options;
-    if (from !== instances.order.primary) return;
-    const due = Math.min(executed, status.decided[instances.orderInstance] ?? 0);
-    const { transit } = context;
-    // A full uplink is shared unevenly, so a long queue then says nothing about the peer's link.
-    const hasSlowLink = transit?.isFarSlower(from) === true && !transit.links.areSaturated;
-    if (this.#primaryLag.onReport(status.executed, due, hasSlowLink, transit)) this.complainOfSlowOrder();
   }
 
   /** Called at each tick of the timer that drives the stopwatches of all instances. */
@@ -235,7 +218,6 @@ export class FailureDetector {
     const watch = this.#watch(instance);
     watch.follow();
     if (instance === instances.orderInstance) {
-      this.#primaryLag.reset();
       watch.stopAll(Duty.Assign);
       for (const { client } of assignments.unproposed) watch.start(Duty.Assign, client);
       return;

@@ -7,11 +7,8 @@ import type { DqbftRecipe } from "./authenticator.ts";
 import { EvidenceReview } from "./evidence-review.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import { GapFilling } from "./gap-filling.ts";
-import { LagDetector } from "./lag-detector.ts";
-import { OrderPace } from "./order-pace.ts";
 import { Reinstatement } from "./reinstatement.ts";
 import { Relays } from "./relays.ts";
-import { SlowCoordinators } from "./slow-coordinators.ts";
 import type { DqbftState } from "./state.ts";
 import { Timer } from "./timers.ts";
 
@@ -30,19 +27,12 @@ export interface DqbftEnvironment {
 }
 
 /**
- * The components that detect faulty or slow replicas and complete the slots that these replicas leave
+ * The components that detect faulty replicas and complete the slots that these replicas leave
  * unfinished. Each component calls only the components listed above it.
  */
 export interface FailureHandling {
-  readonly lagDetector: LagDetector;
-  /**
-   * Detects coordinators whose slots are decided late. Null unless the agreement protocol has the primary
-   * collect the votes, as only then a slow coordinator can delay a slot that it has proposed.
-   */
-  readonly slowCoordinators: SlowCoordinators | null;
   readonly gapFilling: GapFilling;
   readonly detector: FailureDetector;
-  readonly orderPace: OrderPace;
   readonly relays: Relays;
   readonly evidenceReview: EvidenceReview;
   readonly reinstatement: Reinstatement;
@@ -51,10 +41,8 @@ export interface FailureHandling {
 /** Creates the parts of {@link FailureHandling} in the order of their dependencies. */
 export function createFailureHandling(environment: DqbftEnvironment, state: DqbftState): FailureHandling {
   const { context, port, jobs } = environment;
-  const { self, faults, parameters, hash, transit } = context;
+  const { self, faults, parameters, hash } = context;
   const { instances, headers, log, assignments } = state;
-  const lagDetector = new LagDetector(faults.n);
-  const slowCoordinators = createSlowCoordinators(environment, state);
   const rootPort = new Port(context.outbox, ROOT);
   const window = parameters.disseminationWindow;
   const gapFilling = new GapFilling({ self, faults, hash, port, rootPort, instances, log, window });
@@ -69,8 +57,6 @@ export function createFailureHandling(environment: DqbftEnvironment, state: Dqbf
     assignments,
     gapFilling,
   });
-  const complain = (): void => detector.complainOfSlowOrder();
-  const orderPace = new OrderPace({ port, timer: Timer.Pace, parameters, complain, transit });
   const relays = createRelays(environment, state, detector);
   const evidenceReview = new EvidenceReview({
     port,
@@ -81,26 +67,7 @@ export function createFailureHandling(environment: DqbftEnvironment, state: Dqbf
     accuse: (instance, view) => detector.accuse(instance, view),
   });
   const reinstatement = createReinstatement(environment, state, detector);
-  return {
-    lagDetector,
-    slowCoordinators,
-    gapFilling,
-    detector,
-    orderPace,
-    relays,
-    evidenceReview,
-    reinstatement,
-  };
-}
-
-function createSlowCoordinators(
-  { recipe, context, port }: DqbftEnvironment,
-  { instances, log }: DqbftState,
-): SlowCoordinators | null {
-  if (recipe.disseminate.primaryCollects !== true) return null;
-  const { self, parameters, transit } = context;
-  const { pullDelay } = parameters;
-  return new SlowCoordinators({ self, port, firstTimer: Timer.Deadline, pullDelay, instances, log, transit });
+  return { gapFilling, detector, relays, evidenceReview, reinstatement };
 }
 
 function createRelays(

@@ -72,7 +72,7 @@ export class NoticeRouter {
 
   #onBlocked(reference: Reference): void {
     this.#pullUpTo(reference.instance, reference.seq);
-    this.#delays?.execution.onBlocked(reference);
+    this.#delays.execution.onBlocked(reference);
   }
 
   #noteProgress(instance: InstanceId): void {
@@ -103,12 +103,9 @@ export class NoticeRouter {
   /** Raises an instance's low watermark to `low`, and discards the records of the slots up to `low`. */
   advance(instance: InstanceId, low: SequenceNumber, anchor: Anchor): void {
     this.#state.instances.of(instance).advance(low, anchor);
-    if (instance === this.#state.instances.orderInstance)
-      return this.#failures.orderPace.onOrdered(this.#state.log);
+    if (instance === this.#state.instances.orderInstance) return;
     this.#state.headers.advance(instance, low);
-    this.#delays?.execution.onDecided(instance, low, true);
-    this.#failures.slowCoordinators?.onProgress(instance);
-    this.#failures.lagDetector.forget(instance, low);
+    this.#delays.execution.onDecided(instance, low, true);
   }
 
   onAnchor(anchor: Anchor): void {
@@ -126,7 +123,7 @@ export class NoticeRouter {
         return this.#failures.evidenceReview.onJudged(notice.evidence);
       case "ordering":
         this.#state.log.accept(notice.seq, notice.list);
-        if (notice.seq > this.#state.log.decided) this.#delays?.order.decision.begin(notice.seq, 0);
+        if (notice.seq > this.#state.log.decided) this.#delays.order.decision.begin(notice.seq, 0);
         return this.#onAccepted(notice.list);
       case "ordered":
         return this.#onOrdered(notice.seq, notice.list);
@@ -144,32 +141,15 @@ export class NoticeRouter {
     if (!active || proposal.view !== view) return;
     this.#context.observer?.onStage("proposed", instance, proposal.seq);
     this.#state.headers.put(instance, proposal);
-    this.#failures.lagDetector.onHeader(instance, proposal.seq);
-    this.#failures.slowCoordinators?.onProgress(instance);
-    if (this.#isPaceSample(instance, proposal)) this.#failures.orderPace.onHeader(instance, proposal.seq);
+    this.#delays.decisionTimes?.onHeader(instance, proposal.seq);
     this.#failures.detector.onDisseminating(instance, proposal);
     this.#failures.relays.onSlot();
   }
 
-  /**
-   * Whether a slot can measure the speed of the O-primary, by the time from the slot's decision to its
-   * ordering. A D-instance that the O-primary leads gives no samples: if the O-primary is slow, these slots
-   * are decided slowly too.
-   */
-  #isPaceSample(instance: ReplicaId, { seq }: Proposal): boolean {
-    const { primary, active } = this.#state.instances.order;
-    const agreement = this.#state.instances.of(instance);
-    if (!active || primary === this.#context.self || primary === agreement.primary) return false;
-    return seq > this.#state.log.owed(instance) && !agreement.hasDecided(seq);
-  }
-
   #onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value, touched: InstanceId | null): void {
     this.#context.observer?.onStage("disseminated", instance, seq);
-    this.#failures.lagDetector.onDecided(instance, seq);
-    this.#failures.slowCoordinators?.onProgress(instance);
-    this.#failures.orderPace.onDecided(instance, seq);
     this.#failures.relays.onSlot();
-    this.#delays?.onDisseminated(instance, seq, value.bytes.length);
+    this.#delays.onDisseminated(instance, seq, value.bytes.length);
     this.#sequencer.onDisseminated(instance, seq, value);
     if (instance === this.#context.self) {
       this.#context.superior.disseminated?.(value);
@@ -185,8 +165,7 @@ export class NoticeRouter {
     this.#state.log.decide(seq, list);
     this.#noteProgress(this.#state.instances.orderInstance);
     this.#failures.gapFilling.onOrdered();
-    this.#failures.orderPace.onOrdered(this.#state.log);
-    this.#delays?.order.decision.endUpTo(this.#state.log.decided);
+    this.#delays.order.decision.endUpTo(this.#state.log.decided);
     this.#sequencer.onOrdered(seq, list);
     this.#onAccepted(list);
     for (const entry of list.entries) {
@@ -199,7 +178,7 @@ export class NoticeRouter {
 
   #onAccepted(list: OrderList): void {
     this.#failures.detector.onOrdering(this.#state.assignments.onAccepted(list));
-    this.#delays?.onAccepted(list);
+    this.#delays.onAccepted(list);
   }
 
   /** Pulls the slots of a D-instance up to an ordered slot that this replica has not seen. */
@@ -225,8 +204,7 @@ export class NoticeRouter {
   // sends the new O-primary its assignments that are not proposed.
   #onOrderEntered(): void {
     this.#state.log.reopen();
-    this.#failures.orderPace.onOrderView();
-    this.#delays?.order.onOrderView();
+    this.#delays.order.onOrderView();
     this.#state.assignments.reopen(this.#state.log.pending);
     this.#failures.relays.onSlot();
     const { self, parameters } = this.#context;
@@ -247,9 +225,6 @@ export class NoticeRouter {
    */
   #onDisseminatorMoved(instance: ReplicaId): void {
     this.#state.headers.clear(instance);
-    this.#failures.lagDetector.forget(instance);
-    this.#failures.slowCoordinators?.onView(instance);
-    this.#failures.orderPace.onDisseminatorView(instance);
     this.#failures.relays.onLeft(instance);
     this.#failures.gapFilling.onView(instance);
     this.#failures.reinstatement.onView(instance);

@@ -33,7 +33,7 @@ export interface Disseminators {
   /** The header of the slot's proposal in the D-instance's current view, if this replica has it. */
   header(instance: ReplicaId, seq: SequenceNumber): Proposal | null | undefined;
   readonly readings?: Pick<ReferenceReadings, "of">;
-  /** Whether the D-instance decides much later than the others (dqbft.md H35). */
+  /** Whether the slot might block execution if it were ordered before its decision (dqbft.md H35). */
   isSlow(instance: ReplicaId, seq: SequenceNumber): boolean;
 }
 

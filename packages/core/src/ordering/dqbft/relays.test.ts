@@ -31,7 +31,7 @@ beforeEach(() => {
   links = { ...IDLE };
   relays = new Relays({
     ...around,
-    transit: Object.assign(links, { isSending, mayBeSending: isSending }) as unknown as Transit,
+    transit: Object.assign(links, { credit: 800, isSending, mayBeSending: isSending }) as unknown as Transit,
     isBehind: () => links.isBehind,
     ...{ self: SELF, n: N, timer: 3, delay: 100, fanout: 2, headers, log, answersPulls: true },
     unordered: (instance) => void unordered.push(instance),

@@ -44,8 +44,6 @@ const RELAYS_PER_TICK = 64;
  * for ticks that are not aligned between replicas.
  */
 const ADMITTED_PER_TICK: number = 4 * RELAYS_PER_TICK;
-/** Busy links explain for this many ticks why a D-instance's oldest open slot stays undecided. */
-const BUSY_TICKS_MAX = 8;
 
 /**
  * Relays the headers of proposals of the dissemination instances (D-instances) (DQBFT paper, 3.2.4 and 3.2.5;
@@ -174,14 +172,14 @@ export class Relays {
     late: readonly Proposal[],
     unorderedBefore: SequenceNumber = 0,
   ): readonly Proposal[] {
-    const { transit, instances, isBehind } = this.#options;
+    const { transit, instances, isBehind, delay } = this.#options;
     const seq = late[0]?.seq;
     if (seq === undefined || isBehind()) return [];
     const isPassedOver = unorderedBefore > 0 && unorderedBefore === this.#unorderedSlots[instance];
     const before = this.#oldestSlots.get(instance);
     const ticks = before?.seq === seq ? before.ticks + 1 : 1;
     this.#oldestSlots.set(instance, { seq, ticks });
-    if (transit === undefined || isPassedOver || ticks > BUSY_TICKS_MAX) return late;
+    if (transit === undefined || isPassedOver || ticks * delay > transit.credit) return late;
     const isBusy =
       transit.isCrowded || transit.isQueueing || transit.mayBeSending(instances.of(instance).primary);
     return isBusy ? [] : late;

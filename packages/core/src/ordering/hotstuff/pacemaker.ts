@@ -1,12 +1,12 @@
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import { multiplierAfter } from "../../kernel/doublings.ts";
+import { HORIZON_TIMEOUTS } from "../../kernel/durations.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { InstanceId, Micros, ReplicaId, TimerId, View } from "../../kernel/ids.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import { Postponement } from "../../kernel/transit-waits.ts";
 import type { Certificate, Vote } from "../../wire/messages.ts";
-import { EXCUSED_TIMEOUTS_MAX } from "../suspicion/stopwatches.ts";
 import { timeoutClaim } from "./claims.ts";
 import { HotStuffTimeout, leaderOf, type ViewEnd } from "./messages.ts";
 
@@ -53,7 +53,7 @@ export class Pacemaker {
   #isTimerSet = false;
   /** Whether the timer was set for a leader that is down. */
   #endsAtOnce = false;
-  readonly #postponement = new Postponement(EXCUSED_TIMEOUTS_MAX);
+  readonly #postponement = new Postponement(HORIZON_TIMEOUTS);
 
   constructor(options: PacemakerOptions) {
     this.#options = options;

@@ -1,5 +1,6 @@
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
+import { TICKS_PER_DELAY } from "../../kernel/durations.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { InstanceId, Micros, ReplicaId, TimerId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
@@ -11,12 +12,6 @@ import { type Complaint, complaintChecks } from "../../wire/suspicion.ts";
 import { Duty } from "./stopwatches.ts";
 import { Watch } from "./watch.ts";
 import type { WatchContext, WatchOptions } from "./watch-options.ts";
-
-/**
- * Ticks in one suspicion delay, which sets the resolution of all timeouts. A tick lasts at least one round
- * trip.
- */
-export const TICKS_PER_DELAY = 8;
 
 export interface BlameOptions {
   readonly self: ReplicaId;

@@ -30,7 +30,12 @@ test.each([
     let now = 0;
     const states = Array.from({ length: 5 }, () => ({ ...UNMEASURED_LINKS.of(0) }));
     const of = (peer: number) => states[peer] as (typeof states)[number];
-    const transit = new Transit(0, FaultModel.hybrid(5), { now: () => now, of, areSaturated: false });
+    const transit = new Transit(
+      0,
+      FaultModel.hybrid(5),
+      { now: () => now, of, areSaturated: false },
+      2_000_000,
+    );
     const tick = (peers: readonly number[], bytesPerSecond: number): void => {
       now += 250_000;
       for (const [peer, state] of states.entries()) state.incomingBytes = peers.includes(peer) ? 1e9 : 0;

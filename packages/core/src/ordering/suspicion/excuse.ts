@@ -1,9 +1,6 @@
 import type { Micros, ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import type { WatchContext } from "./watch-options.ts";
 
-/** A longer time between two ticks means that nothing was awaited meanwhile. */
-const TICK_MICROS_MAX: Micros = 2_000_000;
-
 /** Decides whether bytes in transit explain the waits of one instance (dqbft.md 8). */
 export class Excuse {
   #view: View = -1;
@@ -24,7 +21,8 @@ export class Excuse {
     if (transit === undefined) return false;
     const now = transit.links.now();
     const isStalled = view === this.#view && decided === this.#decided;
-    this.#stalled = isStalled ? this.#stalled + Math.min(now - this.#tickedAt, TICK_MICROS_MAX) : 0;
+    // More than a timeout between two ticks means that nothing was awaited meanwhile.
+    this.#stalled = isStalled ? this.#stalled + Math.min(now - this.#tickedAt, transit.durations.timeout) : 0;
     this.#view = view;
     this.#decided = decided;
     this.#tickedAt = now;

@@ -1,3 +1,5 @@
+import { HORIZON_TIMEOUTS } from "../../kernel/durations.ts";
+
 /**
  * The duties of a primary that are timed. Each is one row of the table in dqbft.md 8, which also defines the
  * timeouts named below. The O-primary is the primary of DQBFT's ordering instance.
@@ -23,8 +25,6 @@ export type Key = number | string;
 
 /** Maximum number of concurrent waits in one duty. Further waits are ignored until they are started again. */
 export const ITEMS_MAX = 4096;
-/** Bytes in transit prolong one wait by at most this many timeouts, without their multiplier. */
-export const EXCUSED_TIMEOUTS_MAX = 32;
 
 /** One timed wait for the primary, such as the wait for one slot or for one client's request. */
 interface Wait {
@@ -163,7 +163,7 @@ export class Stopwatches {
     let expired = false;
     for (const item of this.#allWaits()) {
       const elapsed = this.#elapsedTicks - item.startedAt;
-      const excused = Math.min(this.#excusedTicks - item.excusedAt, EXCUSED_TIMEOUTS_MAX * ticks);
+      const excused = Math.min(this.#excusedTicks - item.excusedAt, HORIZON_TIMEOUTS * ticks);
       const waited = elapsed - excused;
       const unhelped = elapsed - Math.min(excused, helpTimeouts * ticks);
       const counted = this.#slotCount - item.countedAt;

@@ -2,13 +2,14 @@ import { expect, test } from "vitest";
 import type { Effect } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
+import { durationsOf, HORIZON_TIMEOUTS, TICKS_PER_DELAY } from "../../kernel/durations.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { UNMEASURED_LINKS } from "../../kernel/peer-links.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import { Complaint, complaintClaim } from "../../wire/suspicion.ts";
 import { COMPOSITION } from "../orderer.ts";
-import { Blame, TICKS_PER_DELAY } from "./blame.ts";
-import { Duty, EXCUSED_TIMEOUTS_MAX, ITEMS_MAX, type Key } from "./stopwatches.ts";
+import { Blame } from "./blame.ts";
+import { Duty, ITEMS_MAX, type Key } from "./stopwatches.ts";
 import type { Watch } from "./watch.ts";
 import type { WatchOptions } from "./watch-options.ts";
 
@@ -54,6 +55,7 @@ class Stage {
       unheard: this.unheard,
       transit: {
         roundTrip: 0,
+        durations: durationsOf(800_000),
         links: UNMEASURED_LINKS,
         mayBeSending: (_) => this.isPrimarySending,
         isTrickling: (_leader, _stalled) => false,
@@ -498,7 +500,7 @@ test("a replica that hears nothing from more than f peers skips no primary", () 
 });
 
 test.each([
-  { name: "batches", isUrgent: false, ticks: FULL + EXCUSED_TIMEOUTS_MAX * TICKS_PER_DELAY },
+  { name: "batches", isUrgent: false, ticks: FULL + HORIZON_TIMEOUTS * TICKS_PER_DELAY },
   { name: "urgent values", isUrgent: true, ticks: FULL },
 ])(
   "a primary of $name that keeps sending and decides nothing gets a complaint after $ticks ticks",

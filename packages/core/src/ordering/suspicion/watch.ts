@@ -177,12 +177,14 @@ export class Watch {
   }
 
   /**
-   * Makes the next tick complain that the current primary is too slow. The complaint expires unless this
-   * method is called again.
+   * Complains that the current primary is too slow. The complaint expires unless this method is called again,
+   * which makes the next tick renew it.
    */
   complainOnce(): void {
-    if (!this.#active) return;
-    this.#slowView = this.#view;
+    if (!this.#active || this.#options.agreement.view !== this.#view) return;
+    const view = this.#lastFailedView;
+    if (this.#ownComplaint?.view === view) this.#slowView = this.#view;
+    else this.#sign(view, this.#options.agreement.decided);
     this.#context.arm();
   }
 

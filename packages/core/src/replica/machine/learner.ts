@@ -127,7 +127,7 @@ export class Learner implements Driven {
     this.#snapshots = new Snapshots({ port, links, newest: () => null });
     this.#transfer = new StateTransfer({
       ...{ self, port, timer: TRANSFER_TIMER, delay: parameters.pullDelay },
-      transit: links && new Transit(self, faults, links),
+      transit: links && new Transit(self, faults, links, parameters.suspicionDelay),
       // Only members can fetch from the machines that have left, because guests have links to members only.
       n: faults.n + (role === "member" ? leavers : 0),
       executed: () => this.#savedSeq,

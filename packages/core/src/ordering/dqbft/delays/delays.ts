@@ -1,56 +1,67 @@
-import type { Port } from "../../../effects/port.ts";
-import type { ReplicaId, SequenceNumber } from "../../../kernel/ids.ts";
-import type { Transit } from "../../../kernel/transit.ts";
-import type { OrdererContext } from "../../orderer.ts";
+import type { Micros, ReplicaId, SequenceNumber } from "../../../kernel/ids.ts";
+import { Transit } from "../../../kernel/transit.ts";
 import type { FailureDetector } from "../failure-detector.ts";
+import type { DqbftEnvironment } from "../failure-handling.ts";
 import { isPessimistic } from "../gate.ts";
 import type { OrderList } from "../order-value.ts";
 import type { Sequencer } from "../sequencer.ts";
 import type { DqbftState } from "../state.ts";
 import { Timer } from "../timers.ts";
 import { BlockedExecution } from "./blocked-execution.ts";
+import { DecisionTimes } from "./decision-times.ts";
 import { EarlyPulls } from "./early-pulls.ts";
+import { Judge } from "./judge.ts";
 import { areLong } from "./long-batches.ts";
 import { OrderDelays } from "./order-delays.ts";
 
-interface DelaysParts {
-  readonly context: OrdererContext;
-  readonly transit: Transit;
-  readonly port: Port;
+interface DelaysParts extends DqbftEnvironment {
   readonly state: DqbftState;
   readonly detector: FailureDetector;
   readonly sequencer: Sequencer;
 }
 
-/**
- * Connects the parts that add up delays with DQBFT's instances (dqbft.md 8). These parts need the driver's time
- * and its measurements of the links.
- */
+/** Connects the `Judge` with the waits that it is told of, and with its remedies (dqbft.md 8). */
 export class Delays {
   readonly order: OrderDelays;
   readonly execution: BlockedExecution;
   readonly pulls: EarlyPulls;
   /** The D-instances with a long batch that a further vote may allow the O-primary to order. */
   readonly awaitingVotes: Set<ReplicaId> = new Set();
+  /** Absent if the driver measures its links. */
+  readonly decisionTimes: DecisionTimes | undefined;
   readonly #parts: DelaysParts;
+  readonly #transit: Transit;
+  readonly #bypassedUntil = new Map<ReplicaId, Micros>();
 
   constructor(parts: DelaysParts) {
     this.#parts = parts;
-    const { context, transit, port, state, detector } = parts;
+    const { recipe, context, port, state, detector } = parts;
     const { self, faults, parameters } = context;
-    const { order } = state.instances;
-    this.pulls = new EarlyPulls({ ...state, self, transit, n: faults.n, pullDelay: parameters.pullDelay });
+    let { transit } = context;
+    if (transit === undefined) {
+      this.decisionTimes = new DecisionTimes(context.monotonicClock);
+      transit = new Transit(self, faults, this.decisionTimes, parameters.suspicionDelay);
+    }
+    this.#transit = transit;
+    const { links, durations } = transit;
+    const judge = new Judge(durations, () => links.now(), {
+      bypass: (peer) => this.#bypassedUntil.set(peer, links.now() + durations.memory),
+      complainOfCoordinator: (peer) => detector.complainOfBlocking(peer),
+      complainOfOrder: () => detector.complainOfSlowOrder(),
+    });
+    this.pulls = new EarlyPulls({
+      ...{ ...state, self, transit, n: faults.n, slotsMax: parameters.referencesPerInstanceMax },
+      primaryCollects: recipe.disseminate.primaryCollects === true,
+    });
     this.order = new OrderDelays({
-      ...{ transit, parameters, order },
+      ...{ transit, judge, parameters, order: state.instances.order },
       hasBacklog: () => context.superior.hasBacklog?.() === true,
       isExcused: () => this.#isOrderExcused(),
-      complain: () => detector.complainOfSlowOrder(),
     });
     this.execution = new BlockedExecution({
-      ...{ faults, port, transit, parameters, timer: Timer.Blocked },
+      ...{ faults, port, transit, judge, timer: Timer.Blocked },
       areOthersWaiting: (instance) => this.#areOthersWaiting(instance),
-      pull: (instance) => this.#pull(instance),
-      complain: (instance) => detector.complainOfBlocking(instance),
+      onWaiting: (instance) => this.#pullIfBypassed(instance),
     });
   }
 
@@ -59,12 +70,14 @@ export class Delays {
    * that slot.
    */
   mustAwaitDecision(instance: ReplicaId, seq: SequenceNumber): boolean {
-    const { context, state, transit } = this.#parts;
+    const { context, state } = this.#parts;
+    const { transit } = context;
     const agreement = state.instances.of(instance);
     if (agreement.hasDecided(seq)) return false;
+    if (this.#isBypassed(instance)) return true;
+    if (transit === undefined) return false;
     const isOwn = instance === context.self;
-    if ((isOwn && (transit.isQueueing || transit.isBacklogged)) || this.execution.isBlocking(instance))
-      return true;
+    if (isOwn && (transit.isQueueing || transit.isBacklogged)) return true;
     let bytes = 0;
     for (let each = agreement.decided + 1; each <= seq; each += 1)
       if (agreement.isHeldByAll?.(each) !== true)
@@ -77,6 +90,7 @@ export class Delays {
   onDisseminated(instance: ReplicaId, seq: SequenceNumber, bytes: number): void {
     const { log, headers } = this.#parts.state;
     this.awaitingVotes.delete(instance);
+    this.decisionTimes?.onDecided(instance, seq);
     this.execution.onDecided(instance, seq);
     if (seq < log.next(instance)) return;
     const header = headers.get(instance, seq);
@@ -91,12 +105,17 @@ export class Delays {
       // A reference that execution will skip ends no wait.
       if (seq >= this.#parts.state.log.next(instance)) continue;
       this.order.reference(instance).endUpTo(seq);
-      if (this.execution.isBlocking(instance)) this.#pull(instance);
+      this.#pullIfBypassed(instance);
     }
   }
 
-  #pull(instance: ReplicaId): void {
-    if (this.#parts.state.authenticator.answersPulls) this.pulls.pull(instance);
+  #isBypassed(instance: ReplicaId): boolean {
+    const until = this.#bypassedUntil.get(instance);
+    return until !== undefined && this.#transit.links.now() < until;
+  }
+
+  #pullIfBypassed(instance: ReplicaId): void {
+    if (this.#isBypassed(instance) && this.#parts.state.authenticator.answersPulls) this.pulls.pull(instance);
   }
 
   #isOrderExcused(): boolean {

@@ -3,18 +3,14 @@ import type { Transit } from "../../../kernel/transit.ts";
 import { Pull } from "../../../wire/messages.ts";
 import type { DqbftState } from "../state.ts";
 
-/** After a needless answer, pulls pause for this multiple of the time that its bytes took, up to a limit. */
-const PAUSE = { factor: 20, microsMax: 60_000_000 };
-/** The most slots of one D-instance that are asked for and undecided. */
-const SLOTS_MAX = 8;
-/** A peer that is sending gets this many pull delays for its answer. */
-const ANSWER_DELAYS = 10;
-
 export interface EarlyPullsOptions extends Pick<DqbftState, "instances" | "headers" | "log"> {
   readonly self: ReplicaId;
   readonly n: number;
   readonly transit: Transit;
-  readonly pullDelay: Micros;
+  /** The most slots of one D-instance that are asked for and undecided. */
+  readonly slotsMax: number;
+  /** Whether replicas send their votes only to the primary of a D-instance. */
+  readonly primaryCollects: boolean;
 }
 
 /** The pulls for one D-instance. */
@@ -23,6 +19,7 @@ interface Source {
   /** When each slot was asked for, until its answer arrives. */
   readonly askedAt: Map<SequenceNumber, Micros>;
   askedUpTo: SequenceNumber;
+  votesAskedUpTo: SequenceNumber;
   /** Whether the peer's last answer came before the primary's copy. Otherwise one slot is asked for at a time. */
   isFaster: boolean;
   pausedUntil: Micros;
@@ -42,7 +39,7 @@ export class EarlyPulls {
   }
 
   pull(instance: ReplicaId): void {
-    const { self, instances, headers, log, transit } = this.#options;
+    const { self, instances, headers, log, transit, slotsMax } = this.#options;
     const { decided, primary, active } = instances.of(instance);
     const source = this.#sourceOf(instance);
     const now = transit.links.now();
@@ -51,9 +48,10 @@ export class EarlyPulls {
     const areLinksThin = now < source.pausedUntil || transit.areLinksFull || transit.isBacklogged;
     if (areLinksThin && transit.keepsPace(primary)) return;
 
+    if (this.#options.primaryCollects && instances.order.primary === self) this.#pullVotes(instance, source);
     this.#choosePeer(source, primary, decided);
-    const last = Math.min(log.next(instance) - 1, decided + (source.isFaster ? SLOTS_MAX : 1));
-    for (const seq of source.askedAt.keys()) if (seq < decided - SLOTS_MAX) source.askedAt.delete(seq);
+    const last = Math.min(log.next(instance) - 1, decided + (source.isFaster ? slotsMax : 1));
+    for (const seq of source.askedAt.keys()) if (seq < decided - slotsMax) source.askedAt.delete(seq);
     for (let seq = Math.max(decided, source.askedUpTo) + 1; seq <= last; seq += 1) {
       instances
         .port(instance)
@@ -61,6 +59,17 @@ export class EarlyPulls {
       source.askedAt.set(seq, now);
       source.askedUpTo = seq;
     }
+  }
+
+  /** The O-primary has the batches that it has ordered, and asks all peers for their votes in the primary's place. */
+  #pullVotes(instance: ReplicaId, source: Source): void {
+    const { instances, log, transit } = this.#options;
+    const first = Math.max(instances.of(instance).decided, source.votesAskedUpTo) + 1;
+    const last = log.next(instance) - 1;
+    // The peers cannot vote for a batch that they are still receiving.
+    if (first > last || transit.isSending(instance)) return;
+    instances.port(instance).broadcast(new Pull(first, last, false));
+    source.votesAskedUpTo = last;
   }
 
   /** Called before a D-instance gets a proposal that another replica than its primary has sent. */
@@ -74,15 +83,18 @@ export class EarlyPulls {
     source.isFaster = headers.get(instance, seq) === undefined && !instances.of(instance).hasDecided(seq);
     if (source.isFaster) return;
     source.askedAt.delete(seq);
-    source.pausedUntil = now + Math.min(PAUSE.microsMax, PAUSE.factor * (now - askedAt - transit.roundTrip));
+    // The longer the needless bytes took, the longer the pause.
+    const { timeout, horizon } = transit.durations;
+    source.pausedUntil = now + horizon * Math.min(1, (now - askedAt - transit.roundTrip) / timeout);
   }
 
   /** Moves on from a peer that has not answered in time. */
   #choosePeer(source: Source, primary: ReplicaId, decided: SequenceNumber): void {
-    const { self, n, transit, pullDelay } = this.#options;
+    const { self, n, transit } = this.#options;
     const now = transit.links.now();
-    const patience = transit.retryDelay + pullDelay * (transit.isSending(source.peer) ? ANSWER_DELAYS : 1);
-    if (now - (source.askedAt.get(decided + 1) ?? now) > patience) {
+    const { timeout, patience } = transit.durations;
+    const allowed = transit.retryDelay + (transit.isSending(source.peer) ? timeout : patience);
+    if (now - (source.askedAt.get(decided + 1) ?? now) > allowed) {
       source.peer = (source.peer + 1) % n;
       source.askedUpTo = decided;
       source.isFaster = false;
@@ -97,6 +109,7 @@ export class EarlyPulls {
       peer,
       askedAt: new Map(),
       askedUpTo: 0,
+      votesAskedUpTo: 0,
       isFaster: false,
       pausedUntil: 0,
     };

@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
+import { durationsOf } from "../../../kernel/durations.ts";
 import { UNMEASURED_LINKS } from "../../../kernel/peer-links.ts";
+import type { Transit } from "../../../kernel/transit.ts";
 import { defaultParameters } from "../../../parameters.ts";
 import type { TimedWait } from "../../orderer.ts";
+import { Judge } from "./judge.ts";
 import { OrderDelays } from "./order-delays.ts";
 
 /** Times are in milliseconds. `fullShare` is the part of each wait in which links are full. */
@@ -23,14 +26,20 @@ function stage({
     fullMicros: 0,
     timeFor: () => 0,
     survey: () => {},
-  };
-  const delays = new OrderDelays({
-    ...{ transit, parameters: defaultParameters(4), order: { primary: 0 } },
-    isExcused: () => isExcused,
-    hasBacklog: () => hasBacklog,
-    complain: () => {
+    durations: durationsOf(2_000_000),
+    isFarSlower: () => true,
+  } as unknown as Transit;
+  const judge = new Judge(transit.durations, links.now, {
+    bypass: () => expect.unreachable(),
+    complainOfCoordinator: () => expect.unreachable(),
+    complainOfOrder: () => {
       complaints += 1;
     },
+  });
+  const delays = new OrderDelays({
+    ...{ transit, judge, parameters: defaultParameters(4), order: { primary: 0 } },
+    isExcused: () => isExcused,
+    hasBacklog: () => hasBacklog,
   });
   /** Whether repeating these waits for ten seconds leads to a complaint. */
   const complains = (waits: readonly number[], step: TimedWait = delays.decision): boolean => {
@@ -47,7 +56,10 @@ function stage({
       }
     return complaints > 0;
   };
-  return { delays, complains };
+  const pass = (millis: number): void => {
+    now += millis * 1_000;
+  };
+  return { delays, links, complains, pass, complaints: () => complaints };
 }
 
 test.each([
@@ -76,3 +88,53 @@ test("a view change after a complaint doubles the allowed time only for the coor
   delays.onOrderView();
   expect([complains([100], first), complains([100], second)]).toEqual([false, true]);
 });
+
+test("a minute of punctual waits undoes a doubling, and a view change for another cause doubles nothing", () => {
+  const { delays, complains } = stage();
+  complains([100]);
+  delays.onOrderView();
+  for (let round = 0; round < 7; round += 1) complains([50]);
+  expect(complains([100, ...new Array(100).fill(10)])).toBe(false);
+  delays.onOrderView();
+  expect(complains([100])).toBe(true);
+});
+
+test("a short late wait within a long one does not hide the long one", () => {
+  const { delays, pass, complaints } = stage();
+  for (const seq of [1, 2]) {
+    delays.decision.begin(seq, 0);
+    pass(1_400);
+    delays.proof.begin(seq, 0);
+    pass(100);
+    delays.proof.end(seq);
+    delays.decision.end(seq);
+  }
+  expect(complaints()).toBe(1);
+});
+
+test("an O-primary that is late in each step in turn has one account", () => {
+  const { delays, pass, complaints } = stage();
+  for (const step of [delays.decision, delays.proof, delays.reference(1)]) {
+    step.begin(1, 0);
+    pass(900);
+    step.end(1);
+  }
+  expect(complaints()).toBe(1);
+});
+
+test.each([
+  [0, false, 1],
+  [0, true, 0],
+  [1, false, 0],
+])(
+  "three reports over a far slower link of replica %i (uplink full: %s) cause %i complaints",
+  (from, isFull, count) => {
+    const { delays, links, pass, complaints } = stage();
+    links.areSaturated = isFull;
+    for (let report = 0; report < 3; report += 1) {
+      pass(1_000);
+      delays.onStatus(from);
+    }
+    expect(complaints()).toBe(count);
+  },
+);

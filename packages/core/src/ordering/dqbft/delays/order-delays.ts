@@ -1,36 +1,28 @@
-import { DelayAccount } from "../../../kernel/delay-account.ts";
+import { DOUBLINGS } from "../../../kernel/doublings.ts";
 import type { Micros, ReplicaId, SequenceNumber } from "../../../kernel/ids.ts";
 import type { Transit } from "../../../kernel/transit.ts";
 import type { Parameters } from "../../../parameters.ts";
 import type { TimedWait } from "../../orderer.ts";
+import type { Judge } from "./judge.ts";
 
 /** A step may take this many round trips. */
 const ROUND_TRIPS = 1.25;
-/** A step may always take the pull delay divided by this number. */
-const STEPS_PER_PULL = 3;
-/** A step may also take this many times the O-primary's batching delay. */
-const BATCH_DELAYS = 4;
-/** Delays lead to a complaint when they add up to this many suspicion delays. One wait counts for at most one. */
-const SUSPICION_DELAYS = 1.25;
-/** While execution has a backlog, each entry may take long, and a step this many times the least allowed time. */
-const BACKLOG_FACTOR = 8;
-const DOUBLINGS_MAX = 6;
-/** After this many consecutive punctual waits, one doubling is undone. */
-const WAITS_TO_FORGIVE = 1024;
+/** A busy machine may delay a step this many times: at the sender, at the O-primary and here. */
+const MACHINES = 3;
 
 export interface OrderDelaysOptions {
-  readonly transit: Pick<Transit, "links" | "roundTrip" | "stepDelay" | "timeFor" | "fullMicros" | "survey">;
-  readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay" | "orderBatchDelay">;
+  readonly transit: Transit;
+  readonly judge: Judge;
+  readonly parameters: Pick<Parameters, "statusPeriod" | "orderBatchDelay">;
   readonly order: { readonly primary: ReplicaId };
   /** Whether the order would now be late under any O-primary. */
   readonly isExcused: () => boolean;
   /** Whether execution has a backlog, such as a large deletion. */
   readonly hasBacklog: () => boolean;
-  readonly complain: () => void;
 }
 
 /**
- * Lets a backup add up the delays in the three steps that the O-primary (the primary of the ordering instance)
+ * Lets a backup charge the O-primary (the primary of the ordering instance) for the three steps that it
  * can prolong (dqbft.md 8). Each step takes at most one round trip under a correct O-primary.
  */
 export class OrderDelays {
@@ -43,9 +35,11 @@ export class OrderDelays {
   readonly proof: Step;
   readonly #options: OrderDelaysOptions;
   readonly #references = new Map<ReplicaId, Step>();
+  #primary: ReplicaId;
 
   constructor(options: OrderDelaysOptions) {
     this.#options = options;
+    this.#primary = options.order.primary;
     this.decision = new Step(options);
     this.proof = new Step(options);
   }
@@ -60,40 +54,59 @@ export class OrderDelays {
     return step;
   }
 
-  /** Called when the ordering instance enters a view. */
+  /**
+   * Charges the status period if batches wait far longer for the O-primary's link than for the others. That
+   * O-primary would hold the cluster to the rate of its link.
+   */
+  onStatus(from: ReplicaId): void {
+    const { transit, judge, order, parameters, isExcused } = this.#options;
+    if (from !== order.primary || isExcused()) return;
+    // A full uplink is shared unevenly, so a long queue then says nothing about the peer's link.
+    if (transit.isFarSlower(from) && !transit.links.areSaturated)
+      judge.charge(from, "order", parameters.statusPeriod);
+  }
+
+  /**
+   * Called when the ordering instance enters a view. If late steps have ended the last view, those that were
+   * charged most get twice the time, so that views stop changing if that is no help.
+   */
   onOrderView(): void {
-    for (const step of [this.decision, this.proof, ...this.#references.values()]) step.onOrderView();
+    const { judge, order } = this.#options;
+    const steps = [this.decision, this.proof, ...this.#references.values()];
+    const wasSlow = judge.forgive(this.#primary);
+    const most = Math.max(...steps.map(({ charged }) => charged));
+    for (const step of steps) step.restart(wasSlow && step.charged > most / 2);
+    judge.forgive(order.primary);
+    this.#primary = order.primary;
   }
 }
 
 /** Times one slot at a time. */
 class Step implements TimedWait {
+  /** The sum of the recent late waits in this view. */
+  charged: Micros = 0;
   readonly #options: OrderDelaysOptions;
-  readonly #account: DelayAccount;
-  readonly #leastAllowed: Micros;
   /** The slot that is being timed; 0 if there is none. */
   #seq: SequenceNumber = 0;
   #since: Micros = 0;
   #fullMicrosBefore: Micros = 0;
   #bytes = 0;
-  /** A view change after a complaint doubles the allowed time, so that views stop changing if that is no help. */
+  #balanceBefore: Micros = 0;
   #doublings = 0;
-  #hasComplained = false;
-  #punctualWaits = 0;
+  #punctualSince: Micros = 0;
 
   constructor(options: OrderDelaysOptions) {
-    const { suspicionDelay, pullDelay, orderBatchDelay } = options.parameters;
     this.#options = options;
-    this.#account = new DelayAccount(SUSPICION_DELAYS * suspicionDelay);
-    this.#leastAllowed = Math.max(pullDelay / STEPS_PER_PULL, BATCH_DELAYS * orderBatchDelay);
   }
 
   begin(seq: SequenceNumber, bytes: number): void {
     if (this.#seq > 0) return;
     this.#seq = seq;
     this.#bytes = bytes;
-    this.#fullMicrosBefore = this.#options.transit.fullMicros;
-    this.#since = this.#options.transit.links.now();
+    const { transit, judge, order } = this.#options;
+    this.#fullMicrosBefore = transit.fullMicros;
+    this.#since = transit.links.now();
+    this.#balanceBefore = judge.balanceOf(order.primary, this.#since);
   }
 
   end(seq: SequenceNumber): void {
@@ -103,40 +116,44 @@ class Step implements TimedWait {
   endUpTo(seq: SequenceNumber): void {
     if (this.#seq === 0 || seq < this.#seq) return;
     this.#seq = 0;
-    const { transit, parameters, isExcused, complain } = this.#options;
+    const { transit, judge, order, isExcused } = this.#options;
     const now = transit.links.now();
-    if (now - this.#since > this.#leastAllowed) transit.survey();
+    if (now - this.#since <= MACHINES * transit.durations.noise) return this.#onPunctual(now);
+    transit.survey();
     // While links are full, a quicker order would not raise the throughput.
     const waited = now - this.#since - (transit.fullMicros - this.#fullMicrosBefore);
-    if (!this.#isLate(waited)) return this.#onPunctual();
+    if (waited <= this.#allowed) return this.#onPunctual(now);
     if (isExcused()) return;
 
-    this.#punctualWaits = 0;
-    this.#hasComplained = this.#account.charge(now - Math.min(waited, parameters.suspicionDelay), now);
-    if (this.#hasComplained) complain();
+    this.#punctualSince = now;
+    this.charged += waited;
+    judge.charge(order.primary, "order", waited, this.#balanceBefore);
   }
 
-  onOrderView(): void {
-    if (this.#hasComplained) this.#doublings = Math.min(DOUBLINGS_MAX, this.#doublings + 1);
-    this.#hasComplained = false;
+  /** Abandons the present wait. */
+  restart(getsMoreTime: boolean): void {
+    if (getsMoreTime) this.#doublings = Math.min(DOUBLINGS, this.#doublings + 1);
     this.#seq = 0;
-    this.#account.clear(this.#options.transit.links.now());
+    this.charged = 0;
   }
 
-  #isLate(waited: Micros): boolean {
-    if (waited <= this.#leastAllowed) return false;
-    const { transit, order, hasBacklog } = this.#options;
-    const least = this.#leastAllowed * (hasBacklog() ? BACKLOG_FACTOR : 1);
+  get #allowed(): Micros {
+    const { transit, order, parameters, hasBacklog } = this.#options;
+    const { noise, patience } = transit.durations;
+    // While execution has a backlog, each entry may take long.
+    const least = MACHINES * (hasBacklog() ? patience : noise);
     const usual = transit.roundTrip;
     // The O-primary may be farther away than most peers, but it can also feign that.
     const roundTrip = Math.max(usual, Math.min(2 * usual, transit.links.of(order.primary).roundTrip));
-    const added = transit.stepDelay + transit.timeFor(this.#bytes);
-    const allowed = Math.max(least, ROUND_TRIPS * roundTrip) + added;
-    return waited > allowed * 2 ** this.#doublings;
+    const added = parameters.orderBatchDelay + transit.stepDelay + transit.timeFor(this.#bytes);
+    return (Math.max(least, ROUND_TRIPS * roundTrip) + added) * 2 ** this.#doublings;
   }
 
-  #onPunctual(): void {
-    this.#punctualWaits = (this.#punctualWaits + 1) % WAITS_TO_FORGIVE;
-    if (this.#punctualWaits === 0) this.#doublings = Math.max(0, this.#doublings - 1);
+  /** A long time without a late wait undoes one doubling. */
+  #onPunctual(now: Micros): void {
+    if (now - this.#punctualSince < this.#options.transit.durations.horizon) return;
+    this.#punctualSince = now;
+    this.#doublings = Math.max(0, this.#doublings - 1);
+    this.charged = 0;
   }
 }

@@ -3,6 +3,7 @@ import { ModelState, pagesOf } from "@destiny/testkit/state/model-state";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
+import { durationsOf } from "../../../kernel/durations.ts";
 import { ROOT } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import { UNMEASURED_LINKS } from "../../../kernel/peer-links.ts";
@@ -267,6 +268,7 @@ test.each([true, false])("a late request is repeated only if its source is not s
   };
   const stage = new Stage(new ModelState(digestOf, 8, []), 4, {
     links,
+    durations: durationsOf(2_000_000),
     isSending: (_) => isSending,
   } as Transit);
   stage.transfer.start();
