@@ -1,10 +1,9 @@
 import { type Durations, durationsOf } from "./durations.ts";
 import type { FaultModel } from "./fault-model.ts";
+import { QUEUE_MICROS, RATE_MICROS } from "./flow.ts";
 import { type InstanceId, type Micros, peersOf, type ReplicaId } from "./ids.ts";
 import { BATCH_BYTES_MIN, chunkBytesMinOf, type LinkState, type PeerLinks } from "./peer-links.ts";
 
-/** Bulk that a peer has not acknowledged this long after one round trip waits in a queue. */
-const QUEUED_MICROS: Micros = 50_000;
 /**
  * Bulk that stays unacknowledged for the first time is a backlog. It is remembered for the second, as callers
  * often send in rounds.
@@ -21,8 +20,6 @@ const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 const LOAD_DELAYS = 4;
 /** Links are long from this round trip on. Processors have spare time while load causes at most this share of it. */
 const LONG_LINKS = { micros: 20_000, loadShare: 1 / 8 };
-/** Rates are averages over about this time. So a sender may pause this long, as TCP does after repeated losses. */
-const RATE_MICROS: Micros = 1_000_000;
 /**
  * A link's best rate fades over about this time, so a network that has become slower is judged by its new
  * rates.
@@ -173,8 +170,8 @@ export class Transit {
     const queueDelay = Math.min(BACKLOG_MICROS, this.#confirmed(queueDelays));
     this.roundTrip = Math.min(timeout, this.#confirmed(roundTrips));
     this.retryDelay = 2 * this.roundTrip + queueDelay;
-    this.isQueueing = queueDelay > QUEUED_MICROS || this.links.areSaturated;
-    if (queueDelay > QUEUED_MICROS || this.#senderCount >= this.#faults.quorum)
+    this.isQueueing = queueDelay > QUEUE_MICROS.link || this.links.areSaturated;
+    if (queueDelay > QUEUE_MICROS.link || this.#senderCount >= this.#faults.quorum)
       this.fullMicros += Math.min(elapsed, 2 * SURVEY_MICROS);
   }
 
@@ -250,7 +247,7 @@ export class Transit {
 
   /** Whether links or processors are so busy that the latency of every coordinator varies. */
   get isLoaded(): boolean {
-    return this.areLinksFull || this.isBacklogged || this.loadDelay > QUEUED_MICROS;
+    return this.areLinksFull || this.isBacklogged || this.loadDelay > QUEUE_MICROS.link;
   }
 
   /** Whether the last survey has found long links, and neither queues nor busy processors. */
@@ -289,6 +286,7 @@ export class Transit {
       };
       this.#inflows.set(peer, inflow);
     }
+    // A sender may pause for one period of its rate, as TCP does after repeated losses.
     const longestPause = RATE_MICROS + 2 * this.roundTrip;
     const earned = ((receivedBytes - inflow.receivedBytes) * 1e6) / this.#rateMin;
     inflow.receivedBytes = receivedBytes;
