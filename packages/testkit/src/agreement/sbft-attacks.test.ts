@@ -71,7 +71,7 @@ test("4: without the last share a quorum takes the slow path after a moment, by 
   const cluster = four();
   cluster.drop(({ from, message }) => from === 0 && message.kind === MessageKind.SbftShare);
   cluster.propose("a");
-  cluster.run(80_000);
+  cluster.run(199_000); // Less than a pull delay, so nobody retries.
   for (const replica of cluster.replicas) expect(cluster.log(replica)).toEqual(["a"]);
   expect(cluster.sent.some(of(SbftFast))).toBe(false);
   expect(cluster.sent.filter(of(SbftSlow))).toHaveLength(3);
@@ -239,7 +239,7 @@ test("3: a replica reports its prepare certificate also after a crash, so that a
   cluster.drop(({ from, to }) => from === late || to === late);
   cluster.drop(({ from, message }) => from === collector && message.kind === SbftSlow);
   cluster.propose("a");
-  cluster.run(150_000);
+  cluster.run(199_000);
   expect(cluster.log(collector)).toEqual(["a"]);
   cluster.heal();
   cluster.crash(collector);

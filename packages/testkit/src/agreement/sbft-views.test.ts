@@ -151,7 +151,7 @@ test("8: a collector that falls silent between its prepare certificate and the p
   cluster.drop(({ from, message }) => from === late && message.kind === MessageKind.SbftShare);
   cluster.drop(({ to, message }) => to === collector && message.kind === SbftCommitShare);
   cluster.propose("a");
-  cluster.run(50_000);
+  for (let i = 0; i < 20 && !cluster.sent.some(of(SbftPrepare)); i += 1) cluster.run(10_000);
   expect(cluster.sent.some(of(SbftPrepare))).toBe(true);
   cluster.crash(collector);
   cluster.heal();

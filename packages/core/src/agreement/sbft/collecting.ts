@@ -1,7 +1,16 @@
 import type { Share } from "../../effects/effects.ts";
-import type { Digest, ReplicaId, SequenceNumber, TimerId, View } from "../../kernel/ids.ts";
+import {
+  type Digest,
+  type Micros,
+  peersOf,
+  type ReplicaId,
+  type SequenceNumber,
+  type TimerId,
+  type View,
+} from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Certificate, MessageKind, type SlotDigest, type Vote } from "../../wire/messages.ts";
+import { pullPause } from "../shared/pull-pause.ts";
 import { UntrustedTimer } from "../shared/timers.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
 import type { Around } from "../shared/untrusted/phase.ts";
@@ -9,11 +18,18 @@ import type { Votes } from "../shared/votes.ts";
 import { fastClaim, preparedClaim, proposalClaim } from "./claims.ts";
 import { collectorsOf } from "./collectors.ts";
 import type { SbftShare } from "./messages.ts";
-import { type Patience, patienceOf, TICKS_MAX } from "./patience.ts";
+import { type Patience, patienceOf } from "./patience.ts";
 import { Collection, type Combination, type Slot } from "./slot.ts";
 
-/** When the fast path has lacked exactly one share for this many ticks, the slot may try the slow path. */
-const LONG_WAIT_TICKS = 3;
+/** The core has no clock, so a collector measures time in ticks. This many are one pull delay. */
+const TICKS_PER_PULL = 16;
+
+/** The time since a slot's first share. */
+interface Stopwatch {
+  elapsed: Micros;
+  /** The end of the wait for the fast path; null until a quorum's shares are here. */
+  deadline: Micros | null;
+}
 
 /** Callbacks for the certificates that this collector builds. */
 export interface CollectingEvents {
@@ -33,14 +49,14 @@ export class Collecting {
   readonly #instance: Instance<Slot>;
   readonly #events: CollectingEvents;
   readonly #patience: Patience;
-  /** The slots that wait for the remaining fast path shares, with the ticks that each has waited. */
-  readonly #ticksWaited = new Map<SequenceNumber, number>();
+  /** A stopwatch outlasts a decision on the slow path, to show whether a late peer is in time again. */
+  readonly #stopwatches = new Map<Slot, Stopwatch>();
   #isTimerSet = false;
 
   constructor(enclosing: Around<Slot>, events: CollectingEvents) {
     this.#enclosing = enclosing;
     this.#instance = enclosing.instance;
-    this.#patience = patienceOf(enclosing.instance.context.silent);
+    this.#patience = patienceOf(enclosing.instance.context);
     this.#events = events;
   }
 
@@ -52,8 +68,9 @@ export class Collecting {
     if (counted === "conflict") return this.#reportMisbehaviour(from, Misbehaviour.Equivocation);
     // A repeated share means that the sender has not learned the decision.
     if (counted === "known") return this.#sendProof(from, slot);
-    this.#updateLateness(from, slot);
-    if (slot.proof !== null || message.view < this.#instance.view) return;
+    if (message.view < this.#instance.view) return;
+    this.#timeShare(from, slot, slot.collection.shares.count(message.view, message.digest));
+    if (slot.proof !== null) return;
     this.#sendHeaderIfDifferent(from, slot, message);
     this.#noteSlotInUse(slot, slot.collection);
     this.#addOwnShare(slot, slot.collection);
@@ -66,25 +83,40 @@ export class Collecting {
   }
 
   /**
-   * Marks a collector as silent and as late after one of its slots has stalled. Any proof from that collector
-   * clears the silent mark, but only a timely share clears the late mark.
+   * Marks a silent collector as late when another replica has decided its slot on the slow path. Silence alone
+   * is not enough: a busy collector may be overdue, and its mark would take all slots off the fast path.
    */
-  onOverdue(collector: ReplicaId): void {
-    this.#instance.context.silent.add(collector);
-    this.#patience.late.add(collector);
+  onDecided(slot: Slot, { kind }: Certificate): void {
+    const first = this.#firstCollectorOf(slot);
+    if (kind === MessageKind.SbftFast) this.#stopwatches.delete(slot);
+    else if (this.#instance.context.silent.has(first)) this.#patience.late.add(first);
+    this.#stopTimerIfIdle();
+  }
+
+  #firstCollectorOf({ seq }: Slot): ReplicaId {
+    return collectorsOf(this.#instance.context, this.#instance.view, seq)[0] ?? 0;
+  }
+
+  /** The least time between retries. Two of them cover a quorum time and the wait for the fast path. */
+  get retryDelay(): Micros {
+    return Math.ceil(2 * this.#patience.quorumTime);
   }
 
   /**
-   * Marks a share's sender as late if the slow path has already decided the slot, and clears the mark if the
-   * slot is undecided. The primary is exempt: its share travels with its proposal, so the share is always in
-   * time.
+   * Starts a slot's stopwatch, and clears the late mark of a peer whose share is in time. The primary's share
+   * clears no mark: it travels with the proposal, so it is always in time.
    */
-  #updateLateness(from: ReplicaId, { proof }: Slot): void {
-    const instance = this.#instance;
-    if (from === instance.self || from === instance.primaryOf(instance.view)) return;
+  #timeShare(from: ReplicaId, slot: Slot, shareCount: number): void {
+    if (shareCount === 1 && slot.proof === null) this.#stopwatchOf(slot, 0);
+    if (this.#stopwatches.has(slot) && from !== this.#instance.primary) this.#patience.late.delete(from);
+  }
 
-    if (proof === null) this.#patience.late.delete(from);
-    else if (proof.kind === MessageKind.SbftSlow) this.#patience.late.add(from);
+  /** The slot's running stopwatch, or a new one that begins at `elapsed`. */
+  #stopwatchOf(slot: Slot, elapsed: Micros): Stopwatch {
+    const stopwatch = this.#stopwatches.get(slot) ?? { elapsed, deadline: null };
+    this.#stopwatches.set(slot, stopwatch);
+    this.#startTimer();
+    return stopwatch;
   }
 
   /**
@@ -134,55 +166,38 @@ export class Collecting {
     if (collection?.prepareCertificate?.view === view) context.port.broadcast(collection.prepareCertificate);
   }
 
-  /**
-   * Adapts the wait for the fast path to the way in which a slot was decided, here or by another collector.
-   */
-  onDecided({ prepared }: Slot, { kind, view }: Certificate): void {
-    if (kind !== MessageKind.SbftFast) return this.#patience.onSlowDecision();
-    // A late replica is in time for its own proposals, which says nothing about other slots.
-    if (this.#patience.late.has(this.#instance.primaryOf(view))) return;
-    this.#patience.onFastDecision();
-    // A prepare certificate shows that a collector stopped waiting too early, so both paths were run.
-    if (prepared?.view === view) this.#patience.doubleWait();
-  }
-
   /** Stops waiting for fast path shares, because their view has ended. */
   restart(): void {
-    this.#ticksWaited.clear();
+    this.#stopwatches.clear();
     this.#stopTimerIfIdle();
   }
 
-  /**
-   * Counts one tick for each slot that waits for the fast path. Ignores timers other than
-   * `UntrustedTimer.FastPath`.
-   */
+  /** Advances the stopwatches by one tick. Ignores timers other than `UntrustedTimer.FastPath`. */
   onTimer(timer: TimerId): void {
     if (timer !== UntrustedTimer.FastPath) return;
     this.#isTimerSet = false;
-    for (const [seq, ticks] of this.#ticksWaited) {
-      const slot = this.#instance.slots.find(seq);
-      const collection = slot?.collection ?? null;
-      if (slot === undefined || collection === null || slot.proof !== null) this.#ticksWaited.delete(seq);
-      else if (ticks < this.#patience.ticks && !this.#triesSlowPath(collection))
-        this.#ticksWaited.set(seq, ticks + 1);
-      else this.#startSlowPath(slot, collection);
+    for (const [slot, stopwatch] of this.#stopwatches) {
+      const { elapsed, deadline } = stopwatch;
+      stopwatch.elapsed += this.#tick;
+      // A quorum is timed for one retry's pause at most, which bounds the wait.
+      if (elapsed <= (deadline ?? pullPause(this.#instance.context, 0))) continue;
+      this.#stopwatches.delete(slot);
+      if (deadline !== null && slot.collection !== null) this.#giveUp(slot, slot.collection);
     }
-    if (this.#ticksWaited.size > 0) this.#startTimer();
+    if (this.#stopwatches.size > 0) this.#startTimer();
   }
 
-  /**
-   * Whether a slot that has waited long for one last share should try the slow path too. Call once per tick,
-   * because the method counts the ticks.
-   */
-  #triesSlowPath(collection: Collection): boolean {
-    if (collection.shares.size !== this.#instance.context.faults.fastQuorum - 1) return false;
-    collection.ticksForLastShare += 1;
-    return collection.ticksForLastShare === LONG_WAIT_TICKS && this.#patience.triesSlowPath();
+  /** Ends the wait. Only the first collector must get all shares, so another one marks only it as late. */
+  #giveUp(slot: Slot, collection: Collection): void {
+    const { self, faults } = this.#instance.context;
+    const first = this.#firstCollectorOf(slot);
+    const awaited = first === self ? peersOf(self, faults.n) : [first];
+    for (const peer of awaited) if (!collection.shares.has(peer)) this.#patience.late.add(peer);
+    this.#startSlowPath(slot, collection);
   }
 
   /** Stops waiting for the fast path and starts the slow path. */
   #startSlowPath(slot: Slot, collection: Collection): void {
-    this.#ticksWaited.delete(slot.seq);
     collection.slowPathView = this.#instance.view;
     this.collect(slot);
   }
@@ -242,27 +257,21 @@ export class Collecting {
   }
 
   #mayStartSlowPath(slot: Slot, collection: Collection): boolean {
-    const { view } = this.#instance;
-    if (collection.slowPathView === view) return true;
-    if (collection.waitingView === view) return false;
-    if (this.#needsLateReplica(collection) || !this.#patience.waits()) {
-      collection.slowPathView = view;
-      return true;
-    }
-    collection.waitingView = view;
-    this.#ticksWaited.set(slot.seq, 0);
-    this.#startTimer();
-    return false;
+    if (collection.slowPathView === this.#instance.view) return true;
+    const stopwatch = this.#stopwatchOf(slot, pullPause(this.#instance.context, 0));
+    if (stopwatch.deadline === null) this.#patience.measure(stopwatch.elapsed);
+    stopwatch.deadline ??= stopwatch.elapsed + this.#patience.wait;
+    return this.#needsLateReplica(collection, this.#firstCollectorOf(slot));
   }
 
-  /**
-   * Whether the fast path needs the share of a replica that is known to be late. If so, waiting is pointless.
-   */
-  #needsLateReplica({ shares }: Collection): boolean {
-    const { n, fastQuorum } = this.#instance.context.faults;
+  /** Whether the fast path needs the share of a late replica, or of the slot's silent first collector. */
+  #needsLateReplica({ shares }: Collection, first: ReplicaId): boolean {
+    const { faults, silent } = this.#instance.context;
+    const { late } = this.#patience;
     let missing = 0;
-    for (const replica of this.#patience.late) if (!shares.has(replica)) missing += 1;
-    return n - missing < fastQuorum;
+    for (const peer of silent.has(first) ? new Set(late).add(first) : late)
+      if (!shares.has(peer)) missing += 1;
+    return faults.n - missing < faults.fastQuorum;
   }
 
   #combinePrepare(slot: Slot, collection: Collection, subject: SlotDigest): void {
@@ -300,8 +309,6 @@ export class Collecting {
 
   #publishProof(slot: Slot, kind: MessageKind, subject: SlotDigest, aggregate: Uint8Array): void {
     const proof = certificate(kind, subject, aggregate);
-    this.#ticksWaited.delete(slot.seq);
-    this.#stopTimerIfIdle();
     this.#instance.context.port.broadcast(proof);
     this.#events.decided(slot, proof);
   }
@@ -313,12 +320,15 @@ export class Collecting {
   #startTimer(): void {
     if (this.#isTimerSet) return;
     this.#isTimerSet = true;
-    const { parameters, port } = this.#instance.context;
-    port.setTimer(UntrustedTimer.FastPath, Math.ceil(parameters.pullDelay / TICKS_MAX));
+    this.#instance.context.port.setTimer(UntrustedTimer.FastPath, this.#tick);
+  }
+
+  get #tick(): Micros {
+    return Math.ceil(this.#instance.context.parameters.pullDelay / TICKS_PER_PULL);
   }
 
   #stopTimerIfIdle(): void {
-    if (!this.#isTimerSet || this.#ticksWaited.size > 0) return;
+    if (!this.#isTimerSet || this.#stopwatches.size > 0) return;
     this.#isTimerSet = false;
     this.#instance.context.port.cancelTimer(UntrustedTimer.FastPath);
   }

@@ -1,4 +1,4 @@
-import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import {
   Certificate,
   type Evidence,
@@ -29,7 +29,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
   readonly changes: SbftChanges;
   readonly votesAreLogged: boolean = true;
   /**
-   * A retry marks the collector as late, which takes other slots off the fast path. So a slot of a busy
+   * A retry marks the collector as silent, so the primary collects its slots too. So a slot of a busy
    * instance waits two whole ticks for its first retry, as a single slot does.
    */
   readonly countsWholeTicks: boolean = true;
@@ -54,6 +54,10 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
         else this.#instance.context.port.send(to, vote);
       },
     });
+  }
+
+  get retryDelay(): Micros {
+    return this.#collecting.retryDelay;
   }
 
   receive(from: ReplicaId, message: Message): boolean {
@@ -141,7 +145,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     if (proof !== null) return port.broadcast(pull);
     const voted = vote?.view === view ? vote : null;
     const [first] = collectors;
-    if (voted !== null && first !== undefined && first !== self) this.#collecting.onOverdue(first);
+    if (voted !== null && first !== undefined && first !== self) context.silent.add(first);
     if (age > 1) {
       if (voted !== null) port.broadcast(voted);
       port.broadcast(pull);

@@ -26,16 +26,12 @@ export class Combination implements ShareSource {
 
 /** A collector's state for one sequence number. */
 export class Collection {
-  /** Ticks for which the fast path has lacked exactly one share. */
-  ticksForLastShare = 0;
   readonly shares: Votes<SbftShare> = new Votes();
   readonly commits: Votes<Vote> = new Votes();
   /** For the fast path's proof, the prepare certificate and the slow path's proof. */
   readonly fast: Combination = new Combination();
   readonly prepare: Combination = new Combination();
   readonly commit: Combination = new Combination();
-  /** The view in which the collector waits for the remaining fast path shares; -1 if none. */
-  waitingView: View = -1;
   /** The view in which the collector has taken the slow path; -1 if none. */
   slowPathView: View = -1;
   /** The last prepare certificate that this collector built. */

@@ -1,5 +1,5 @@
 import type { Port } from "../../effects/port.ts";
-import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
 import { SLOT_BYTES, type Transit } from "../../kernel/transit.ts";
 import { Arrival } from "../../kernel/transit-waits.ts";
@@ -56,6 +56,8 @@ export interface CatchUpRules<Slot extends WaitingSlot> {
   help(slot: Slot, age: number): void;
   /** Whether a slot's age leaves out the tick during which the replica first heard of the slot. */
   readonly countsWholeTicks?: boolean;
+  /** The least time between ticks, if the protocol measures how long its slots take. */
+  readonly retryDelay?: Micros;
   /** Whether the protocol needs the timer to keep running even if no slot is stalled. */
   readonly waiting?: boolean;
   /** Called on each tick, to retry the work for which `waiting` is true. */
@@ -141,7 +143,8 @@ export class CatchUp<Slot extends WaitingSlot> {
     this.#isTimerSet = true;
     this.#claimedAtTimerStart = this.#claimedSlot;
     this.#knownAtTimerStart = this.#progress.known;
-    this.#context.port.setTimer(PULL_TIMER, pullPause(this.#context, this.#ticksWithoutProgress));
+    const pause = pullPause(this.#context, this.#ticksWithoutProgress);
+    this.#context.port.setTimer(PULL_TIMER, Math.max(pause, this.#rules.retryDelay ?? 0));
   }
 
   /**

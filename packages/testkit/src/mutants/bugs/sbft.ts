@@ -98,24 +98,25 @@ export const SBFT_BUGS: readonly PlantedBug[] = plant("single-sbft", 4, {
     title: "waits for the shares of all for ever: one silent replica stops every slot",
     source: "sbft.md 4, slow timer",
     file: COLLECTING,
-    find: "else this.#startSlowPath(slot, collection);",
-    replace: "else this.#ticksWaited.set(seq, 1);",
+    find: "stopwatch.elapsed += this.#tick;",
+    replace: "",
     test: [CLUSTER, "a collector gives up on a silent replica's share"],
+  },
+  "sbft-fixed-wait": {
+    title: "waits for the fast path without regard to distances: a healthy cluster runs both paths",
+    source: "sbft.md 4",
+    file: `${SBFT_FOLDER}/patience.ts`,
+    find: "Math.max(quorumTime, FADING * this.quorumTime)",
+    replace: "Math.min(quorumTime, this.quorumTime)",
+    test: ["packages/testkit/src/sbft-patience.test.ts", "every slot takes the fast path"],
   },
   "sbft-never-fast-again": {
     title:
       "takes the slow path for good once the fast one was missed: it does not return when the replica does",
     source: "sbft.md 4, adaptive rule",
     file: COLLECTING,
-    find: "if (shares.length < context.faults.fastQuorum) return false;",
-    replace: "if (shares.length < context.faults.fastQuorum || collection.slowPathView >= 0) return false;",
-    more: [
-      {
-        file: `${SBFT_FOLDER}/patience.ts`,
-        find: "return this.#slotsSinceWait === 0;",
-        replace: "return false;",
-      },
-    ],
+    find: "this.#patience.late.delete(from);",
+    replace: "return;",
     test: [CLUSTER, "with one replica silent commands commit by the slow path"],
   },
   "sbft-first-collector-only": {

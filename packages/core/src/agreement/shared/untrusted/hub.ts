@@ -1,4 +1,4 @@
-import type { ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
+import type { Micros, ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import { type Message, Pull } from "../../../wire/messages.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import { CatchUp, type InstanceRules } from "../catch-up.ts";
@@ -88,6 +88,10 @@ export class Hub<Slot extends UntrustedSlot, C extends Change>
 
   get countsWholeTicks(): boolean {
     return this.phase.countsWholeTicks === true;
+  }
+
+  get retryDelay(): Micros {
+    return this.phase.retryDelay ?? 0;
   }
 
   get waiting(): boolean {
