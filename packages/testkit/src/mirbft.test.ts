@@ -44,3 +44,18 @@ describe("mirbft", () => {
     },
   );
 });
+
+test.each(["mirbft", "rcc", "single-pbft", "prime"])(
+  "%s: nobody signs statements for the slots that a new view proposes again",
+  (name) => {
+    const cluster = Cluster.of(name, { n: 4, seed: 1, retryMicros: SECOND });
+    cluster.submit(0, "before");
+    cluster.run(SECOND);
+    cluster.crash(0);
+    cluster.submit(0, "after");
+    cluster.run(15 * SECOND);
+    expect(cluster.executed(1)).toEqual(["before", "after"]);
+    expect(cluster.count(MessageKind.PbftNewView)).toBeGreaterThan(0);
+    expect(cluster.count(MessageKind.CommitStatement)).toBe(0);
+  },
+);

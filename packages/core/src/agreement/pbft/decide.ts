@@ -1,4 +1,5 @@
-import type { Digest, SequenceNumber, View } from "../../kernel/ids.ts";
+import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
+import type { SlotDigest } from "../../wire/messages.ts";
 import { type Decision, type DecisionInputs, decideSlots } from "../shared/untrusted/decision.ts";
 import type { Authentication } from "./checks.ts";
 import type { PbftViewChange } from "./messages.ts";
@@ -26,7 +27,11 @@ export interface Rules extends DecisionInputs {
  */
 export function decide(changes: readonly PbftViewChange[], rules: Rules): Decision | null {
   if (changes.length < rules.faults.quorum) return null;
-  const reports = changes.map(reportOf);
+  const reports = {
+    count: changes.length,
+    prepared: bySlot(changes.map(({ prepared }) => prepared)),
+    preprepared: bySlot(changes.map(({ preprepared }) => preprepared)),
+  };
   return decideSlots(changes, rules, lastPreparedSlotOf, (seq) => admit(reports, seq, rules));
 }
 
@@ -34,41 +39,49 @@ function lastPreparedSlotOf({ prepared }: PbftViewChange): SequenceNumber {
   return prepared.at(-1)?.seq ?? 0;
 }
 
-/** One view change's sets `P` (prepared digests) and `Q` (pre-prepared digests), indexed by slot. */
-interface Report {
-  readonly prepared: ReadonlyMap<SequenceNumber, { readonly digest: Digest; readonly view: View }>;
-  readonly preprepared: ReadonlyMap<SequenceNumber, ReadonlyMap<Digest, View>>;
+/**
+ * The sets `P` (prepared digests) and `Q` (pre-prepared digests) of `count` view changes, by slot. For a slot,
+ * a valid view change has at most one entry in `P`, and at most one for each digest in `Q`.
+ */
+interface Reports {
+  readonly count: number;
+  readonly prepared: ReadonlyMap<SequenceNumber, readonly SlotDigest[]>;
+  readonly preprepared: ReadonlyMap<SequenceNumber, readonly SlotDigest[]>;
 }
 
-function reportOf(change: PbftViewChange): Report {
-  const preprepared = new Map<SequenceNumber, Map<Digest, View>>();
-  for (const { seq, digest, view } of change.preprepared) {
-    const views = preprepared.get(seq) ?? new Map<Digest, View>();
-    preprepared.set(seq, views.set(digest, view));
+function bySlot(sets: readonly (readonly SlotDigest[])[]): Reports["prepared"] {
+  const found = new Map<SequenceNumber, SlotDigest[]>();
+  for (const set of sets) {
+    for (const entry of set) {
+      const entries = found.get(entry.seq);
+      if (entries === undefined) found.set(entry.seq, [entry]);
+      else entries.push(entry);
+    }
   }
-  return { prepared: new Map(change.prepared.map((each) => [each.seq, each])), preprepared };
+  return found;
 }
 
 /**
  * The safe digests for a slot. Condition A admits a prepared digest that `f + 1` replicas pre-prepared and a
  * quorum does not contradict. Condition B admits the no-op if a quorum has prepared nothing.
  */
-function admit(reports: readonly Report[], seq: SequenceNumber, rules: Rules): readonly Digest[] {
+function admit(reports: Reports, seq: SequenceNumber, rules: Rules): readonly Digest[] {
   const { authentication, faults, noop } = rules;
+  const prepared = reports.prepared.get(seq) ?? [];
+  const preprepared = reports.preprepared.get(seq) ?? [];
+  const without = reports.count - prepared.length;
   // With signed prepared certificates, the one of the highest view wins.
-  if (authentication === "signature") return [claims(reports, seq)[0]?.digest ?? noop];
+  if (authentication === "signature") return [claims(prepared)[0]?.digest ?? noop];
   const found: Digest[] = [];
-  for (const { digest, view } of claims(reports, seq)) {
-    const compatible = reports.filter(({ prepared }) => {
-      const other = prepared.get(seq);
-      return other === undefined || other.view < view || (other.view === view && other.digest === digest);
-    });
-    const witnesses = reports.filter(({ preprepared }) => (preprepared.get(seq)?.get(digest) ?? -1) >= view);
-    const holds = compatible.length >= faults.quorum && witnesses.length >= faults.oneCorrect;
+  for (const { digest, view } of claims(prepared)) {
+    const compatible = prepared.filter(
+      (other) => other.view < view || (other.view === view && other.digest === digest),
+    );
+    const witnesses = preprepared.filter((other) => other.digest === digest && other.view >= view);
+    const holds = without + compatible.length >= faults.quorum && witnesses.length >= faults.oneCorrect;
     if (holds && !found.includes(digest)) found.push(digest);
   }
-  const without = reports.filter(({ prepared }) => !prepared.has(seq));
-  if (without.length >= faults.quorum && !found.includes(noop)) found.push(noop);
+  if (without >= faults.quorum && !found.includes(noop)) found.push(noop);
   return found;
 }
 
@@ -76,12 +89,8 @@ function admit(reports: readonly Report[], seq: SequenceNumber, rules: Rules): r
  * The digests that the view changes report as prepared at this slot, highest view first. Equal reports count
  * once, because testing a claim takes a pass over all view changes.
  */
-function claims(
-  reports: readonly Report[],
-  seq: SequenceNumber,
-): readonly { readonly digest: Digest; readonly view: View }[] {
-  return reports
-    .flatMap(({ prepared }) => prepared.get(seq) ?? [])
+function claims(prepared: readonly SlotDigest[]): readonly SlotDigest[] {
+  return [...prepared]
     .sort((a, b) => b.view - a.view || (a.digest < b.digest ? -1 : 1))
     .filter(({ view, digest }, at, all) => view !== all[at - 1]?.view || digest !== all[at - 1]?.digest);
 }

@@ -12,7 +12,7 @@ import type { Slot } from "./slot.ts";
  * Collects transferable evidence of decisions (dqbft.md 2, H30): `f + 1` signed statements "I sent Commit for
  * this digest", of any views. In the signature variant, the Commits are the statements. With MACs, a replica
  * signs a statement on request, or at once if the slot is on probation (shortly after a view change, when the
- * layer above needs evidence for every slot).
+ * layer above needs evidence for every slot). A view whose probation has length 0 needs no statements.
  */
 export class Statements {
   readonly #authentication: Authentication;
@@ -30,9 +30,9 @@ export class Statements {
   }
 
   onCommitSent(slot: Slot, commit: Vote): void {
-    const { standing } = this.#instance;
+    const { maximum, extension } = this.#instance.standing;
     if (this.#authentication === "signature") this.onSignedCommit(slot, commit);
-    else if (slot.seq <= standing.extension) this.#sign(slot, commit, null);
+    else if (extension > maximum && slot.seq <= extension) this.#sign(slot, commit, null);
   }
 
   /** Records a signed Commit as a commit statement. */

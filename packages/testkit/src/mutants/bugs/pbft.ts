@@ -62,8 +62,8 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     title: "fills a slot with a no-op though somebody may have committed there",
     source: "pbft.md 7, B",
     file: DECIDE,
-    find: "if (without.length >= faults.quorum &&",
-    replace: "if (without.length >= faults.oneCorrect &&",
+    find: "if (without >= faults.quorum &&",
+    replace: "if (without >= faults.oneCorrect &&",
     test: [PBFT_DECISIONS, "a slot that may be committed gets no no-op"],
   },
   "pbft-new-view-believed": {

@@ -14,6 +14,8 @@ export class NewViewReview<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
   readonly #rules: ChangeRules<C>;
   readonly #store: ChangeStore<C>;
+  /** A decision reads every slot of every view change, and MirBFT asks at each message until it has agreed. */
+  readonly #verdicts = new WeakMap<PbftNewView, boolean>();
 
   constructor(instance: Instance<UntrustedSlot>, rules: ChangeRules<C>, store: ChangeStore<C>) {
     this.#instance = instance;
@@ -48,8 +50,11 @@ export class NewViewReview<C extends Change> {
 
   /** Whether the NewView matches the decision recomputed from the view changes that it names. */
   #isDue(newView: PbftNewView, changes: readonly ChangeWithDigest<C>[]): boolean {
-    const decision = this.#rules.decide(changes.map(({ message }) => message));
-    return decision !== null && follows(newView, decision);
+    if (!this.#verdicts.has(newView)) {
+      const decision = this.#rules.decide(changes.map(({ message }) => message));
+      this.#verdicts.set(newView, decision !== null && follows(newView, decision));
+    }
+    return this.#verdicts.get(newView) === true;
   }
 
   #changesOf(
