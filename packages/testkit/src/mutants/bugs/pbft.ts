@@ -70,8 +70,8 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     title: "enters a view without recomputing what its NewView proposes again",
     source: "pbft.md 12.9",
     file: `${SHARED}/new-view-review.ts`,
-    find: "return decision !== null && follows(newView, decision);",
-    replace: "return decision !== null && (follows(newView, decision) || newView.view > 0);",
+    find: "decision !== null && follows(newView, decision)",
+    replace: "decision !== null && (follows(newView, decision) || newView.view > 0)",
     test: [VIEW_CHANGE_MOMENTS, "a NewView that leaves out a decision is not entered"],
   },
   "pbft-prepared-not-durable": {
