@@ -110,7 +110,6 @@ class Stage {
   readonly executed: number[] = [];
   readonly checkpoints: number[] = [];
   readonly dropped: number[] = [];
-  readonly disseminated: Value[] = [];
   readonly complaints: number[] = [];
   readonly silent = new Set<ReplicaId>();
   moved = 0;
@@ -144,7 +143,6 @@ class Stage {
         outrun: () => {},
         behind: false,
         forward: () => true,
-        disseminated: (value) => void this.disseminated.push(value),
         dropped: (value) => {
           for (const { timestamp } of requestsOf(value, digestOf)) this.dropped.push(timestamp);
         },
@@ -375,11 +373,4 @@ test("7: checkpoints are taken at regular distances", () => {
   const stage = new Stage();
   stage.decide(9);
   expect(stage.checkpoints).toEqual([4, 8]);
-});
-
-test("8: a leader's decided batch leaves its window while another leader's earlier batch is missing", () => {
-  const stage = new Stage();
-  stage.propose([NOOP, NOOP]);
-  for (const seq of [4, 5]) stage.agreement.context.superior.committed(seq, NOOP);
-  expect([stage.executed, stage.disseminated]).toEqual([[], [NOOP]]);
 });

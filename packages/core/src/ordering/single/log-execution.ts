@@ -64,8 +64,6 @@ export class LogExecution {
   decided(seq: SequenceNumber, value: Value): void {
     this.#options.observer?.onStage("ordered", this.#options.instance, seq);
     this.#decided.set(seq, value);
-    // A leader that still lacks another leader's earlier batch must be able to propose its next one.
-    if (this.#submitted.has(seq)) this.#options.superior.disseminated?.(value);
   }
 
   /** Reports this replica's proposals in the slots that `isLost` selects as dropped. */
