@@ -92,9 +92,11 @@ test.runIf(isSampled(2))(
     const load = { type: "closed", clientsPerRegion: 4, inFlight: 1 } as const;
     // Batches of 4 MB: three copies take 16 ms to leave, the first of them to the replica that orders.
     const large = { protocol: "dqpbft", payloadBytes: 20_000, load, without: ["cpu"] } as const;
+    // The replicas bypass the coordinator after a tenth of this time, which is later than their usual pull.
+    const parameters = { suspicionDelay: 20 * SECOND };
     const pauses = Array.from({ length: 16 }, (_, moment) => 1_500_000 + moment * 7_000).map((at) => {
       const events = [{ type: "crash", at, replicas: [3] }] as const;
-      return simulate(scenario({ ...large, duration: at + 2 * SECOND, events })).pauseMs;
+      return simulate(scenario({ ...large, parameters, duration: at + 2 * SECOND, events })).pauseMs;
     });
     expect(Math.min(...pauses)).toBeLessThan(400);
     expect(Math.max(...pauses)).toBeGreaterThan(1_000);
