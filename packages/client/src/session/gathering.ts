@@ -1,12 +1,6 @@
 import { RateMeter, REPORT_MICROS } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
-
-/**
- * The time without advice after which a client gathers although its rate has not fallen. It doubles whenever
- * that was wrong.
- */
-const PATIENCE_MICROS_MIN: Micros = 60_000_000;
-const PATIENCE_MICROS_MAX: Micros = 960_000_000;
+import { doubled, MILLIS } from "../ranking/durations.ts";
 
 /**
  * Decides when a client that has spread out returns to its first coordinator. The end of advice is not
@@ -14,7 +8,8 @@ const PATIENCE_MICROS_MAX: Micros = 960_000_000;
  */
 export class Gathering {
   readonly #jitter: number;
-  #patience: Micros = PATIENCE_MICROS_MIN;
+  /** A client whose rate has not fallen waits for the horizon, and twice as long whenever that was too early. */
+  #doublings = 0;
   #advisedAt: Micros = 0;
   #gatheredAt: Micros = Number.NEGATIVE_INFINITY;
   /** A coordinator whose links are saturated gives advice several times in the meter's period. */
@@ -29,8 +24,7 @@ export class Gathering {
 
   /** Called when a coordinator says that links are the limit. */
   onAdvice(now: Micros): void {
-    if (now - this.#gatheredAt < PATIENCE_MICROS_MIN)
-      this.#patience = Math.min(2 * this.#patience, PATIENCE_MICROS_MAX);
+    if (now - this.#gatheredAt < MILLIS.horizon * 1000) this.#doublings += 1;
     this.#gatheredAt = Number.NEGATIVE_INFINITY;
     this.#advisedAt = now;
   }
@@ -43,7 +37,10 @@ export class Gathering {
     if (!this.#meter.add(bytes, now)) return false;
     const { rate } = this.#meter;
     this.#peakRate = Math.max(this.#peakRate, rate);
-    const wait = rate <= this.#peakRate / 2 ? REPORT_MICROS : this.#patience * this.#jitter;
+    const wait =
+      rate <= this.#peakRate / 2
+        ? REPORT_MICROS
+        : doubled(MILLIS.horizon * 1000, this.#doublings) * this.#jitter;
     if (now - this.#advisedAt < wait) return false;
     this.#meter = null;
     this.#peakRate = 0;

@@ -3,12 +3,11 @@ import type { Notice } from "@destiny/core/wire/client-link";
 import type { Ranking } from "../ranking/ranking.ts";
 import type { Coordination } from "./coordination.ts";
 import type { Links } from "./links.ts";
+import { SPEED_UP_MAX } from "./queue/backlog.ts";
 import type { RequestSender } from "./request-sender.ts";
 import type { SessionOptions } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 
-/** A permit is late if it would be late even at this multiple of the replica's rate. */
-const SPEED_UP_MAX = 1.5;
 /** The wait in a queue whose rate is not known. */
 const UNKNOWN_WAIT: Micros = 1;
 

@@ -202,3 +202,14 @@ test.each([
 
   expect(transit.isSending(1)).toBe(isSending);
 });
+
+test.each([
+  { rate: 100_000, isFarSlower: true, retryDelay: 600_000 },
+  { rate: 7_000, isFarSlower: false, retryDelay: 2_000_000 },
+])("at $rate bytes a second, limits on queues follow the time of a batch", ({ rate, ...expected }) => {
+  const { transit, of, secondsWhile } = stage();
+  for (const peer of [1, 2, 3, 4]) Object.assign(of(peer), { incomingBytes: 1, queueDelay: 2e6 });
+  of(1).queueDelay = 10e6;
+  secondsWhile(rate, () => transit.isAnySending);
+  expect({ isFarSlower: transit.isFarSlower(1), retryDelay: transit.retryDelay }).toEqual(expected);
+});

@@ -166,8 +166,8 @@ export class Transit {
     const queueDelays = states.map((link) => Math.max(0, link.queueDelay - link.roundTrip));
     const loadDelay = Math.min(timeout, this.#confirmed(connected.map((link) => link.loadDelay ?? 0)));
     this.loadDelay = Math.max(loadDelay, (this.loadDelay * RATE_MICROS) / (RATE_MICROS + elapsed));
-    // Votes overtake a backlog, so it does not delay their repeats further.
-    const queueDelay = Math.min(BACKLOG_MICROS, this.#confirmed(queueDelays));
+    // Votes overtake a backlog. But a view change is long, and its early repeats would fill a thin link.
+    const queueDelay = Math.min(this.batchSeconds * BACKLOG_MICROS, this.#confirmed(queueDelays));
     this.roundTrip = Math.min(timeout, this.#confirmed(roundTrips));
     this.retryDelay = 2 * this.roundTrip + queueDelay;
     this.isQueueing = queueDelay > QUEUE_MICROS.link || this.links.areSaturated;
@@ -268,7 +268,7 @@ export class Transit {
     const usual = this.#confirmed(
       peersOf(this.#self, this.#faults.n).map((each) => this.links.of(each).queueDelay),
     );
-    return queueDelay > SLOWER_FACTOR * Math.max(usual, this.roundTrip) + SLOWER_MICROS;
+    return queueDelay > this.batchSeconds * (SLOWER_FACTOR * Math.max(usual, this.roundTrip) + SLOWER_MICROS);
   }
 
   #observe(peer: ReplicaId, { receivedBytes, incomingBytes }: LinkState, now: Micros): Inflow {

@@ -25,7 +25,6 @@ import { FLOW_PROTOCOL, PROTOCOL } from "./tls.ts";
  * and large enough for high throughput.
  */
 const WRITE_BYTES = 262_144;
-const KEEP_ALIVE_MILLIS = 5_000;
 /**
  * Maximum delay of a lingering frame or an acknowledgement. Sharing a write with later frames saves the peer
  * a wake-up.
@@ -106,7 +105,7 @@ export class Link {
     this.#assemblers = [new ChunkAssembler(limits.frameBytesMax), new ChunkAssembler(limits.frameBytesMax)];
     this.#deadline = new Countdown(limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
-    socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
+    socket.setKeepAlive(true, limits.heartbeatMillis * limits.silentHeartbeatsMax);
     socket.on("data", this.#read.bind(this));
     socket.on("error", () => this.close());
     socket.on("close", () => this.close());
