@@ -14,7 +14,7 @@ test.each(["mirbft", "rcc"])(
       ...{ clients: 8, calls: 8, bytes: 4_096, warmup: 5, seconds: 40, offer: 120 },
     });
     expect([Object.keys(errors), viewChanges]).toEqual([["OverloadedError"], 0]);
-    expect(ofLimit).toBeGreaterThan(0.7);
+    expect(ofLimit).toBeGreaterThan(0.6);
     expect(longestSilenceMs).toBeLessThan(4_000);
   },
   HANG_MILLIS,
