@@ -89,3 +89,13 @@ test.runIf(isSampled(2))(
     expect(cluster.count(MessageKind.SbftPrepare)).toBe(0);
   },
 );
+
+test("a distant O-primary stays while only one coordinator has batches to compare it with", () => {
+  const cluster = Cluster.of("dqpbft", {
+    n: N,
+    seed: 1,
+    latency: () => ({ micros: () => 80 * MILLISECOND }),
+  });
+  runLoaded(cluster, [1], 15 * SECOND);
+  expect(cluster.count(MessageKind.Complaint)).toBe(0);
+});

@@ -72,7 +72,7 @@ export class NoticeRouter {
 
   #onBlocked(reference: Reference): void {
     this.#pullUpTo(reference.instance, reference.seq);
-    this.#delays.execution.onBlocked(reference);
+    this.#delays.onBlocked(reference);
   }
 
   #noteProgress(instance: InstanceId): void {
@@ -165,7 +165,7 @@ export class NoticeRouter {
     this.#state.log.decide(seq, list);
     this.#noteProgress(this.#state.instances.orderInstance);
     this.#failures.gapFilling.onOrdered();
-    this.#delays.order.decision.endUpTo(this.#state.log.decided);
+    this.#delays.onOrdered(seq);
     this.#sequencer.onOrdered(seq, list);
     this.#onAccepted(list);
     for (const entry of list.entries) {

@@ -11,6 +11,8 @@ function reactions({
   slots = 20,
   millis = 150,
   stepDelay = 0,
+  roundTrip = 1_000,
+  orderedBefore = 0,
   areLinksFull = false,
   keepsPace = true,
   othersWait = true,
@@ -32,7 +34,7 @@ function reactions({
     },
     transit: {
       links: { ...UNMEASURED_LINKS, now: () => now },
-      roundTrip: 1_000,
+      roundTrip,
       stepDelay,
       areLinksFull,
       isSending: () => true,
@@ -46,7 +48,7 @@ function reactions({
   });
   for (const peer of holders) execution.onStatus(peer, [0, 0, slots]);
   for (let seq = 1; seq <= slots; seq += 1) {
-    execution.onBlocked({ type: "reference", instance: 2, seq });
+    execution.onBlocked({ type: "reference", instance: 2, seq }, now - orderedBefore);
     now += millis * 1_000;
     execution.onTimer();
     execution.onDecided(2, seq);
@@ -60,6 +62,12 @@ test.each([
   ["many short waits", {}, ["bypass 2", "complain 2"]],
   ["waits for slots that a correct peer has", { holders: [0, 2] }, ["bypass 2"]],
   ["waits of the usual length", { slots: 500, millis: 15 }, []],
+  [
+    "short waits for slots that were ordered long before",
+    { millis: 15, orderedBefore: 500_000 },
+    ["bypass 2"],
+  ],
+  ["a few waits that distance mostly explains", { slots: 3, roundTrip: 200_000 }, []],
   ["waits on busy processors", { stepDelay: 200_000 }, []],
   ["waits on full links", { areLinksFull: true }, []],
   ["a trickle on full links", { areLinksFull: true, keepsPace: false }, ["bypass 2"]],

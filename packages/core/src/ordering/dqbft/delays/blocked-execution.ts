@@ -26,6 +26,8 @@ export class BlockedExecution {
   /** By peer: the decided slots of all instances in its last status. */
   readonly #reports = new Map<ReplicaId, readonly SequenceNumber[]>();
   #awaited: Reference | null = null;
+  #orderedAt: Micros = 0;
+  /** The beginning of the part of the present wait that distance does not explain. */
   #since: Micros = 0;
   /** The part of the present wait before this time has been examined. */
   #examinedUntil: Micros = 0;
@@ -35,11 +37,17 @@ export class BlockedExecution {
     this.#options = options;
   }
 
-  /** Takes the reference at which execution has stopped. */
-  onBlocked(reference: Reference): void {
+  /**
+   * Takes the reference at which execution has stopped. The allowed time runs from its ordering, or each of
+   * several slow coordinators would get that time anew.
+   */
+  onBlocked(reference: Reference, orderedAt?: Micros): void {
     if (reference === this.#awaited) return;
     this.#awaited = reference;
-    this.#since = this.#options.transit.links.now();
+    const { links, roundTrip } = this.#options.transit;
+    const now = links.now();
+    this.#orderedAt = orderedAt ?? now;
+    this.#since = Math.max(now, this.#orderedAt + Math.ceil(roundTrip / 2));
     this.#examinedUntil = this.#since;
     this.#setTimer();
   }
@@ -68,10 +76,10 @@ export class BlockedExecution {
     const { transit, judge, areOthersWaiting } = this.#options;
     const { instance } = awaited;
     const now = transit.links.now();
-    if (now - this.#since > transit.durations.noise) transit.survey();
+    if (now - this.#orderedAt > transit.durations.noise) transit.survey();
     const usual = transit.roundTrip / 2 + transit.stepDelay;
-    if (now - this.#since <= usual + transit.durations.noise) return;
-    const from = this.#examinedUntil;
+    if (now - this.#orderedAt <= usual + transit.durations.noise) return;
+    const from = Math.min(now, this.#examinedUntil);
     this.#examinedUntil = now;
     // A timeout replaces a silent coordinator, and leaves its other roles alone (DQBFT paper, 3.2.5).
     if (now - this.#since > transit.durations.timeout && !transit.mayBeSending(instance)) return;

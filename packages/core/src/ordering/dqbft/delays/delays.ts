@@ -3,7 +3,7 @@ import { Transit } from "../../../kernel/transit.ts";
 import type { FailureDetector } from "../failure-detector.ts";
 import type { DqbftEnvironment } from "../failure-handling.ts";
 import { isPessimistic } from "../gate.ts";
-import type { OrderList } from "../order-value.ts";
+import type { OrderList, Reference } from "../order-value.ts";
 import type { Sequencer } from "../sequencer.ts";
 import type { DqbftState } from "../state.ts";
 import { Timer } from "../timers.ts";
@@ -31,6 +31,8 @@ export class Delays {
   readonly decisionTimes: DecisionTimes | undefined;
   readonly #parts: DelaysParts;
   readonly #transit: Transit;
+  /** When the slots of the ordering instance were decided, until they have executed. */
+  readonly #orderedAt = new Map<SequenceNumber, Micros>();
   readonly #bypassedUntil = new Map<ReplicaId, Micros>();
 
   constructor(parts: DelaysParts) {
@@ -88,13 +90,30 @@ export class Delays {
   }
 
   onDisseminated(instance: ReplicaId, seq: SequenceNumber, bytes: number): void {
-    const { log, headers } = this.#parts.state;
+    const { log, headers, instances } = this.#parts.state;
     this.awaitingVotes.delete(instance);
     this.decisionTimes?.onDecided(instance, seq);
     this.execution.onDecided(instance, seq);
-    if (seq < log.next(instance)) return;
+    // The O-primary may have to await the decision of an earlier slot.
+    if (seq < log.next(instance) || seq > instances.of(instance).decided) return;
     const header = headers.get(instance, seq);
     if (header !== undefined && !isPessimistic(header)) this.order.reference(instance).begin(seq, bytes);
+  }
+
+  /** Called when the ordering instance has decided. That may take two rounds of votes, as on SBFT's slow path. */
+  onOrdered(seq: SequenceNumber): void {
+    const { state, sequencer } = this.#parts;
+    this.order.decision.endUpTo(state.log.decided, 2);
+    for (const old of this.#orderedAt.keys()) {
+      if (old > sequencer.executed) break;
+      this.#orderedAt.delete(old);
+    }
+    this.#orderedAt.set(seq, this.#transit.links.now());
+  }
+
+  /** Takes the reference at which execution has stopped. */
+  onBlocked(reference: Reference): void {
+    this.execution.onBlocked(reference, this.#orderedAt.get(this.#parts.sequencer.executed + 1));
   }
 
   /** Called when this replica has accepted a proposal of the ordering instance, or learnt of its decision. */
@@ -104,7 +123,8 @@ export class Delays {
       const { instance, seq } = entry;
       // A reference that execution will skip ends no wait.
       if (seq >= this.#parts.state.log.next(instance)) continue;
-      this.order.reference(instance).endUpTo(seq);
+      // The O-primary awaits the decisions of a bypassed instance, and may get them a round trip later.
+      this.order.reference(instance).endUpTo(seq, this.#isBypassed(instance) ? 2 : 1);
       this.#pullIfBypassed(instance);
     }
   }

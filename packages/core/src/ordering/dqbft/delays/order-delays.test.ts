@@ -89,10 +89,11 @@ test("a view change after a complaint doubles the allowed time only for the coor
   expect([complains([100], first), complains([100], second)]).toEqual([false, true]);
 });
 
-test("a minute of punctual waits undoes a doubling, and a view change for another cause doubles nothing", () => {
+test("a doubling ends a minute after it was last needed, and a view change for another cause doubles nothing", () => {
   const { delays, complains } = stage();
   complains([100]);
   delays.onOrderView();
+  for (let round = 0; round < 8; round += 1) expect(complains([100])).toBe(false);
   for (let round = 0; round < 7; round += 1) complains([50]);
   expect(complains([100, ...new Array(100).fill(10)])).toBe(false);
   delays.onOrderView();

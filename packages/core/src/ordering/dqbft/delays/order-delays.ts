@@ -5,7 +5,7 @@ import type { Parameters } from "../../../parameters.ts";
 import type { TimedWait } from "../../orderer.ts";
 import type { Judge } from "./judge.ts";
 
-/** A step may take this many round trips. */
+/** Each exchange of a step may take this many round trips. */
 const ROUND_TRIPS = 1.25;
 /** A busy machine may delay a step this many times: at the sender, at the O-primary and here. */
 const MACHINES = 3;
@@ -23,7 +23,7 @@ export interface OrderDelaysOptions {
 
 /**
  * Lets a backup charge the O-primary (the primary of the ordering instance) for the three steps that it
- * can prolong (dqbft.md 8). Each step takes at most one round trip under a correct O-primary.
+ * can prolong (dqbft.md 8).
  */
 export class OrderDelays {
   /** From an accepted proposal of the ordering instance to its decision. */
@@ -113,7 +113,8 @@ class Step implements TimedWait {
     if (seq === this.#seq) this.endUpTo(seq);
   }
 
-  endUpTo(seq: SequenceNumber): void {
+  /** `exchanges` is the number of round trips that the step may have needed under a correct O-primary. */
+  endUpTo(seq: SequenceNumber, exchanges = 1): void {
     if (this.#seq === 0 || seq < this.#seq) return;
     this.#seq = 0;
     const { transit, judge, order, isExcused } = this.#options;
@@ -122,10 +123,11 @@ class Step implements TimedWait {
     transit.survey();
     // While links are full, a quicker order would not raise the throughput.
     const waited = now - this.#since - (transit.fullMicros - this.#fullMicrosBefore);
-    if (waited <= this.#allowed) return this.#onPunctual(now);
-    if (isExcused()) return;
-
+    const allowed = this.#allowedFor(exchanges);
+    if (waited <= (this.#doublings > 0 ? allowed / 2 : allowed)) return this.#onPunctual(now);
     this.#punctualSince = now;
+    if (waited <= allowed || isExcused()) return;
+
     this.charged += waited;
     judge.charge(order.primary, "order", waited, this.#balanceBefore);
   }
@@ -137,19 +139,22 @@ class Step implements TimedWait {
     this.charged = 0;
   }
 
-  get #allowed(): Micros {
+  #allowedFor(exchanges: number): Micros {
     const { transit, order, parameters, hasBacklog } = this.#options;
     const { noise, patience } = transit.durations;
     // While execution has a backlog, each entry may take long.
     const least = MACHINES * (hasBacklog() ? patience : noise);
     const usual = transit.roundTrip;
     // The O-primary may be farther away than most peers, but it can also feign that.
-    const roundTrip = Math.max(usual, Math.min(2 * usual, transit.links.of(order.primary).roundTrip));
+    const roundTrip = Math.max(
+      exchanges * usual,
+      Math.min(2 * usual, transit.links.of(order.primary).roundTrip),
+    );
     const added = parameters.orderBatchDelay + transit.stepDelay + transit.timeFor(this.#bytes);
     return (Math.max(least, ROUND_TRIPS * roundTrip) + added) * 2 ** this.#doublings;
   }
 
-  /** A long time without a late wait undoes one doubling. */
+  /** Undoes the last doubling if no wait has needed it for a long time. */
   #onPunctual(now: Micros): void {
     if (now - this.#punctualSince < this.#options.transit.durations.horizon) return;
     this.#punctualSince = now;
