@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { extname } from "node:path";
+import { inScope } from "../built-ins/command-scope.ts";
 import { CODE_CACHE } from "./code-cache.ts";
 
 /** The value that the compiler throws for a syntax error. It is not an `Error`. */
@@ -29,10 +30,10 @@ export function withoutTypes(source: string, path: string): string {
 }
 
 function compile(source: string, path: string, mode: "transform" | "strip-only"): string {
-  // The compiler is large, and most threads that import this module never need it.
-  const { transformSync } = createRequire(import.meta.url)(
-    "@swc/wasm-typescript",
-  ) as typeof import("@swc/wasm-typescript");
+  // The compiler is large, and most threads never need it. After a start from program.cache, a command may be the first.
+  const { transformSync }: typeof import("@swc/wasm-typescript") = inScope("replica", () =>
+    createRequire(import.meta.url)("@swc/wasm-typescript"),
+  );
   try {
     return transformSync(source, { mode, filename: path }).code;
   } catch (error) {
