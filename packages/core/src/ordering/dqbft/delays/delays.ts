@@ -100,7 +100,7 @@ export class Delays {
     if (header !== undefined && !isPessimistic(header)) this.order.reference(instance).begin(seq, bytes);
   }
 
-  /** Called when the ordering instance has decided. That may take two rounds of votes, as on SBFT's slow path. */
+  /** Called when the ordering instance has decided. Some protocols need two rounds of votes for that. */
   onOrdered(seq: SequenceNumber): void {
     const { state, sequencer } = this.#parts;
     this.order.decision.endUpTo(state.log.decided, 2);
