@@ -183,6 +183,20 @@ test("a replica submits a certificate only if the client's coordinator has not, 
   expect(submitted).toHaveLength(1);
 });
 
+test("a hello that is repeated while a busy cluster has its certificate submits nothing more", async () => {
+  useFakeTimers();
+  const { submitted, register } = createRegistrar();
+  const ann = certify("ann");
+  const first = register(ann);
+  await vi.advanceTimersByTimeAsync(REGISTRAR_LIMITS.waitMillis);
+  const second = register(ann);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(submitted).toHaveLength(1);
+  submitted[0]?.();
+  await vi.advanceTimersByTimeAsync(1);
+  expect([await first, await second]).toEqual(["busy", null]);
+});
+
 test("one user's or organisation's certificates leave room for those of others, until they have executed", async () => {
   useFakeTimers();
   const { submitted, register } = createRegistrar();

@@ -42,6 +42,8 @@ export class Registrar implements UserGate {
   readonly #pending = new Map<Digest, Pending>();
   /** By the ids of users and organisations. A submission counts until it ends, even if no hello waits for it. */
   readonly #underWay = new Counts<Digest>();
+  /** The digests of the operations under way. A repeated hello must not add to the load that delays them. */
+  readonly #submitted = new Set<Digest>();
   readonly #changedKeys = new Set<Digest | null>();
   onEnded: UserGate["onEnded"];
 
@@ -116,7 +118,11 @@ export class Registrar implements UserGate {
   /** A success ends no wait, because this replica may not have executed the registration yet. */
   async #submit(registration: Registration, end: Pending["end"]): Promise<void> {
     const operation = encodeUserOperation({ type: "register", registration });
+    const digest = digestOf(operation);
+    if (this.#submitted.has(digest)) return;
+    this.#submitted.add(digest);
     const outcome = await this.#options.submit(operation).catch(() => undefined);
+    this.#submitted.delete(digest);
     if (outcome?.ok !== true) end((outcome && userRefusalIn(outcome)) ?? "busy");
   }
 
