@@ -34,16 +34,14 @@ export function conditionsOf(points: readonly Run[]): string {
   if (points.length === 0) return "No run is recorded for this version.";
   const all = (read: (run: Run) => string | number): string => [...new Set(points.map(read))].join(" and ");
   const busy = points.filter(({ busyShare }) => busyShare > BUSY_SHARE_MAX).map(({ replicas }) => replicas);
-  const failed = sumOf(points.flatMap(({ failures }) => Object.values(failures)));
+  const hasFailures = points.some(({ failures }) => sumOf(Object.values(failures)) > 0);
   return [
     `Accepted puts of ${VALUE_BYTES / 1_024} KiB per second on links of ${all(({ mbit }) => mbit)} Mbit/s, one run each.`,
     `All processes shared ${all(({ machine }) => machine)}.`,
     ...(busy.length > 0
       ? [`From ${Math.min(...busy)} replicas on, the processors may be the limit instead of the links.`]
-      : [
-          `The processors were at most ${percent(Math.max(...points.map(({ busyShare }) => busyShare)))} busy.`,
-        ]),
-    ...(failed > 0 ? [`Failed puts, warm-ups included: ${failed}.`] : []),
+      : []),
+    ...(hasFailures ? ["Some runs also have refused or late puts, which their records count."] : []),
   ].join(" ");
 }
 
@@ -73,15 +71,14 @@ export function scenarioTexts(runs: readonly Run[]): string[] {
 function overloadText({ overload, system, replicas, seconds, perSecond, failures }: Run): string[] {
   if (overload === undefined) return [];
   const { peakPerSecond, replicaMegabytes, clientMegabytes, backlogSeconds, recoverySeconds } = overload;
-  const growth = (megabytes: readonly number[]): string =>
-    `from ${megabytes[0]} to ${megabytes.at(-1)} MB (${megabytes[1]} at half time)`;
-  const { OVERLOADED: refused = 0, ...others } = failures;
+  const { OVERLOADED: refused = 0 } = failures;
+  const refusedShare = Math.floor((1_000 * refused) / Math.max(1, sumOf(Object.values(failures)))) / 10;
   const recovery =
     recoverySeconds === null ? "not normal a minute" : `normal ${recoverySeconds.toFixed(1)} s`;
   return [
     `Offered ${OVERLOAD_FACTOR} times the links' rate for ${seconds} s, ${replicas} replicas of \`${system}\` keep ${(perSecond / peakPerSecond).toFixed(2)} of their peak throughput. ` +
-      `${refused} puts are refused as not executed, and ${sumOf(Object.values(others))} fail otherwise. ` +
-      `A replica's memory grows ${growth(replicaMegabytes)}, and the clients' ${growth(clientMegabytes)}. ` +
+      `Of the other puts, ${refusedShare} % are refused as not executed. ` +
+      `A replica's memory grows to ${replicaMegabytes.at(-1)} MB, and the clients' to ${clientMegabytes.at(-1)} MB. ` +
       `The backlog takes ${backlogSeconds.toFixed(1)} s, and latency is ${recovery} later.`,
   ];
 }
