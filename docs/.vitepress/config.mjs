@@ -30,6 +30,7 @@ const MANUAL = [
     Deployment: "/deployment",
     Security: "/security",
     Monitoring: "/monitoring",
+    "Slow replicas and overload": "/slow-replicas",
     "Disk space": "/storage",
     Recovery: "/recovery",
     "Recovery in a consortium": "/consortium-recovery",
