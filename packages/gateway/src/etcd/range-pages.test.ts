@@ -4,6 +4,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
 import { type EtcdRequest, encodeEtcdRequest, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
 import { type BranchResult, decodeEtcdResult, type KeysResult } from "@destiny/core/key-value/etcd/results";
+import { RevisionKind, setRevision } from "@destiny/core/key-value/result-revisions";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { AddressShares } from "../http/address-shares.ts";
@@ -167,4 +168,13 @@ test("below level 7, the store refuses a question for cuts, and a page of sizes 
   const before = rounds.pages.length;
   await rounds.list();
   expect(rounds.pages.slice(before)).toEqual([2, 7]);
+});
+
+test("a member can erase the revision of a range that asks for cuts in front of an empty transaction", () => {
+  const empty = { type: "transaction", compare: [], success: [], failure: [] } as const;
+  const range = { keys: intervalOfPrefix(NO_BYTES), revision: 0, take: 99, withValues: true, withCuts: true };
+  const request = encodeEtcdRequest({ ...empty, success: [{ type: "range", ...range }, empty] });
+  const result = new Rounds().store.query(request);
+  setRevision(result, RevisionKind.Etcd, 0);
+  expect(decodeEtcdResult(result).answer).toMatchObject({ results: [{ revision: 0 }, { results: [] }] });
 });

@@ -42,8 +42,9 @@ export class EtcdTransactionRun {
   constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction, isPage = false) {
     this.#draft = draft;
     this.#history = history;
-    const first = request.success[0];
-    this.#withCuts = first?.type === "range" && first.withCuts === true;
+    // No step may follow cuts, not even an empty transaction, because `setRevision` cannot skip them.
+    const only = request.success.length === 1 ? request.success[0] : undefined;
+    this.#withCuts = only?.type === "range" && only.withCuts === true;
     const bounds = this.#withCuts ? BOUNDS_WITH_CUTS : BOUNDS;
     this.#evaluator = new Evaluator(draft, bounds, isEtcdQuery(request) && !isPage ? "one value" : "any");
     this.#request = request;
