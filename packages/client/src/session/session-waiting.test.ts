@@ -385,17 +385,34 @@ test("a coordinator that is silent about a permit gets the request after 2 s", (
   expect(stage.takeKinds()).toContain("submit 0");
 });
 
-test.each([true, false])(
-  "a coordinator that makes every call fail while the others are silent gets a request after 2 to 4 minutes (choice: %s)",
-  (assigns) => {
+test("a client leaves each coordinator that only promises a permit, also for a distant one", () => {
+  const [stage] = asking(600_000);
+  for (const [replica, trip] of [1, 1, 300].entries())
+    stage.session.linkUp(replica, 0, stage.now, trip * 1_000);
+  const visited = [0];
+  for (let second = 0; second < 100 && visited.length < 3; second += 1) {
+    const coordinator = stage.session.coordinator ?? 0;
+    if (coordinator !== visited.at(-1)) visited.push(coordinator);
+    stage.tell(coordinator, { uploadWait: 1_000 });
+    stage.pass(1_000);
+  }
+  expect(visited).toEqual([0, 1, 2]);
+});
+
+test.each([
+  ["assign 1", 24, true],
+  ["submit 0", 120, false],
+])(
+  "a coordinator that makes every call fail causes %s after one to two times %i s",
+  (kind, least, assigns) => {
     const [stage] = asking(30_000, assigns);
     let seconds = 0;
-    for (; seconds < 300 && !stage.takeKinds().includes("submit 0"); seconds += 1) {
+    for (; seconds < 300 && !stage.takeKinds().includes(kind); seconds += 1) {
       stage.tell(0, { uploadWait: 1e9, assigns: false });
       stage.pass(1_000);
       stage.submitAll(LONG, 30_000);
     }
-    expect(seconds).toBeGreaterThanOrEqual(120);
-    expect(seconds).toBeLessThanOrEqual(240);
+    expect(seconds).toBeGreaterThanOrEqual(least);
+    expect(seconds).toBeLessThanOrEqual(2 * least);
   },
 );

@@ -8,8 +8,8 @@ import type { Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** Without a permit for one to two times this multiple of `retryMaxMicros`, a client sends anyway. */
-const PATIENCE = 15;
+/** Without a permit for one to two times these multiples of `retryMaxMicros`, a client moves, and sends anyway. */
+const PATIENCE = { leave: 3, send: 15 };
 
 interface PermitParts extends SurveyParts, Pick<SessionOptions, "retryMaxMicros"> {
   readonly submissions: Submissions;
@@ -39,11 +39,12 @@ export class UploadPermit {
   /** Since when the client has tried to send, whichever calls were refused in between. */
   #heldSince: Micros = NEVER;
   #checkedAt: Micros = 0;
+  #leftAt: Micros = 0;
 
   constructor(parts: PermitParts) {
     this.#parts = parts;
     this.#survey = new PermitSurvey(parts);
-    this.#patience = Math.ceil(PATIENCE * parts.retryMaxMicros * (1 + parts.seed / 256));
+    this.#patience = Math.ceil(parts.retryMaxMicros * (1 + parts.seed / 256));
   }
 
   /**
@@ -64,7 +65,8 @@ export class UploadPermit {
     this.#hold(now);
     this.heldBytes = submission.bytes;
     if (now >= this.#sendAt) return this.#allow(submission, now);
-    if (isDown) this.#leave(now);
+    const waited = now - Math.max(this.#heldSince, this.#leftAt);
+    if (isDown || waited >= PATIENCE.leave * this.#patience) this.#leave(now);
     return this.#wait(submission, now);
   }
 
@@ -100,12 +102,13 @@ export class UploadPermit {
   }
 
   get #sendAt(): Micros {
-    return Math.min(this.#silentSince + 2 * this.#parts.retryMicros, this.#heldSince + this.#patience);
+    const lastAt = this.#heldSince + PATIENCE.send * this.#patience;
+    return Math.min(this.#silentSince + 2 * this.#parts.retryMicros, lastAt);
   }
 
   #hold(now: Micros): void {
     // A caller that has paused for long begins a new wait.
-    if (now - this.#checkedAt > this.#patience) this.#endWait();
+    if (now - this.#checkedAt > PATIENCE.send * this.#patience) this.#endWait();
     this.#checkedAt = now;
     this.#heldSince = Math.min(this.#heldSince, now);
   }
@@ -162,13 +165,15 @@ export class UploadPermit {
     this.#asked = null;
   }
 
-  /** Moves to the best coordinator that can be reached. */
+  /** Moves to the best coordinator that can be reached. The demotion makes f moves pass all faulty ones. */
   #leave(now: Micros): void {
-    const { coordination, links, sender, moveTo } = this.#parts;
+    const { coordination, links, sender, ranking, moveTo } = this.#parts;
     if (coordination.coordinator === null || coordination.hasNoChoice) return;
     const next = coordination.successor((replica) => !links.isDown(replica) && sender.mayAssignTo(replica));
     if (next === undefined) return;
     if (!links.isUp(next)) return links.dial(next);
+    ranking.demote(coordination.coordinator, now);
+    this.#leftAt = now;
     moveTo(next, now);
   }
 

@@ -3,7 +3,6 @@ import { withPreparedKeys } from "./prepared-keys.ts";
 import { nodePrimitives, type Primitives, sodiumPrimitives } from "./primitives.ts";
 
 /** Length of a seed, from which a key pair is made. */
-/** The length of the seed from which a key is made. */
 export const SEED_BYTES = 32;
 export const PUBLIC_KEY_BYTES = 32;
 /** Length of a signature: R and S. */
