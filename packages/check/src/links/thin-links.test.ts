@@ -15,10 +15,12 @@ test(
   "overloaded links carry twice what one leader could, and less than one leader could without flow control",
   async () => {
     const load = { clients: 20, calls: 4 };
-    const result = await simulateLinks({ ...OVERLOAD, ...load });
-    expect([result.viewChanges, result.errors]).toEqual([0, {}]);
-    expect(result.ofLimit).toBeGreaterThan(0.5);
-    expect(result.copies).toBeLessThan(1.25);
+    for (const options of [OVERLOAD, { ...OVERLOAD, ...load }]) {
+      const result = await simulateLinks(options);
+      expect([result.viewChanges, result.errors]).toEqual([0, {}]);
+      expect(result.ofLimit).toBeGreaterThan(0.5);
+      expect(result.copies).toBeLessThan(1.25);
+    }
     expect((await simulateLinks({ ...OVERLOAD, ...load, flowControl: false })).ofLimit).toBeLessThan(0.25);
   },
   HANG_MILLIS,

@@ -7,6 +7,7 @@ import { PbftNewView } from "../shared/untrusted/messages.ts";
 import type { Authentication } from "./checks.ts";
 import { decide, type Rules } from "./decide.ts";
 import { PbftViewChange, PreparedCertificate } from "./messages.ts";
+import { PbftChanges } from "./view-changes.ts";
 
 const NOTHING = new Uint8Array(0);
 const NOOP: Digest = "noop";
@@ -273,4 +274,12 @@ test("a digest that all view changes report is tested once, not once for each", 
   const changes = Array.from({ length: faults.quorum }, (_, sender) => change(sender, 1, held("d", 0)));
   expect(decide(changes, rules(counting, "mac"))?.candidates).toEqual([["d"]]);
   expect(tests).toBe(1);
+});
+
+test("a view change that repeats an entry is invalid, because its sender would count twice", () => {
+  const changes = new PbftChanges("mac", { context: { parameters: { window: WINDOW } } } as never);
+  const once = change(0, 1, held("d", 0));
+  expect(changes.isValid(once)).toBe(true);
+  for (const set of ["prepared", "preprepared"] as const)
+    expect(changes.isValid(new PbftViewChange({ ...once, [set]: [...once[set], ...once[set]] }))).toBe(false);
 });
