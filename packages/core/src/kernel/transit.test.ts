@@ -209,7 +209,7 @@ test.each([
 ])("at $rate bytes a second, limits on queues follow the time of a batch", ({ rate, ...expected }) => {
   const { transit, of, secondsWhile } = stage();
   for (const peer of [1, 2, 3, 4]) Object.assign(of(peer), { incomingBytes: 1, queueDelay: 2e6 });
-  of(1).queueDelay = 10e6;
+  of(1).queueDelay = 60e6;
   secondsWhile(rate, () => transit.isAnySending);
   expect({ isFarSlower: transit.isFarSlower(1), retryDelay: transit.retryDelay }).toEqual(expected);
 });

@@ -264,11 +264,12 @@ export class Transit {
   /** Whether this replica's bulk waits far longer for a peer than for all but f peers. */
   isFarSlower(peer: ReplicaId): boolean {
     const { queueDelay } = this.links.of(peer);
-    if (queueDelay < SLOWER_MICROS) return false;
+    // Where all links are that thin, a correct peer with more to send or receive falls far behind.
+    if (queueDelay < SLOWER_MICROS || this.batchSeconds > 1) return false;
     const usual = this.#confirmed(
       peersOf(this.#self, this.#faults.n).map((each) => this.links.of(each).queueDelay),
     );
-    return queueDelay > this.batchSeconds * (SLOWER_FACTOR * Math.max(usual, this.roundTrip) + SLOWER_MICROS);
+    return queueDelay > SLOWER_FACTOR * Math.max(usual, this.roundTrip) + SLOWER_MICROS;
   }
 
   #observe(peer: ReplicaId, { receivedBytes, incomingBytes }: LinkState, now: Micros): Inflow {
