@@ -67,6 +67,20 @@ test("sbft.md 4: a replica that becomes slow costs each collector one wait, whic
   expect(Math.max(...runRound(cluster))).toBeLessThan(pullDelay / 8);
 });
 
+test("sbft.md 4: a late replica is not waited for again until its shares are quicker than the slow path", () => {
+  const delays = { near: 50_000, far: 400_000 };
+  const cluster = clusterWith(delays);
+  runRound(cluster);
+  // Its shares now come 140 ms after a quorum's. That is within the wait, but the slow path takes 100 ms.
+  delays.far = 120_000;
+  for (let i = 0; i < 2; i += 1) runRound(cluster);
+  expect(cluster.count(SbftPrepare)).toBeGreaterThanOrEqual((N - 2) * (N - 1));
+
+  delays.far = 70_000;
+  for (let i = 0; i < 3; i += 1) runRound(cluster);
+  expect(cluster.count(SbftPrepare)).toBe(0);
+});
+
 test("sbft.md 4: a quorum that takes seconds lengthens the wait to three pull delays at most", () => {
   const cluster = clusterWith({ near: 1_000, far: 1_000 });
   cluster.hold(({ from, message }) => from > 0 && message.kind === SbftShare);

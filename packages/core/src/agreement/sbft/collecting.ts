@@ -49,7 +49,7 @@ export class Collecting {
   readonly #instance: Instance<Slot>;
   readonly #events: CollectingEvents;
   readonly #patience: Patience;
-  /** A stopwatch outlasts a decision on the slow path, to show whether a late peer is in time again. */
+  /** A stopwatch outlasts a decision on the slow path, to show whether further peers are late. */
   readonly #stopwatches = new Map<Slot, Stopwatch>();
   #isTimerSet = false;
 
@@ -68,9 +68,8 @@ export class Collecting {
     if (counted === "conflict") return this.#reportMisbehaviour(from, Misbehaviour.Equivocation);
     // A repeated share means that the sender has not learned the decision.
     if (counted === "known") return this.#sendProof(from, slot);
-    if (message.view < this.#instance.view) return;
+    if (slot.proof !== null || message.view < this.#instance.view) return;
     this.#timeShare(from, slot, slot.collection.shares.count(message.view, message.digest));
-    if (slot.proof !== null) return;
     this.#sendHeaderIfDifferent(from, slot, message);
     this.#noteSlotInUse(slot, slot.collection);
     this.#addOwnShare(slot, slot.collection);
@@ -103,11 +102,11 @@ export class Collecting {
   }
 
   /**
-   * Starts a slot's stopwatch, and clears the late mark of a peer whose share is in time. The primary's share
-   * clears no mark: it travels with the proposal, so it is always in time.
+   * Starts an undecided slot's stopwatch, and clears the late mark of a peer whose share has come within the
+   * wait and before the slow path's end. The primary's share clears no mark: it travels with the proposal.
    */
   #timeShare(from: ReplicaId, slot: Slot, shareCount: number): void {
-    if (shareCount === 1 && slot.proof === null) this.#stopwatchOf(slot, 0);
+    if (shareCount === 1) this.#stopwatchOf(slot, 0);
     if (this.#stopwatches.has(slot) && from !== this.#instance.primary) this.#patience.late.delete(from);
   }
 
