@@ -11,7 +11,7 @@ import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "./call.ts";
 import type { ConnectedUser } from "./connected-user.ts";
 import type { EmittedEvent } from "./emitted-event.ts";
-import { DestinyError, toDestinyError } from "./errors.ts";
+import { badArgument, DestinyError, toDestinyError } from "./errors.ts";
 import { type EventOptions, eventStream, serviceEvents } from "./events.ts";
 import { cursorHandle } from "./live/cursor-handle.ts";
 import { liveHandles } from "./live/live-handles.ts";
@@ -172,7 +172,7 @@ function checkCallOptions(options: CallOptions | undefined): void {
 
 function unknownCallOption(message: string): DestinyError {
   const advice = "Nothing was sent. For a conditional write, use compareAndSwap or transaction";
-  return new DestinyError("BAD_ARGUMENT", `${message}. ${advice}`);
+  return badArgument(`${message}. ${advice}`);
 }
 
 function get(key: string): Operation {

@@ -34,7 +34,7 @@ import type { Compatibility, Signatures } from "@destiny/core/service/versions/f
 import type { Call } from "./call.ts";
 import type { Connection } from "./connection.ts";
 import { DEFINITION_SITES } from "./definition-sites.ts";
-import { DestinyError } from "./errors.ts";
+import { badArgument } from "./errors.ts";
 import type { CallOptions, Operation } from "./transport.ts";
 
 /** What was passed to a call: nothing, or one argument. */
@@ -232,8 +232,7 @@ export function revertTo<Commands, Queries, Events, State, Old, Before = unknown
 /** The arguments, if they are as many as a function of a service takes. */
 function single(name: string, args: Arguments): Arguments {
   if (args.length <= 1) return args;
-  throw new DestinyError(
-    "BAD_ARGUMENT",
+  throw badArgument(
     `${name} takes one argument: put several values into an object, and options into service(connection, options)`,
   );
 }

@@ -283,3 +283,8 @@ const OTHERS: readonly (readonly [new (...args: never) => Error, Described])[] =
   [ConfigurationError, ["BAD_CONFIGURATION", ""]],
   [MalformedOperation, ["BAD_ARGUMENT", ""]],
 ];
+
+/** The error for a wrong argument. */
+export function badArgument(message: string): DestinyError {
+  return new DestinyError("BAD_ARGUMENT", message);
+}

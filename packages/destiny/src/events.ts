@@ -7,7 +7,7 @@ import { decodeJson, type Json } from "@destiny/core/service/values/canonical-js
 import { type Contract, contractsUpTo } from "@destiny/core/service/versions/contract";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { type EmittedEvent, inVersionOf } from "./emitted-event.ts";
-import { DestinyError, toDestinyError } from "./errors.ts";
+import { badArgument, DestinyError, toDestinyError } from "./errors.ts";
 import type { EventAccess, Transport } from "./transport.ts";
 
 /** Options of `db.events`. */
@@ -102,18 +102,12 @@ const explain: EventStreamOptions<unknown>["explain"] = (error) => {
 function checkArguments(service: unknown, options: EventOptions): EventOptions {
   const name: unknown = (service as { readonly name?: unknown } | null | undefined)?.name;
   if (service !== null && typeof name !== "string")
-    throw new DestinyError(
-      "BAD_ARGUMENT",
-      "the first argument of events is the service that defineService made",
-    );
+    throw badArgument("the first argument of events is the service that defineService made");
   if (typeof options !== "object" || options === null)
-    throw new DestinyError(
-      "BAD_ARGUMENT",
-      "the second argument of events is an object such as { after: cursor }",
-    );
-  checkOptionNames(options, EVENT_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
+    throw badArgument("the second argument of events is an object such as { after: cursor }");
+  checkOptionNames(options, EVENT_OPTIONS, badArgument);
   if (options.signal !== undefined && typeof options.signal?.addEventListener !== "function")
-    throw new DestinyError("BAD_ARGUMENT", "signal must be an AbortSignal, such as controller.signal");
+    throw badArgument("signal must be an AbortSignal, such as controller.signal");
   return options;
 }
 
@@ -124,7 +118,7 @@ function checkUnversioned(
   if (given === undefined || contract === undefined) return undefined;
   const versions = contractsUpTo(contract).map(({ version }) => version);
   if (versions.includes(String(given))) return String(given);
-  throw new DestinyError("BAD_ARGUMENT", `unversioned must be one of the versions ${versions.join(", ")}`);
+  throw badArgument(`unversioned must be one of the versions ${versions.join(", ")}`);
 }
 
 function decode(event: NumberedEvent, log: EventAccess): Decoded {

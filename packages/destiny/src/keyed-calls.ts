@@ -14,7 +14,7 @@ import {
 } from "@destiny/core/replica/state/idempotency/keyed-command";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
-import { DestinyError } from "./errors.ts";
+import { badArgument, DestinyError } from "./errors.ts";
 import type { Transport } from "./transport.ts";
 
 /** The longest time in which one attempt may execute. The replicas keep a key this long beyond the longest age. */
@@ -83,7 +83,7 @@ export class KeyedCalls {
 
   #digestOf(given: unknown): Uint8Array {
     const key = typeof given === "string" ? parseIdempotencyKey(given) : undefined;
-    if (key === undefined) throw new DestinyError("BAD_ARGUMENT", BAD_KEY);
+    if (key === undefined) throw badArgument(BAD_KEY);
     if (this.#settings.salt === undefined) throw new DestinyError("BAD_CONFIGURATION", NEEDS_KEY);
     if (!this.#settings.rules().idempotencyKeys) throw new DestinyError("UNSUPPORTED", NEEDS_LEVEL);
     return digestOfKey(this.#settings.salt, key);

@@ -12,7 +12,7 @@ import { checkOptionNames } from "@destiny/core/kernel/options";
 import { routeOf } from "@destiny/core/service/versions/routes";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { OutcomeCode } from "@destiny/core/wire/reply";
-import { DestinyError } from "./errors.ts";
+import { badArgument, DestinyError } from "./errors.ts";
 
 const NEEDS_PROOFS =
   "this cluster answers without certificates, so it issues no receipts: create a cluster without --replies plain. Nothing was sent";
@@ -98,7 +98,7 @@ export async function openReceipt(
   cluster: ClusterDescription,
   options: ReceiptOptions = {},
 ): Promise<VerifiedReceipt> {
-  checkOptionNames(options, { service: true }, (message) => new DestinyError("BAD_ARGUMENT", message));
+  checkOptionNames(options, { service: true }, badArgument);
   try {
     return checkVersion(await checkReceipt(receipt, cluster), options);
   } catch (error) {
@@ -110,8 +110,7 @@ export async function openReceipt(
 function checkVersion(receipt: VerifiedReceipt, { service }: ReceiptOptions): VerifiedReceipt {
   if (service === undefined) return receipt;
   const [{ contract }, { version, name }] = [Object(service) as ServiceVersion, receipt];
-  if (contract === undefined)
-    throw new DestinyError("BAD_ARGUMENT", "service must be what defineService returns");
+  if (contract === undefined) throw badArgument("service must be what defineService returns");
   if (version === undefined || routeOf(contract, "calls", version, name)?.steps.length === 0) return receipt;
   throw new DestinyError(
     "OTHER_VERSION",

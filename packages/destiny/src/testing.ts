@@ -13,7 +13,7 @@ import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
 import { revealFrames } from "@destiny/node/service/output/hidden-stacks";
 import { Connection } from "./connection.ts";
 import type { Calls, Service } from "./define-service.ts";
-import { DestinyError, toDestinyError } from "./errors.ts";
+import { badArgument, DestinyError, toDestinyError } from "./errors.ts";
 import type { ClusterOptions, TestCluster } from "./testing/cluster-types.ts";
 import { loadVersion } from "./testing/load-version.ts";
 import { testId, testNames } from "./testing/test-keys.ts";
@@ -153,10 +153,9 @@ function testedOn<Commands, Queries, Events, State>(
 ): TestedService<Commands, Queries, Events, State> {
   return {
     upgrade(next, options) {
-      checkOptionNames(options, UPGRADE_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
+      checkOptionNames(options, UPGRADE_OPTIONS, badArgument);
       const steps = checkSteps(options?.steps);
-      if (typeof next?.create !== "function")
-        throw new DestinyError("BAD_ARGUMENT", "upgrade takes what defineService returns");
+      if (typeof next?.create !== "function") throw badArgument("upgrade takes what defineService returns");
       try {
         replica.upgrade(next);
       } catch (error) {
@@ -176,7 +175,7 @@ function testedOn<Commands, Queries, Events, State>(
     },
     as(key) {
       if (typeof key === "string" && key !== "") return service(new Connection(transportTo(replica, key)));
-      throw new DestinyError("BAD_ARGUMENT", 'as takes the name or the id of a caller, such as as("alice")');
+      throw badArgument('as takes the name or the id of a caller, such as as("alice")');
     },
     advance: (millis) =>
       replica.advanceTo(replica.now + checkMillis("the argument of advance", millis)).map(toRun),
@@ -198,12 +197,12 @@ function testedOn<Commands, Queries, Events, State>(
 
 function start(service: ServiceVersion, options: TestOptions): TestReplica {
   if (typeof service?.create !== "function") {
-    throw new DestinyError("BAD_ARGUMENT", "testService takes what defineService returns");
+    throw badArgument("testService takes what defineService returns");
   }
-  checkOptionNames(options, TEST_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
+  checkOptionNames(options, TEST_OPTIONS, badArgument);
   const { with: founding, now = Date.now(), realm } = options;
   if (realm !== undefined && typeof realm !== "boolean")
-    throw new DestinyError("BAD_ARGUMENT", "the option realm must be true or false");
+    throw badArgument("the option realm must be true or false");
   const time = checkMillis("the option now", now instanceof Date ? now.getTime() : now);
   try {
     if (founding !== undefined) checkFoundingValue(founding, "the option with");
@@ -217,18 +216,12 @@ function start(service: ServiceVersion, options: TestOptions): TestReplica {
 function checkSteps(count: number | undefined): number {
   if (count === undefined || (Number.isInteger(count) && count >= 0))
     return count ?? Number.POSITIVE_INFINITY;
-  throw new DestinyError(
-    "BAD_ARGUMENT",
-    `the number of steps must be a whole number from 0 on, not ${count}`,
-  );
+  throw badArgument(`the number of steps must be a whole number from 0 on, not ${count}`);
 }
 
 function checkMillis(name: string, millis: number): number {
   if (Number.isSafeInteger(millis) && millis >= 0) return millis;
-  throw new DestinyError(
-    "BAD_ARGUMENT",
-    `${name} must be a whole number of milliseconds from 0 on, not ${millis}`,
-  );
+  throw badArgument(`${name} must be a whole number of milliseconds from 0 on, not ${millis}`);
 }
 
 function transportTo(replica: TestReplica, key: string, user?: User): Transport {
@@ -236,10 +229,7 @@ function transportTo(replica: TestReplica, key: string, user?: User): Transport 
     id: key,
     async execute({ bytes }) {
       if (bytes.length > LIMITS.operationBytesMax) {
-        throw new DestinyError(
-          "BAD_ARGUMENT",
-          `the call has ${bytes.length} bytes, and may have ${LIMITS.operationBytesMax}`,
-        );
+        throw badArgument(`the call has ${bytes.length} bytes, and may have ${LIMITS.operationBytesMax}`);
       }
       const { outcome, error } = replica.execute(bytes, key, user);
       if (!outcome.ok) throw withCause(new OperationFailedError(outcome.code, outcome.text), error);

@@ -1,7 +1,7 @@
 import type { Choices } from "@destiny/node/operator/changes/plan";
 import { type Command, Option } from "commander";
 import { withClusterOptions } from "../cluster/find-cluster.ts";
-import { jsonOption, whole } from "../commands/options.ts";
+import { jsonOption, repeated, whole } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";
 import type { SignerOptions } from "./signer-options.ts";
 
@@ -27,7 +27,7 @@ export function withApprovalOptions(command: Command): Command {
     .option(
       "--key <file>",
       "an administrator's key; may be repeated (default: admin.key beside client.json)",
-      (file: string, others: readonly string[] = []) => [...others, file],
+      repeated,
     )
     .option("--dry-run", "show the difference, and change nothing")
     .addOption(jsonOption());

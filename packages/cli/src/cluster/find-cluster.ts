@@ -6,7 +6,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { isThere } from "@destiny/system/files/read-text";
 import { type Command, Option } from "commander";
-import { decimal, whole } from "../commands/options.ts";
+import { deadlineOption, whole } from "../commands/options.ts";
 import { UsageError } from "../output/failure.ts";
 import { readCertificateFile } from "../users/certificate-file.ts";
 
@@ -33,9 +33,7 @@ export function withClientOptions(command: Command): Command {
         "the replica that proposes this client's commands from now on (default: the client's present coordinator)",
       ).argParser(whole(0, REPLICAS_MAX - 1)),
     )
-    .addOption(
-      new Option("--deadline <seconds>", "give up after this long").argParser(decimal(0.1, 3600)).default(30),
-    );
+    .addOption(deadlineOption("give up after this long"));
 }
 
 /** Adds the options that name the cluster. */

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { type Connection, connect, DestinyError, type ErrorCode } from "destiny";
+import { checkReplica } from "../commands/options.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { interruption, pause } from "../output/interruption.ts";
 import { note } from "../output/print.ts";
@@ -16,12 +17,7 @@ const RETRY_MILLIS = 1_000;
 /** Connects by the public client. Rejects with a `DestinyError`. */
 function openConnection(options: ClientOptions, key: Uint8Array | undefined): Promise<Connection> {
   // Checked here, because the errors of `connect` would not name the flags of the command line.
-  const { n } = findCluster(options).faults;
-  if (options.coordinator !== undefined && options.coordinator >= n) {
-    throw new UsageError(
-      `there is no replica ${options.coordinator}: give --coordinator a number from 0 to ${n - 1}`,
-    );
-  }
+  checkReplica("--coordinator", options.coordinator, findCluster(options).faults.n);
   const timeoutMillis = Math.ceil(options.deadline * 1_000);
   const certificate = certificateOf(options);
   return connect(resolve(descriptionPath(options)), {

@@ -5,7 +5,7 @@ import { Command } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
-import { note } from "../output/print.ts";
+import { counted, note } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { printable } from "../output/user-text.ts";
 import { callColumns } from "../reading/call-columns.ts";
@@ -13,6 +13,7 @@ import { type RowFormat, RowWriter, withFormatOptions } from "../reading/row-wri
 import { timeArgument } from "../reading/time-argument.ts";
 import { describeFinding } from "./audit.ts";
 import { withCodeOptions } from "./code-options.ts";
+import { repeated } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -33,7 +34,6 @@ interface CallsOptions extends Pick<ClientOptions, "dir" | "connect">, CodeChoic
 
 /** `destiny calls`: lists the verified calls of a history. */
 export function callsCommand(): Command {
-  const repeated = (name: string, others: readonly string[] = []): string[] => [...others, name];
   const command = new Command("calls")
     .description("list who has called what in a followed history, and with which outcome")
     .argument("<folder>", "the folder that destiny follow has written")
@@ -97,5 +97,5 @@ function conclude(folder: string, report: AuditReport, list: CallList, count: nu
   if (list.unknown.length > 0) throw new UsageError(printable(list.unknown.join("; ")));
   for (const slot of list.conversions) note(`The upgrade after slot ${slot} has also changed this entry.`);
   const start = after === 0 ? "" : `after slot ${after} and `;
-  note(`${count} ${count === 1 ? "call" : "calls"}, verified ${start}up to slot ${holdsThrough}.`);
+  note(`${counted(count, "call")}, verified ${start}up to slot ${holdsThrough}.`);
 }

@@ -30,7 +30,7 @@ import { factsOfExport, rowsOfExport, withProgress } from "../export/describe-ex
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { formatPairs, inMegabytes, note, printJson, printLine } from "../output/print.ts";
-import { decimal, jsonOption, whole } from "./options.ts";
+import { checkReplica, deadlineOption, jsonOption, whole } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -74,12 +74,7 @@ export function exportCommand(): Command {
       "key of a client that may submit (default: client.key beside client.json, or the administrator's)",
     )
     .option("--replica <position>", "the replica to ask first (default: any)", whole(0, REPLICAS_MAX - 1))
-    .option(
-      "--deadline <seconds>",
-      "give up if the cluster orders nothing for this long",
-      decimal(0.1, 3600),
-      30,
-    )
+    .addOption(deadlineOption("give up if the cluster orders nothing for this long"))
     .addOption(
       new Option(
         "--config <folder>",
@@ -134,10 +129,7 @@ export function exportCluster(
   cluster: ClusterDescription,
 ): Promise<ExportFacts> {
   const { out, replica: first } = options;
-  if (first !== undefined && first >= cluster.faults.n)
-    throw new UsageError(
-      `there is no replica ${first}: give --replica a number from 0 to ${cluster.faults.n - 1}`,
-    );
+  checkReplica("--replica", first, cluster.faults.n);
   const administrator = readExportKey(options.key ?? keyBeside(descriptionPath(options)));
   const millis = Math.ceil(options.deadline * 1_000);
   const { key: _, clientKey, ...where } = options;

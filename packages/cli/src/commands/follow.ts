@@ -9,7 +9,7 @@ import { readExportFile } from "@destiny/node/operator/export/export-file";
 import { type FollowProgress, followHistory } from "@destiny/node/operator/history/follow";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import {
   type ClientOptions,
   descriptionPath,
@@ -21,7 +21,7 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { decimal, jsonOption } from "./options.ts";
+import { deadlineOption, jsonOption } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -56,11 +56,7 @@ export function followCommand(): Command {
     )
     .option("--from <export or slot>", "begin a new folder after the state of an export, or with a slot")
     .option("--once", "stop at the slot that the cluster has executed now")
-    .addOption(
-      new Option("--deadline <seconds>", "with --once, give up after this long without a page")
-        .argParser(decimal(0.1, 3600))
-        .default(30),
-    )
+    .addOption(deadlineOption("with --once, give up after this long without a page"))
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(follow);

@@ -13,6 +13,7 @@ import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 import { ISSUER_FORMS, readIssuers } from "../users/issuer-arguments.ts";
 import { type HistoryOptions, historyChoiceOf } from "./history-options.ts";
+import { repeated } from "./options.ts";
 
 /** The options of `init` and `up` that name a new cluster's service, founding data and clients. */
 export interface FoundingOptions extends HistoryOptions {
@@ -49,7 +50,7 @@ export function issuersOption(): Option {
   return new Option(
     "--issuer <issuer>",
     `lets an organisation certify keys: ${ISSUER_FORMS}; may be repeated`,
-  ).argParser((word, others: readonly string[] = []) => [...others, word]);
+  ).argParser(repeated);
 }
 
 /** Reads the file of `--clients`. */

@@ -23,11 +23,10 @@ import { type EtcdFlags, etcdOptions, etcdSettingsOf } from "../gateway/etcd-fla
 import { checkExposure, parseListenAddress } from "../gateway/listen-address.ts";
 import { lockIdempotencyFile } from "../gateway/released/lock-idempotency-file.ts";
 import { type TlsFlags, tlsFilesOf, tlsOptions } from "../gateway/tls-flags.ts";
-import { UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { printLine } from "../output/print.ts";
 import { idempotencyOptions } from "./idempotency-flags.ts";
-import { decimal, whole } from "./options.ts";
+import { checkReplica, decimal, whole } from "./options.ts";
 import { originOption } from "./replica-options.ts";
 
 const EXAMPLES = `
@@ -175,11 +174,7 @@ async function gateway(options: GatewayOptions): Promise<void> {
 async function settingsOf(options: GatewayOptions): Promise<Omit<StandaloneOptions, "logger">> {
   const { listen, tokenFile, program, coordinator, requestsMax } = options;
   const cluster = findCluster(options);
-  if (coordinator !== undefined && coordinator >= cluster.faults.n) {
-    throw new UsageError(
-      `there is no replica ${coordinator}: give --coordinator a number from 0 to ${cluster.faults.n - 1}`,
-    );
-  }
+  checkReplica("--coordinator", coordinator, cluster.faults.n);
   const { own, signIn, idempotency } = await readCaller(options, cluster.cluster);
   const origins = [...(options.origin ?? []), ...(signIn?.origins ?? [])];
   const onEpoch = keepClientFile(descriptionPath(options));

@@ -2,6 +2,7 @@ import { HISTORY_READERS, type HistorySetting } from "@destiny/node/genesis/gene
 import type { HistoryChoice } from "@destiny/node/genesis/history-readers";
 import { InvalidArgumentError, Option } from "commander";
 import { readClientIds } from "../change/client-ids.ts";
+import { repeated } from "./options.ts";
 
 /** The options that say who reads the history of a new cluster. */
 export interface HistoryOptions {
@@ -27,7 +28,7 @@ export function auditorOption(
   meaning = "a key that can read the history and export the state, but approves nothing",
 ): Option {
   return new Option(`${flag} <key>`, `${meaning}: an id, a file of ids or a key file; repeatable`).argParser(
-    (word, earlier: readonly string[] = []) => [...earlier, word],
+    repeated,
   );
 }
 

@@ -5,7 +5,7 @@ import { readClientKey } from "@destiny/node/configuration/key-files";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import type { StandaloneOptions } from "@destiny/node/process/standalone-gateway";
 import { Option } from "commander";
-import { whole } from "./options.ts";
+import { repeated, whole } from "./options.ts";
 
 /** The flags of `destiny gateway` on which its idempotency keys depend. */
 export interface IdempotencyFlags {
@@ -25,7 +25,7 @@ export function idempotencyOptions(): Option[] {
     new Option(
       "--former-key <file>",
       "a key that --key has replaced, so that requests made under that key do not execute again; may be repeated",
-    ).argParser((file: string, others: readonly string[] = []) => [...others, file]),
+    ).argParser(repeated),
     new Option(
       "--idempotency-file <file>",
       "where idempotency keys and their answers are kept below feature level 5 (default: the key's path with .idempotency added)",

@@ -19,7 +19,7 @@ import { EXIT, Failure, UsageError } from "../output/failure.ts";
 import { counted, note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { printable, safeJson, write } from "../output/user-text.ts";
-import { jsonOption, whole } from "./options.ts";
+import { jsonOption, repeated, whole } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -65,10 +65,7 @@ export function importCommand(): Command {
 function withReadingOptions(command: Command): Command {
   return command
     .option("--column <heading=member>", "the member that a column has; may be repeated", addColumn)
-    .option("--ignore <heading>", "a column to leave out; may be repeated", (heading, all: string[] = []) => [
-      ...all,
-      heading,
-    ])
+    .option("--ignore <heading>", "a column to leave out; may be repeated", repeated)
     .addOption(
       new Option("--decimal <mark>", "what precedes the fraction of a number").choices(["point", "comma"]),
     )

@@ -19,7 +19,7 @@ import { printable } from "../output/user-text.ts";
 import { withCodeOptions } from "./code-options.ts";
 import { exportCluster } from "./export.ts";
 import { explainRefusal } from "./follow.ts";
-import { decimal, jsonOption } from "./options.ts";
+import { deadlineOption, jsonOption } from "./options.ts";
 
 const EXAMPLES = `
 Examples:
@@ -65,11 +65,7 @@ export function mirrorCommand(): Command {
     .option("--keep-history", "from now on, also keep each value of each row, with the call that wrote it")
     .option("--metrics <host:port>", "serve the lag at /metrics", parseListenAddress)
     .option("--once", "stop at the slot that the cluster has executed now")
-    .addOption(
-      new Option("--deadline <seconds>", "with --once, give up after this long without an answer")
-        .argParser(decimal(0.1, 3600))
-        .default(30),
-    )
+    .addOption(deadlineOption("with --once, give up after this long without an answer"))
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(mirror);

@@ -1,6 +1,7 @@
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { readSize } from "@destiny/system/files/read-size";
 import { InvalidArgumentError, Option } from "commander";
+import { UsageError } from "../output/failure.ts";
 
 const PORT_MIN = 16;
 const PORT_MAX = 65_535;
@@ -133,4 +134,20 @@ export function seedRange(text: string): { first: number; last: number } {
   const last = Number(match?.[2] ?? first);
   if (first <= last && last <= SEED_MAX) return { first, last };
   throw new InvalidArgumentError("Give a range of seeds, such as 1..500.");
+}
+
+/** Collects the values of an option that may be repeated. */
+export function repeated(text: string, others: readonly string[] = []): string[] {
+  return [...others, text];
+}
+
+/** `--deadline`: the seconds after which a command gives up. */
+export function deadlineOption(description: string): Option {
+  return new Option("--deadline <seconds>", description).argParser(decimal(0.1, 3600)).default(30);
+}
+
+/** Throws {@link UsageError} if a flag names a position that a cluster of `n` replicas lacks. */
+export function checkReplica(flag: string, replica: number | undefined, n: number): void {
+  if (replica !== undefined && replica >= n)
+    throw new UsageError(`there is no replica ${replica}: give ${flag} a number from 0 to ${n - 1}`);
 }

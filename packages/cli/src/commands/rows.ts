@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
-import { note } from "../output/print.ts";
+import { counted, note } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { printable } from "../output/user-text.ts";
 import { type ColumnChoice, EntryColumns } from "../reading/entry-columns.ts";
@@ -68,7 +68,7 @@ async function rows(file: string, path: string[], options: RowsOptions): Promise
     if (state.form === "collections" && path.length === 0) return writeCollections(state, options);
     const count = await writeEntries(state, path, options);
     const proof = survivor === null ? "certified" : "NOT certified";
-    note(`${count} ${count === 1 ? "row" : "rows"} of the ${proof} state after slot ${slot}.`);
+    note(`${counted(count, "row")} of the ${proof} state after slot ${slot}.`);
   }).finally(() => progress.clear());
 }
 

@@ -2,13 +2,15 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
 import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/proofs/receipt";
 import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
-import { looksLikeExport } from "@destiny/node/operator/export/export-file";
+import { ExportError } from "@destiny/node/host/export/format";
+import { looksLikeExport, readExportFile } from "@destiny/node/operator/export/export-file";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readInput, readText } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
-import { verifyExport } from "../export/verify-export.ts";
+import { factsOfExport, rowsOfExport, withProgress } from "../export/describe-export.ts";
 import { EXIT, Failure, UsageError } from "../output/failure.ts";
+import { formatPairs, inMegabytes, printJson, printLine } from "../output/print.ts";
 import { describeProof, describeReceipt, factsOfProof, printableJson } from "../output/verdict.ts";
 import { jsonOption } from "./options.ts";
 
@@ -95,4 +97,20 @@ async function judgeProof(json: unknown, cluster: ClusterDescription): Promise<V
 async function signersOf(valid: unknown, cluster: ClusterDescription): Promise<ClusterDescription> {
   const voucher = await voucherOfReply(replyFromJson(Object(valid).reply ?? valid), cluster);
   return { ...cluster, faults: voucher?.faults ?? cluster.faults };
+}
+
+/** `destiny verify` for an export: reads the whole file, and says what it proves. */
+async function verifyExport(file: string, cluster: ClusterDescription, json: boolean): Promise<void> {
+  try {
+    const facts = await withProgress("verifying", ({ onProgress }) =>
+      readExportFile(file, { cluster, onProgress }),
+    );
+    if (json) return printJson({ valid: true, type: "export", ...factsOfExport(facts), bytes: facts.bytes });
+    printLine(`valid: a whole, unchanged export of this cluster, of ${inMegabytes(facts.bytes)}`);
+    printLine(formatPairs(rowsOfExport(facts)));
+  } catch (error) {
+    if (!(json && error instanceof ExportError)) throw error;
+    printJson({ valid: false, reason: error.message });
+    process.exitCode = EXIT.failed;
+  }
 }

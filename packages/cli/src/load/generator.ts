@@ -6,7 +6,7 @@ import { type ClusterDescription, parseClusterDescription } from "@destiny/clien
 import { LinkPool } from "@destiny/client/links/link-pool";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
 import { fromHex } from "@destiny/core/wire/hex";
-import { regionalLinks } from "../wan/regional-links.ts";
+import { throughRelay } from "@destiny/node/network/dial-relay";
 import type { GeneratorPlan, LoadSample } from "./protocol.ts";
 import { Workload } from "./workload.ts";
 
@@ -142,4 +142,16 @@ async function placesOf(
   // All clients are on this machine, so the nearest coordinator is chosen once for all of them.
   const nearest = await drawNearest(cluster, AbortSignal.timeout(deadlineMillis));
   return () => ({ links, coordinator: nearest ?? "assigned" });
+}
+
+/**
+ * Returns a function that gives the pool of connections for the clients of one region. Each pool dials
+ * through the relay.
+ */
+function regionalLinks(cluster: ClusterDescription, relayPort: number): (region: number) => LinkPool {
+  const pools: LinkPool[] = [];
+  return (region) => {
+    pools[region] ??= new LinkPool(cluster, { openSocket: throughRelay(relayPort, { region }) });
+    return pools[region];
+  };
 }

@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 
 /** The variable of the environment that lists the marks of all trees to which a process belongs. */
 export const MARKS_VARIABLE = "DESTINY_LOCK_MARKS";
@@ -75,12 +76,4 @@ function readPs(mark: string): ProcessEntry[] {
       { pid: Number(pid), parent: Number(parent), group: Number(group), isMarked: line.includes(mark) },
     ];
   });
-}
-
-function unlessFailing<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined;
-  }
 }

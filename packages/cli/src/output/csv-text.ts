@@ -1,5 +1,7 @@
 // A spreadsheet runs a cell that looks like a formula, and turns 007 into 7, whether the cell is quoted or not.
 // Such a text gets an apostrophe in front, which `markedText` removes again.
+
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { printable, safeJson, unicodeEscape } from "./user-text.ts";
 
 const MARK = "'";
@@ -14,8 +16,14 @@ const INNER_FORMULA = /([;\t\n][ "]*)([=+\-@＝＋－＠])/g;
 
 /** A line of CSV with its line end. An undefined value is an empty cell, and any other that is no text is JSON. */
 export function csvLine(values: readonly unknown[]): string {
-  const cells = values.map(csvCell).map((cell) => (/[",;\s]/.test(cell) ? quoted(cell) : cell));
-  return `${cells.join(",")}\n`;
+  return joinCells(values.map(csvCell), ",");
+}
+
+/** A line of these cells with its line end, and with quotes where a cell needs them. */
+export function joinCells(cells: readonly string[], separator: string): string {
+  const enclose = (cell: string): string =>
+    /[",;\s]/.test(cell) || cell.includes(separator) ? `"${cell.replaceAll('"', '""')}"` : cell;
+  return `${cells.map(enclose).join(separator)}\n`;
 }
 
 /** The content of a value's cell, before any quotes. Neither a spreadsheet nor a terminal acts on it. */
@@ -33,11 +41,7 @@ export function csvCell(value: unknown): string {
 export function markedText(cell: string): string | undefined {
   if (!(cell.startsWith(MARK) && needsMark(cell))) return undefined;
   const text = cell.slice(MARK.length);
-  try {
-    return text.startsWith('"') ? JSON.parse(text) : text;
-  } catch {
-    return undefined;
-  }
+  return unlessFailing(() => (text.startsWith('"') ? JSON.parse(text) : text));
 }
 
 function needsMark(text: string): boolean {
@@ -57,8 +61,4 @@ function needsEscapes(text: string): boolean {
 
 function jsonCell(value: unknown): string {
   return safeJson(value).replaceAll(INNER_FORMULA, (_, before, sign) => before + unicodeEscape(sign));
-}
-
-function quoted(cell: string): string {
-  return `"${cell.replaceAll('"', '""')}"`;
 }

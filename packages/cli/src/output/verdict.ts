@@ -4,6 +4,7 @@ import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
 import type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
 import { toHex } from "@destiny/core/wire/hex";
 import { formatPairs } from "./print.ts";
+import { unicodeEscape } from "./user-text.ts";
 
 /**
  * Characters that a terminal obeys, or that hide or reorder text, and that `JSON.stringify` leaves as they
@@ -22,9 +23,8 @@ export interface ProofFacts {
 
 /** A value as JSON in which every control character is escaped. */
 export function printableJson(value: unknown, indent = 0): string {
-  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return JSON.stringify(value, undefined, indent).replaceAll(UNSAFE, (found) =>
-    found.split("").map(escaped).join(""),
+    found.split("").map(unicodeEscape).join(""),
   );
 }
 

@@ -12,7 +12,7 @@ import { formatAddress } from "@destiny/signer/connection/address";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { memberNumber } from "../change/change-options.ts";
-import { jsonOption, whole } from "../commands/options.ts";
+import { jsonOption, repeated, whole } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";
 import { UsageError } from "../output/failure.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
@@ -54,11 +54,7 @@ export function approveCommand(): Command {
       "the signer that is replaced; needed with --genesis",
       whole(0, COUNTER_MAX),
     )
-    .option(
-      "--key <file>",
-      "an administrator's key; may be repeated",
-      (file: string, others: readonly string[] = []) => [...others, file],
-    )
+    .option("--key <file>", "an administrator's key; may be repeated", repeated)
     .option("--out <file>", "where to write the approval", "approval.json");
   return withEvidenceOptions(command)
     .option("--dry-run", "show what would be approved, and sign nothing")

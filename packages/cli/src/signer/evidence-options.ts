@@ -1,5 +1,6 @@
 import type { EvidenceFiles } from "@destiny/node/operator/signers/required-evidence";
 import type { Command } from "commander";
+import { repeated } from "../commands/options.ts";
 
 /** The options with which an administrator checks an attested signer. */
 export interface EvidenceOptions {
@@ -19,7 +20,7 @@ export function withEvidenceOptions(command: Command): Command {
     .option(
       "--certificates <file>",
       "AMD's certificates in PEM or DER, if the evidence lacks them; may be repeated",
-      (file: string, others: readonly string[] = []) => [...others, file],
+      repeated,
     );
 }
 

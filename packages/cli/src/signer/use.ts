@@ -10,7 +10,7 @@ import { useSigner } from "@destiny/node/operator/signers/use-signer";
 import { fingerprintOfSigner } from "@destiny/signer/card";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { Command } from "commander";
-import { jsonOption } from "../commands/options.ts";
+import { jsonOption, repeated } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
@@ -34,11 +34,7 @@ export function useCommand(): Command {
     .description("give a replica its new signer's card, with the administrators' approvals")
     .argument("<card>", "the signer-card.json")
     .requiredOption("--config <folder>", "the replica's folder")
-    .option(
-      "--approval <file>",
-      "a file that destiny signer approve has written; may be repeated",
-      (file: string, others: readonly string[] = []) => [...others, file],
-    )
+    .option("--approval <file>", "a file that destiny signer approve has written; may be repeated", repeated)
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(use);

@@ -1,6 +1,6 @@
-import { timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { HttpError } from "@destiny/gateway/http/http-error";
+import { isOperatorSecret } from "@destiny/node/data/operator-secret";
 
 /**
  * The header that carries the key from the page's address. A browser would send it from another origin only
@@ -45,16 +45,10 @@ export function guard({ method, headers }: Asked, { port, key }: PageAccess): vo
 
 /** Whether a request has the key from the page's address. */
 export function hasKey({ headers }: Asked, key: string): boolean {
-  return sameText(String(headers[KEY_HEADER] ?? ""), key);
+  return isOperatorSecret(headers[KEY_HEADER], key);
 }
 
 /** Whether a `Host` header names this machine and this port. */
 export function namesThisMachine(host: string, port: number): boolean {
   return ["127.0.0.1", "localhost", "[::1]"].some((name) => host.toLowerCase() === `${name}:${port}`);
-}
-
-/** Compares two texts in a time that does not depend on where they differ. */
-function sameText(given: string, expected: string): boolean {
-  const [a, b] = [Buffer.from(given), Buffer.from(expected)];
-  return a.length === b.length && timingSafeEqual(a, b);
 }

@@ -11,7 +11,7 @@ import {
 } from "../cluster/find-cluster.ts";
 import { keepClientFile } from "../cluster/keep-client-file.ts";
 import { failureOf } from "../cluster/use-connection.ts";
-import { decimal, jsonOption } from "../commands/options.ts";
+import { deadlineOption, jsonOption } from "../commands/options.ts";
 import { UsageError } from "../output/failure.ts";
 
 /** The options of the commands that an organisation runs with its issuer's file. */
@@ -30,12 +30,7 @@ export function withIssuerOptions(command: Command): Command {
 
 /** Adds the options of a command that asks the cluster with the issuing key. */
 export function withIssuerCallOptions(command: Command): Command {
-  return withIssuerOptions(command).option(
-    "--deadline <seconds>",
-    "how long each step may take",
-    decimal(0.1, 3600),
-    30,
-  );
+  return withIssuerOptions(command).addOption(deadlineOption("how long each step may take"));
 }
 
 /** The path of the issuer's file. */

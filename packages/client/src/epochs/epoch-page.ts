@@ -1,3 +1,4 @@
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { EpochSource, MachineReport } from "./epoch-messages.ts";
 import { readMachineReport } from "./report-shape.ts";
@@ -50,7 +51,8 @@ export function writeEpochPage(source: EpochSource, after: number): string {
 
 /** Decodes the output of {@link writeEpochPage}. Throws `DecodeError`. */
 export function readEpochPage(text: string): EpochPage {
-  const { epoch, report, handovers, identity } = (hasFewValues(text) ? parseJson(text) : null) ?? {};
+  const { epoch, report, handovers, identity }: Record<string, unknown> =
+    (hasFewValues(text) ? unlessFailing(() => JSON.parse(text)) : null) ?? {};
   const isList =
     Array.isArray(handovers) &&
     handovers.length <= HANDOVERS_PER_PAGE_MAX &&
@@ -69,14 +71,6 @@ function hasFewValues(text: string): boolean {
   const separators = /[,[{]/g;
   for (let count = 0; count <= VALUES_MAX; count += 1) if (!separators.test(text)) return true;
   return false;
-}
-
-function parseJson(text: string): Record<string, unknown> | null {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 export function toBase64(bytes: Uint8Array): string {

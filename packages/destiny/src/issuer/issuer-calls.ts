@@ -13,7 +13,7 @@ import {
   type IssuerStatus,
 } from "@destiny/core/wire/user-operations";
 import { describeUserRefusal, userRefusalIn } from "@destiny/core/wire/user-refusal";
-import { DestinyError, hasCode, toDestinyError } from "../errors.ts";
+import { badArgument, DestinyError, hasCode, toDestinyError } from "../errors.ts";
 import type { IssuerOptions } from "./types.ts";
 
 /** The requests that an issuing key signs. All methods reject with a {@link DestinyError}. */
@@ -39,7 +39,7 @@ export class IssuerCalls {
       client = await openClient({ cluster: this.#cluster, signer: issuer.key, onEpoch, ...limits });
       const [outcome] = (await client.submit(bytes)).outcomes;
       const reason = outcome && userRefusalIn(outcome);
-      if (reason === "key-in-use") throw new DestinyError("BAD_ARGUMENT", describeUserRefusal(reason));
+      if (reason === "key-in-use") throw badArgument(describeUserRefusal(reason));
       if (outcome?.ok === false && outcome.code === OutcomeCode.Malformed)
         throw new DestinyError("UNSUPPORTED", "issuers need feature level 7: see destiny upgrade");
       return decodeIssuerStatus(resultOf(outcome));

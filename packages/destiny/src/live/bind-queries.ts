@@ -1,5 +1,5 @@
 import { OperationKind } from "@destiny/core/service/interface/operation";
-import { DestinyError } from "../errors.ts";
+import { badArgument } from "../errors.ts";
 import { checked, type Operation, type Reading } from "../transport.ts";
 
 /**
@@ -12,14 +12,11 @@ export function bindQueries(
   use: (encode: () => Uint8Array, reading: Reading<unknown>) => unknown,
 ): unknown {
   if (typeof service !== "function" || !("contract" in service))
-    throw new DestinyError(
-      "BAD_ARGUMENT",
-      `the first argument of ${method} is the service that defineService made`,
-    );
+    throw badArgument(`the first argument of ${method} is the service that defineService made`);
   const encode = (prepare: () => Operation): Uint8Array => {
     const { bytes } = checked(prepare);
     if (bytes[0] === OperationKind.Query) return bytes;
-    throw new DestinyError("BAD_ARGUMENT", `${method} is for queries, and this function is a command`);
+    throw badArgument(`${method} is for queries, and this function is a command`);
   };
   return service({
     execute: (prepare: () => Operation, reading: Reading<unknown>) => use(() => encode(prepare), reading),

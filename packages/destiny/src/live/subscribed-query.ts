@@ -4,7 +4,7 @@ import type { Subscriber } from "@destiny/client/live/subscription";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { errorText } from "@destiny/core/kernel/thrown";
 import type { Outcome } from "@destiny/core/wire/reply";
-import { DestinyError, toErrorAfterReply } from "../errors.ts";
+import { badArgument, DestinyError, toErrorAfterReply } from "../errors.ts";
 import type { LiveQuery, LiveSnapshot } from "./types.ts";
 
 const LOADING = Object.freeze({ status: "loading" } as const);
@@ -101,10 +101,6 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     this.#snapshot = snapshot;
     for (const notify of this.#listeners) queueMicrotask(notify);
   }
-}
-
-function badArgument(message: string): DestinyError {
-  return new DestinyError("BAD_ARGUMENT", message);
 }
 
 /** A query changes nothing, so no error has `mayHaveExecuted`. */

@@ -8,7 +8,7 @@ import type { Json } from "@destiny/core/service/values/canonical-json";
 import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
 import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { describeFirstProgram } from "@destiny/node/operator/local/describe-program";
-import { DestinyError } from "../errors.ts";
+import { badArgument } from "../errors.ts";
 import type { ClusterOptions } from "./cluster-types.ts";
 import { testId, testNames } from "./test-keys.ts";
 
@@ -27,14 +27,14 @@ const NAMES: OptionNames<ClusterOptions> = {
  */
 export async function planOf(options: ClusterOptions): Promise<Omit<ClusterPlan, "directory">> {
   if (typeof options === "function" || typeof options === "string" || options instanceof URL)
-    throw mistake('startCluster takes options, such as { program: "ledger.ts" }');
-  checkOptionNames(options, NAMES, mistake);
+    throw badArgument('startCluster takes options, such as { program: "ledger.ts" }');
+  checkOptionNames(options, NAMES, badArgument);
   const protocol = await protocolOf(options.protocol ?? "destiny");
   const { replicas = fewestReplicas(protocol, 3), clients } = options;
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > REPLICAS_MAX)
-    throw mistake(`the option replicas must be a whole number from 1 to ${REPLICAS_MAX}`);
+    throw badArgument(`the option replicas must be a whole number from 1 to ${REPLICAS_MAX}`);
   if (clients !== undefined && !Array.isArray(clients))
-    throw mistake('the option clients must be a list of names, such as ["alice"]');
+    throw badArgument('the option clients must be a list of names, such as ["alice"]');
   const admission = clients && [...new Set(clients)].map(testId);
   return {
     protocol,
@@ -50,7 +50,7 @@ async function serviceOf(
 ): Promise<Pick<ClusterPlan, "service" | "program" | "isOutsideRealm" | "translations" | "founding">> {
   if (options.program === undefined) {
     if (options.with === undefined) return { service: KEY_VALUE };
-    throw mistake("the option with passes data to a service of your own: name its file as program");
+    throw badArgument("the option with passes data to a service of your own: name its file as program");
   }
   const program = pathOf(
     options.program,
@@ -70,7 +70,7 @@ async function protocolOf(given: string | URL): Promise<string> {
   if (findProtocol(text) !== undefined) return text;
   if (!existsSync(text)) {
     const names = CATALOGUE.map(({ name }) => name).join(", ");
-    throw mistake(`"${text}" is no file and none of the protocols ${names}`);
+    throw badArgument(`"${text}" is no file and none of the protocols ${names}`);
   }
   const { loadProtocol } = await import("@destiny/node/protocols/load-protocol");
   return (await loadProtocol(text)).name;
@@ -78,10 +78,6 @@ async function protocolOf(given: string | URL): Promise<string> {
 
 function pathOf(given: unknown, rule: string): string {
   if (given instanceof URL) return fileURLToPath(given);
-  if (typeof given !== "string") throw mistake(`the option ${rule}`);
+  if (typeof given !== "string") throw badArgument(`the option ${rule}`);
   return given.startsWith("file:") ? fileURLToPath(given) : given;
-}
-
-function mistake(message: string): DestinyError {
-  return new DestinyError("BAD_ARGUMENT", message);
 }

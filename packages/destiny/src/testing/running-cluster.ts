@@ -12,7 +12,7 @@ import { describeExit } from "@destiny/node/operator/local/replica-process";
 import { formatReport, withoutRepeats } from "@destiny/node/operator/local/service-reports";
 import { connect } from "../connect.ts";
 import type { Connection } from "../connection.ts";
-import { DestinyError, toDestinyError } from "../errors.ts";
+import { badArgument, DestinyError, toDestinyError } from "../errors.ts";
 import { planOf } from "./cluster-plan.ts";
 import type { ClusterOptions, TestCluster } from "./cluster-types.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
@@ -114,10 +114,7 @@ class RunningCluster implements TestCluster {
     const local = this.#running();
     const { length } = local.genesis.replicas;
     if (!Number.isInteger(replica) || replica < 0 || replica >= length)
-      throw new DestinyError(
-        "BAD_ARGUMENT",
-        `there is no replica ${replica}: give a number from 0 to ${length - 1}`,
-      );
+      throw badArgument(`there is no replica ${replica}: give a number from 0 to ${length - 1}`);
     await local.kill(replica);
   }
 

@@ -2,12 +2,12 @@ import { createHash } from "node:crypto";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { collectNames, readName } from "@destiny/node/genesis/client-names";
 import type { ClientNames } from "@destiny/node/genesis/genesis";
-import { DestinyError } from "../errors.ts";
+import { badArgument } from "../errors.ts";
 
 /** The key of a test's client, which follows from the client's name. */
 export function testSeed(name: string): Uint8Array {
   if (typeof name !== "string" || name === "")
-    throw new DestinyError("BAD_ARGUMENT", 'a client of a test has a name, such as "alice"');
+    throw badArgument('a client of a test has a name, such as "alice"');
   return new Uint8Array(createHash("sha256").update(`destiny test client ${name}`).digest());
 }
 
@@ -25,10 +25,7 @@ export function testNames(names: Readonly<Record<string, readonly string[]>> = {
     Object.prototype.toString.call(names) !== "[object Object]" ||
     !Object.values(names).every(Array.isArray)
   )
-    throw new DestinyError(
-      "BAD_ARGUMENT",
-      'the option names must list the clients of each name, such as { acme: ["alice"] }',
-    );
+    throw badArgument('the option names must list the clients of each name, such as { acme: ["alice"] }');
   return collectNames(
     Object.entries(names).flatMap(([name, clients]) =>
       clients.map((client) => [testId(client), readName(name, "the option names")] as const),

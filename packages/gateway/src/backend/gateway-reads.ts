@@ -13,13 +13,12 @@ import {
 } from "@destiny/core/replica/reads/state-reads";
 import { sourceOf } from "@destiny/system/network/source";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
-import { HttpError } from "../http/http-error.ts";
+import { HttpError, RETRY_HEADERS } from "../http/http-error.ts";
 import type { Reads } from "./backend.ts";
 import { WriteTokens } from "./write-tokens.ts";
 
 /** A barrier waits for at most this many turns of the event loop that each bring further reads. */
 const GATHERING_TURNS_MAX = 8;
-const RETRY_HEADERS = { "Retry-After": "1" };
 
 export interface GatewayReadsOptions extends Pick<StateReadsOptions, "caller" | "source" | "waitingMax"> {
   /** The cluster's identity. */

@@ -51,7 +51,8 @@ export class HttpError extends Error {
   }
 }
 
-const RETRY_HEADERS = { "Retry-After": "1" };
+/** Tells a caller to try again after a second. */
+export const RETRY_HEADERS = { "Retry-After": "1" };
 
 /** Maps the error of a failed request to an HTTP error; undefined if the error is unexpected. */
 export function httpErrorOf(error: unknown): HttpError | undefined {

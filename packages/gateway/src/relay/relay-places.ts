@@ -1,5 +1,6 @@
 import { Counts } from "@destiny/core/kernel/counts";
 import { isWithinShare } from "@destiny/core/kernel/fair-share";
+import { SetMap } from "@destiny/core/kernel/set-map";
 import { sourceOf } from "@destiny/system/network/source";
 
 /** The relays of one address that have proved no key. All addresses together get twice as many. */
@@ -36,7 +37,7 @@ export class RelayPlaces {
   readonly #room: number;
   /** Oldest first, as are the places of each group. */
   readonly #unproved = new Set<Place>();
-  readonly #groups = new Map<string, Set<Place>>();
+  readonly #groups = new SetMap<string, Place>();
   readonly #unprovedBySource = new Counts<string>();
   readonly #byKey = new Counts<string>();
   readonly #connections = { proved: 0, unproved: 0 };
@@ -79,7 +80,7 @@ export class RelayPlaces {
     this.free(place);
     const group = organisation === undefined ? place.source : `organisation ${organisation}`;
     place.holder = { group, key };
-    this.#groups.set(group, (this.#groups.get(group) ?? new Set<Place>()).add(place));
+    this.#groups.add(group, place);
     this.#byKey.add(key, 1);
     this.#count(place, connections);
     this.#trim(place);
@@ -100,8 +101,7 @@ export class RelayPlaces {
     if (this.#unproved.delete(place)) this.#unprovedBySource.add(source, -1);
     if (holder === undefined) return;
     this.#byKey.add(holder.key, -1);
-    const group = this.#groups.get(holder.group);
-    if (group?.delete(place) && group.size === 0) this.#groups.delete(holder.group);
+    this.#groups.remove(holder.group, place);
   }
 
   #count(place: Place, connections: number): void {

@@ -84,8 +84,8 @@ export class BearerUsers {
   ): Promise<UserClient> {
     const { issuer, certificateMillis: validMillis, own, log } = this.#options;
     const seed = createHmac("sha256", this.#secret).update(name).digest();
-    const [key, user] = [openEd25519().publicKeyFromSeed(seed), issuer(subject).userOf(subject)];
-    const certificate = (): Promise<string> => issuer(subject).certify({ key, user, roles, validMillis });
+    const [key, user] = [openEd25519().publicKeyFromSeed(seed), issuer().userOf(subject)];
+    const certificate = (): Promise<string> => issuer().certify({ key, user, roles, validMillis });
     const client = await openClient({ ...this.#options.client, seed, certificate, awaitReplicas: false });
     client.key.user?.listeners.add({ ended });
     client.calls.configure({ waitMillisMax: own.deadlineMillis / 4, hasRemoteCallers: true });

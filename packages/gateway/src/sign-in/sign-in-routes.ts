@@ -30,8 +30,8 @@ export interface Certifier {
 /** How a gateway signs users in. */
 export interface SignInOptions {
   readonly provider: IdentityProvider;
-  /** The issuer for this subject, with its organisation's present key. */
-  readonly issuer: (subject: string) => Certifier;
+  /** The issuer, with its organisation's present key. */
+  readonly issuer: () => Certifier;
   /** Seals sessions. Gateways with the same secret continue each other's sign-ins. */
   readonly secret: Uint8Array;
   /** The only addresses to which the provider is told to send a browser back. */
@@ -149,7 +149,7 @@ export class SignInRoutes {
   }
 
   async #grant(session: Session, { subject, roles, displayName }: Identity): Promise<Grant> {
-    const issuer = this.#options.issuer(subject);
+    const issuer = this.#options.issuer();
     const user = issuer.userOf(subject);
     const validMillis = this.#options.certificateMillis;
     return {

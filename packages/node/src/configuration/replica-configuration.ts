@@ -1,8 +1,9 @@
-import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -194,19 +195,11 @@ function readTlsKey(path: string, self: GenesisReplica): string {
   const remedy = "restore it from where `destiny init` wrote it";
   checkSecretFile(path, remedy);
   const pem = readText(path, remedy);
-  const key = parseKey(pem);
+  const key = unlessFailing(() => createPrivateKey(pem));
   if (key === undefined || !new X509Certificate(self.certificate.pem).checkPrivateKey(key)) {
     throw new ConfigurationError(
       `${path} is not the key of this replica's certificate in the genesis: ${remedy}`,
     );
   }
   return pem;
-}
-
-function parseKey(pem: string): KeyObject | undefined {
-  try {
-    return createPrivateKey(pem);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,5 @@
 import { findJsonLoss } from "@destiny/core/kernel/json-loss";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { markedText } from "../../output/csv-text.ts";
 import { readDate, readDateTime } from "./dates.ts";
 import { readNumber } from "./numbers.ts";
@@ -31,19 +32,11 @@ export function cellReaderOf(shape: Shape, options: ReadingOptions): CellReader 
 
 /** Parses JSON. Throws {@link CellError}, also if a number would be rounded or a member dropped. */
 export function readJson(text: string): unknown {
-  const value = tryJson(text);
+  const value: unknown = unlessFailing(() => JSON.parse(text));
   if (value === undefined) throw new CellError("is not JSON");
   const loss = findJsonLoss(text);
   if (loss !== undefined) throw new CellError(loss.cause);
   return value;
-}
-
-function tryJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function emptyValueOf(shape: Shape): unknown {
@@ -78,7 +71,7 @@ function mixedReaderOf(shape: Shape, options: ReadingOptions): CellReader {
   // The service may convert a value of such a type: a spreadsheet's day 45000 would become 45 seconds after 1970.
   const unstated = ["number", "boolean", "null"].filter((type) => types.has(type) && !shape.states(type));
   return (cell) => {
-    const value = tryJson(cell);
+    const value: unknown = unlessFailing(() => JSON.parse(cell));
     if (unstated.includes(value === null ? "null" : typeof value)) throw new CellError(NO_TYPE);
     if (typeof value === "number" && takesNumber) return readNumber(cell.trim(), options.decimal, false);
     if (value !== null && types.has(Array.isArray(value) ? "array" : typeof value)) return readJson(cell);

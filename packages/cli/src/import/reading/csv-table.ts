@@ -1,6 +1,6 @@
 import { pipeline } from "node:stream";
 import { CsvError, parse } from "csv-parse";
-import { csvCell, markedText } from "../../output/csv-text.ts";
+import { csvCell, joinCells, markedText } from "../../output/csv-text.ts";
 import { UsageError } from "../../output/failure.ts";
 import { beginsWith, type Column, columnsOf, EVERY_ROW, findHeader, type Header } from "./header.ts";
 import type { Shape } from "./shape.ts";
@@ -111,13 +111,10 @@ export class CsvTable implements Table {
   }
 
   #lineOf(cellOf: (column: Column, at: number) => string, last: string): string {
-    const { separator } = this.#header;
     const cells = this.#columns.flatMap((each, at) =>
       isReasonHeading(each.heading) ? [] : cellOf(each, at),
     );
-    const enclose = (cell: string): string =>
-      /[",;\s]/.test(cell) || cell.includes(separator) ? `"${cell.replaceAll('"', '""')}"` : cell;
-    return `${[...cells, csvCell(last)].map(enclose).join(separator)}\n`;
+    return joinCells([...cells, csvCell(last)], this.#header.separator);
   }
 
   #explain({ code, records, index }: CsvError): UsageError {

@@ -1,7 +1,7 @@
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { isTemporaryRefusal } from "@destiny/core/traits/temporary-outcome";
 import { type Answer, errorAnswer } from "../../http/answer.ts";
-import { HttpError, httpErrorOf } from "../../http/http-error.ts";
+import { HttpError, httpErrorOf, RETRY_HEADERS } from "../../http/http-error.ts";
 import { asRepeated, type KeyedCommands, type Run } from "../keyed-commands.ts";
 import { type KeyedRequest, keyReusedError } from "../keyed-request.ts";
 import { KeyJournal, type KeyRecord } from "./key-journal.ts";
@@ -22,7 +22,6 @@ const JOURNAL_LIMITS = {
 const WITHOUT_EFFECT: readonly string[] = ["busy", "not-sent", "no-storage"];
 /** The errors after which the gateway cannot learn the outcome. */
 const WITHOUT_OUTCOME: readonly string[] = ["unknown-outcome", "stopping", "superseded"];
-const RETRY_HEADERS = { "Retry-After": "1" };
 
 export type JournalLimits = Readonly<Record<keyof typeof JOURNAL_LIMITS, number>>;
 

@@ -1,9 +1,10 @@
-import { existsSync, realpathSync, type Stats, statSync } from "node:fs";
+import { existsSync, realpathSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { sep } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 import type { SavedCode } from "../../service/edits/edits-file.ts";
 import { type FailedTrace, type ProgramModule, withContents } from "../../service/loading/program-trace.ts";
 import { builtPathOf, withPredecessor } from "../../service/version-file/built-versions.ts";
@@ -128,7 +129,7 @@ export class SourceFiles {
   /** Watches these paths from now on. A new one counts as changed if it was written since `began`. */
   #watch(paths: readonly string[], began: number): void {
     const firstStampOf = (path: string): string => {
-      const changedAt = statOf(path)?.ctimeMs ?? 0;
+      const changedAt = unlessFailing(() => statSync(path))?.ctimeMs ?? 0;
       return changedAt > began - FILE_CLOCK_MILLIS && changedAt <= Date.now() + 1 ? "" : stampOf(path);
     };
     this.#stamps = new Map(
@@ -162,16 +163,8 @@ function savedCodeOf(modules: readonly ProgramModule[], allModules = modules): S
 }
 
 function stampOf(path: string): string {
-  const stats = statOf(path);
+  const stats = unlessFailing(() => statSync(path));
   return stats === undefined ? "missing" : `${stats.ino} ${stats.size} ${stats.ctimeMs}`;
-}
-
-function statOf(path: string): Stats | undefined {
-  try {
-    return statSync(path);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Adds the first line of these files that Node has printed. Only there does a syntax error have its place. */

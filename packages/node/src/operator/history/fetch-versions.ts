@@ -8,26 +8,6 @@ import { fetchVersion, type VersionReader } from "../changes/fetch-version.ts";
 /** How often a follower asks again for files that no replica has given. */
 const RETRY_MILLIS = 300_000;
 
-/**
- * Adds the missing version files of these epochs to a folder. Returns the first epoch of each version that is
- * still missing.
- */
-async function fetchVersions(
-  reader: VersionReader,
-  epochs: readonly Genesis[],
-  dir: string,
-  signal: AbortSignal,
-): Promise<Genesis[]> {
-  const missing: Genesis[] = [];
-  for (const [name, epoch] of keptNamesOf(epochs)) {
-    if (existsSync(join(dir, keptFile(name)))) continue;
-    const file = await fetchVersion(reader, epoch, signal);
-    if (file === null) missing.push(epoch);
-    else saveKept(dir, name, file.text);
-  }
-  return missing;
-}
-
 /** Keeps the version files in a follower's folder complete. */
 export class FollowedVersions {
   readonly #reader: VersionReader;
@@ -48,18 +28,28 @@ export class FollowedVersions {
     const known = this.#knownEpochs;
     if (epochs.length === known && runningMillis() < this.#retryAt) return;
     if (epochs.length > known) await this.#renewUnapproved(epochs.slice(Math.max(0, known - 1)), signal);
-    for (const epoch of await fetchVersions(this.#reader, epochs, this.#dir, signal))
-      if ((epoch.epoch ?? 0) >= known) this.#onMissing?.(epoch);
+    for (const [name, epoch] of keptNamesOf(epochs)) {
+      const isKept = this.#has(name) || (await this.#fetch(name, epoch, signal));
+      if (!isKept && (epoch.epoch ?? 0) >= known) this.#onMissing?.(epoch);
+    }
     this.#knownEpochs = epochs.length;
     this.#retryAt = runningMillis() + RETRY_MILLIS;
   }
 
   /** A version without a digest may get further commands while it is in force. */
   async #renewUnapproved(epochs: readonly Genesis[], signal: AbortSignal): Promise<void> {
-    for (const [name, epoch] of keptNamesOf(epochs)) {
-      if (epoch.programDigest !== undefined || !existsSync(join(this.#dir, keptFile(name)))) continue;
-      const file = await fetchVersion(this.#reader, epoch, signal);
-      if (file !== null) saveKept(this.#dir, name, file.text);
-    }
+    for (const [name, epoch] of keptNamesOf(epochs))
+      if (epoch.programDigest === undefined && this.#has(name)) await this.#fetch(name, epoch, signal);
+  }
+
+  #has(name: string): boolean {
+    return existsSync(join(this.#dir, keptFile(name)));
+  }
+
+  /** Saves an epoch's version file in the folder. Returns false if the replicas do not give it. */
+  async #fetch(name: string, epoch: Genesis, signal: AbortSignal): Promise<boolean> {
+    const file = await fetchVersion(this.#reader, epoch, signal);
+    if (file !== null) saveKept(this.#dir, name, file.text);
+    return file !== null;
   }
 }

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { hasHandover, readEpochs } from "../../configuration/chain-files.ts";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { machineFolders } from "../../configuration/machine-folders.ts";
@@ -55,7 +56,7 @@ export class ClusterMachines {
     const named = new Set(this.epochs().flatMap(({ replicas }) => replicas.map(({ hostKey }) => hostKey)));
     return this.#allFolders().flatMap((folder) => {
       const card = cardIn(folder);
-      return card === null || named.has(card.hostKey) ? [] : { folder, card };
+      return card === undefined || named.has(card.hostKey) ? [] : { folder, card };
     });
   }
 
@@ -94,10 +95,6 @@ export class ClusterMachines {
  * The card in a folder; null if it is missing or cannot be read. The machine itself reports a damaged card
  * when it starts.
  */
-function cardIn(folder: string): MemberCard | null {
-  try {
-    return readMemberCard(join(folder, CARD_FILE));
-  } catch {
-    return null;
-  }
+function cardIn(folder: string): MemberCard | undefined {
+  return unlessFailing(() => readMemberCard(join(folder, CARD_FILE)));
 }

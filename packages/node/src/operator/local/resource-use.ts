@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 
 /** The resource usage of a process. */
 export interface ResourceUse {
@@ -17,7 +18,7 @@ const KIBIBYTE = 1024;
 export function resourceUse(pid: number): ResourceUse | null {
   const stat = read(`/proc/${pid}/stat`);
   const resident = /^VmRSS:\s+(\d+) kB/m.exec(read(`/proc/${pid}/status`) ?? "");
-  if (stat === null || resident === null) return null;
+  if (stat === undefined || resident === null) return null;
   const fields = readStatFields(stat);
   // User and system time are fields 14 and 15 in proc(5). `fields` begins with field 3, after the name.
   const ticks = Number(fields[11]) + Number(fields[12]);
@@ -28,18 +29,13 @@ export function resourceUse(pid: number): ResourceUse | null {
 export function childrenOf(pid: number): number[] {
   return processIds().filter((id) => {
     const stat = read(`/proc/${id}/stat`);
-    return stat !== null && Number(readStatFields(stat)[1]) === pid;
+    return stat !== undefined && Number(readStatFields(stat)[1]) === pid;
   });
 }
 
 function processIds(): number[] {
-  try {
-    return readdirSync("/proc")
-      .filter((name) => /^\d+$/.test(name))
-      .map(Number);
-  } catch {
-    return [];
-  }
+  const names = unlessFailing(() => readdirSync("/proc")) ?? [];
+  return names.filter((name) => /^\d+$/.test(name)).map(Number);
 }
 
 /** Returns the fields after the command name, which is in parentheses and may contain any character. */
@@ -47,10 +43,6 @@ function readStatFields(stat: string): string[] {
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 
-function read(path: string): string | null {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return null;
-  }
+function read(path: string): string | undefined {
+  return unlessFailing(() => readFileSync(path, "utf8"));
 }

@@ -1,4 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { unlessFailing } from "../../../kernel/thrown.ts";
 import { Branch, childrenOf, decodeRecord, isBranchRecord } from "../../../state-tree/node.ts";
 import type { NodeStore } from "../../../state-tree/node-store.ts";
 import type { Hash } from "../../../wire/value.ts";
@@ -40,7 +41,8 @@ function readBranches(
   const inBranches = new Set<number>();
   // A branch has a higher id than its descendants.
   for (const id of ids.toSorted((a, b) => b - a)) {
-    const bytes = inBranches.has(id) ? undefined : readNode(store, id);
+    // An unreadable node is fetched again.
+    const bytes = inBranches.has(id) ? undefined : unlessFailing(() => store.read(id));
     if (bytes !== undefined && isBranchRecord(bytes)) {
       const branch = readBranch(id, bytes, hash);
       branches.push(branch);
@@ -59,13 +61,4 @@ function readBranch(id: number, bytes: Uint8Array, hash: Hash): LeftBranch {
       .map((node): LeftNode => ({ id: node.id, digest: node.digest as Digest })),
   ) as [LeftNode[], LeftNode[]];
   return { id, digest: hash(encoded), pages, branches };
-}
-
-/** Returns undefined for an unreadable node, which is then fetched again. */
-function readNode(store: NodeStore, id: number): Uint8Array | undefined {
-  try {
-    return store.read(id);
-  } catch {
-    return undefined;
-  }
 }
