@@ -56,7 +56,7 @@ export function mirrorCommand(): Command {
         .default("mirror.db"),
     );
   return withCodeOptions(withClusterOptions(command))
-    .option("--key <file>", "key of an auditor or an administrator (default: the keys beside client.json)")
+    .option("--key <file>", "key of an auditor or an administrator (default: client.key beside client.json)")
     .option(
       "--state <folder>",
       "the mirror's own copy of the state (default: FILE-state, or mirror-state for PostgreSQL)",

@@ -175,6 +175,15 @@ test("after an upgrade that refuses older calls, an import continues only with t
   expect(scene.stored).toEqual(NUMBERS);
 });
 
+test("a version that does not run is named before the file's mistakes, unless the import is complete", async () => {
+  const scene = new Scene();
+  const result = await scene.run({ serviceVersion: "1" });
+  scene.service.version = "2";
+  expect(await scene.run({ serviceVersion: "1" })).toEqual(result);
+  appendFileSync(scene.path, "\n{");
+  await expect(scene.run({ serviceVersion: "1", name: "next" })).rejects.toThrow("runs version 2");
+});
+
 test("a mistake in the last row keeps all rows from being sent", async () => {
   const scene = new Scene();
   appendFileSync(scene.path, "\n{");

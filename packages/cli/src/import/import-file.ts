@@ -75,6 +75,8 @@ async function checkAndSend(
 ): Promise<void> {
   const [{ saved }, { cluster, caller, service }] = [progress, target];
   const { command = saved?.command ?? "", name = "" } = options;
+  const isComplete = saved?.open.length === 0;
+  const versions = isComplete ? [] : versionsOf(saved?.versions ?? [service.version], options, target);
   const schema = saved?.command === command ? saved.schema : schemaOf(target, options);
   const argument = new Argument(schema);
   const file = await checkFile(path, argument, options, reporter);
@@ -82,11 +84,10 @@ async function checkAndSend(
     .update(JSON.stringify([file.digest, command, name]))
     .digest("hex");
   refuseOtherImport(progress, id, target);
-  if (saved?.open.length === 0) return reporter.line("this import was complete already, so nothing is sent");
+  if (isComplete) return reporter.line("this import was complete already, so nothing is sent");
   reporter.line(`${counted(file.count, "row")} checked: ${file.table.summary}`);
   if (file.count === 0) return;
 
-  const versions = versionsOf(saved?.versions ?? [service.version], options, target);
   const terms = { id, command, versions, marker: saved?.marker };
   const calls = new ImportCalls(target, terms, wait);
   const { settled = 0, refused = 0, length = firstLength(argument.rowsMax) } = saved ?? {};
@@ -111,7 +112,7 @@ function versionsOf(
   if (serviceVersion === service.version)
     return earlier[0] === serviceVersion ? earlier : [serviceVersion, ...earlier];
   throw new UsageError(
-    `--service-version is ${serviceVersion}, and the cluster runs version ${service.version}`,
+    `--service-version is ${serviceVersion}, and the cluster runs version ${service.version}: a new import needs rows that fit the running version`,
   );
 }
 

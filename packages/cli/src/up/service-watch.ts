@@ -83,7 +83,7 @@ export class ServiceWatch {
     for (let known = this.#first; !signal.aborted; known = undefined) {
       const reminder = setTimeout(() => {
         this.#say(
-          `destiny: the edit is still loading or waiting. If a command does not return, restart: ${WITHOUT_SAVED_CODE}`,
+          `destiny: the edit is still loading or waiting, as is usual on a busy machine. If a command of the service never returns, restart: ${WITHOUT_SAVED_CODE}`,
         );
       }, PATIENCE_MILLIS);
       try {

@@ -35,7 +35,7 @@ export function identityOf(
   if (roles.length > 0 || allowWithoutRole) return { subject, displayName, roles: roles.sort() };
   const cause =
     given === undefined
-      ? `the identity provider sends no claim ${nameOf(paths.groups)}`
+      ? `the identity provider sends no claim ${nameOf(paths.groups)}. The gateway's operator should check the settings "claims.groups" and, for a page, "scopes" and "userInfo"`
       : `no role is given to any group in the claim ${nameOf(paths.groups)}, which is ${shortened(given)}`;
   throw signInRefused(`${displayName} has no role in this application: ${cause}.`);
 }

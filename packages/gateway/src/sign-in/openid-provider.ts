@@ -63,7 +63,7 @@ export class OpenIdProvider implements IdentityProvider {
     );
     if (tokens.refresh_token === undefined)
       this.#log.warn(
-        'the identity provider gives no refresh token, so this sign-in cannot be renewed: check "scopes" and the client\'s grant types',
+        'the identity provider gives no refresh token, so this sign-in cannot be renewed: check "scopes" and the client\'s grant types. Some providers also need "parameters": { "prompt": "consent" }',
       );
     return this.#loginOf(tokens);
   }
