@@ -183,8 +183,8 @@ export const nodeSubfolders = {
 
 /** For each package's folder `service/released`, the only files that may import it: one in a package. */
 export const releasedServiceSeams = {
-  core: ["core/src/service/choose-behaviour"],
-  node: ["node/src/service/placement/choose-hosting", "destiny/src/testing/earlier-rules"],
+  core: ["core/src/service/choose-behaviour", "core/src/service/collections/collections-state"],
+  node: ["node/src/service/placement/placement", "destiny/src/testing/earlier-rules"],
 };
 
 /** The gateway's folders, lowest first, under the same rule. */

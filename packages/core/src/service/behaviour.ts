@@ -1,6 +1,5 @@
-import type { CallContext, Declarations } from "./calling/call-context.ts";
+import { CallContext, type Declarations } from "./calling/call-context.ts";
 import type { FunctionParts } from "./calling/checked-function.ts";
-import { ExtendedContext } from "./calling/extended-context.ts";
 import { plainContext } from "./calling/plain-context.ts";
 import { type CallLimits, callLimitsOf, type ServiceLimits } from "./interface/call-limits.ts";
 import type { Invocation } from "./interface/invocation.ts";
@@ -9,7 +8,7 @@ import { InvalidArguments } from "./interface/service.ts";
 import { Transaction } from "./plain-state/transaction.ts";
 import type { BeginAccess, StateRules } from "./storage/held-state.ts";
 import { OpenValues } from "./storage/open-values.ts";
-import { type InheritedMembers, MARKED_MEMBERS } from "./values/inherited-members.ts";
+import { MARKED_MEMBERS } from "./values/inherited-members.ts";
 
 /** The members of a definition that decide the limits of its calls, or need the same rules. */
 export interface Limited {
@@ -38,7 +37,7 @@ export class Behaviour {
     declarations: Declarations | null,
     roles?: readonly string[],
   ): CallContext {
-    return new ExtendedContext(invocation, declarations, this.rules, roles);
+    return new CallContext(invocation, declarations, roles);
   }
 
   /** The arguments of a function that follow the state and the call's own. */
@@ -47,13 +46,8 @@ export class Behaviour {
   }
 
   /** How a call with this JSON gets a plain state. */
-  accessOf(call: Uint8Array, reserve?: Invocation["reserve"]): BeginAccess {
-    return (observer) =>
-      new Transaction(this.rules.undefinedMembers, reserve, this.inheritedIn(call), observer);
-  }
-
-  protected inheritedIn(_call: Uint8Array): InheritedMembers | undefined {
-    return MARKED_MEMBERS;
+  accessOf(_call: Uint8Array, reserve?: Invocation["reserve"]): BeginAccess {
+    return (observer) => new Transaction(true, reserve, MARKED_MEMBERS, observer);
   }
 
   /** The values of collections that a command can change in place. A conversion's are neither frozen nor bounded. */

@@ -3,8 +3,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { ENTERED, type ModuleSource, type Placed } from "@destiny/node/service/hosting/hosting";
 import { type ProgramModule, traceProgram } from "@destiny/node/service/loading/program-trace";
-import { hostingOf } from "@destiny/node/service/placement/choose-hosting";
-import { sourceOf } from "@destiny/node/service/placement/placement";
+import { hostingOf, sourceOf } from "@destiny/node/service/placement/placement";
 import { joinPrograms, splitProgram } from "@destiny/node/service/version-file/succession";
 import { fileOf } from "./service-file.ts";
 

@@ -36,7 +36,7 @@ import { runConversion, tryConversion } from "@destiny/node/service/guard/guarde
 import { runGuarded } from "@destiny/node/service/guard/guarded-invocation";
 import { ENTERED, NEW_VERSION } from "@destiny/node/service/hosting/hosting";
 import { setFunctionObserver } from "@destiny/node/service/output/function-observer";
-import { hostingOf } from "@destiny/node/service/placement/choose-hosting";
+import { hostingOf } from "@destiny/node/service/placement/placement";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
 import { CallUpgrade } from "@destiny/node/service/upgrades/call-upgrade";
 import { DataCheck } from "@destiny/node/service/upgrades/data-check";

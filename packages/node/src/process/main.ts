@@ -7,7 +7,7 @@ import { rememberedProgram } from "../configuration/service-memory.ts";
 import { modulesOf } from "../service/approval/program-files.ts";
 import { keepFirstEnvironment } from "../service/loading/first-environment.ts";
 import { loadService } from "../service/loading/load-service.ts";
-import { needsImport } from "../service/placement/choose-hosting.ts";
+import { needsImport } from "../service/placement/placement.ts";
 import { openTranslations } from "../service/realm/translations.ts";
 import { prepareForProgram } from "../service/running/guard-process.ts";
 import { isDiskFailure } from "./disk-failure.ts";

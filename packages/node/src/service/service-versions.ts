@@ -31,7 +31,7 @@ import type { EditedPrograms } from "./edits/edited-programs.ts";
 import type { ServiceEdit } from "./edits/service-edit.ts";
 import { runConversion, tryConversion } from "./guard/guarded-conversion.ts";
 import type { GuardListener } from "./hosting/hosting.ts";
-import { hostingOf } from "./placement/choose-hosting.ts";
+import { hostingOf } from "./placement/placement.ts";
 import { RealmService } from "./realm/realm-service.ts";
 import { type ForeseenPlaces, foreseePlaces } from "./running/foreseen-places.ts";
 import { guardForGenesis } from "./running/guard-service.ts";
@@ -181,7 +181,7 @@ export class ServiceVersions {
       const guarded = guardForGenesis(service, genesis, log, {
         allow: made.allow ?? [],
         rules: made.rules,
-        ...listener.options,
+        ...listener,
         isInRealm: made instanceof RealmService,
         isDefined: made.state.view !== undefined,
       });

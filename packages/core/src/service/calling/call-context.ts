@@ -1,9 +1,9 @@
+import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
-import { NO_READERS, readersOf } from "../interface/event-readers.ts";
+import { readersOf } from "../interface/event-readers.ts";
 import { cancelThrough, type Invocation } from "../interface/invocation.ts";
 import { tagOfVersion, withVersion } from "../interface/version-tag.ts";
-import type { StateRules } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import type { CheckedData } from "../values/checked-data.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
@@ -13,7 +13,7 @@ import { copyData, encodeWrapped, readData } from "../values/plain-data.ts";
 import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
 import { agreedRandom } from "./agreed-random.ts";
 import type { FunctionParts } from "./checked-function.ts";
-import type { NamedCommandContext } from "./context.ts";
+import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
 import { requireRole } from "./roles.ts";
 
 /**
@@ -40,6 +40,11 @@ const TIME_MAX = 8_640_000_000_000_000;
 export const ID_PREFIX = "scheduled-";
 const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
 const NO_KEY = new Uint8Array(0);
+const DIGITS = "0123456789abcdefghijklmnopqrstuv";
+const TIME_DIGITS = 10;
+/** 160 bits. A client chooses its requests, and needs 2^80 trials even for two of its own that agree in these. */
+const ID_DIGITS = 32;
+const UNITS = Array.from({ length: TIME_DIGITS + ID_DIGITS }, () => 0);
 
 /**
  * Thrown when a context is used after its call has ended. It extends `StateOutsideCommandError`, because a
@@ -55,17 +60,24 @@ class ContextOutsideCommandError extends StateOutsideCommandError {
  * a function reads are computed, and so that the context can be destructured. The texts of errors become part
  * of replies, so changing one needs a new feature level.
  */
-export class CallContext implements NamedCommandContext {
+export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   readonly #invocation: Invocation | undefined;
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
-  readonly #rules: StateRules;
+  readonly #dropsUndefined: boolean;
+  readonly #declaredRoles: readonly string[] | undefined;
   #hasEnded = false;
   #caller: string | undefined;
   #random: (() => number) | undefined;
 
-  constructor(invocation: Invocation | undefined, declarations: Declarations | null, rules: StateRules) {
-    this.#rules = rules;
+  constructor(
+    invocation: Invocation | undefined,
+    declarations: Declarations | null,
+    roles?: readonly string[],
+    dropsUndefined = true,
+  ) {
+    this.#declaredRoles = roles;
+    this.#dropsUndefined = dropsUndefined;
     this.#invocation = invocation;
     this.#declarations = declarations;
   }
@@ -82,8 +94,6 @@ export class CallContext implements NamedCommandContext {
   }
 
   get callerName(): string {
-    if (!this.#rules.clientNames)
-      throw new Error("context.callerName needs a cluster of feature level 5: run destiny upgrade");
     return this.#invocationFor("callerName").clientName ?? this.caller;
   }
 
@@ -110,31 +120,29 @@ export class CallContext implements NamedCommandContext {
   get emit(): (type: string, data: unknown, options?: unknown) => void {
     return (type, data, options) => {
       const invocation = this.#invocationFor("emit");
-      const readers = options === undefined ? undefined : this.#readersIn(options);
+      const readers = options === undefined ? undefined : readersOf(options);
       const { events, taggedVersion } = this.#declarationsFor("emit");
       invocation.emit({
         type,
         key: NO_KEY,
-        data: pooledJsonOf(eventData(events, type, data, this.#rules), tagOfVersion(taggedVersion)),
+        data: pooledJsonOf(eventData(events, type, data, this.#dropsUndefined), tagOfVersion(taggedVersion)),
         ...(readers && { readers }),
       });
     };
   }
 
-  get schedule(): (at: number, command: string, args?: unknown) => string {
-    return (at, command, args, options?: unknown) => {
+  get schedule(): (at: number, command: string, args?: unknown, options?: unknown) => string {
+    return (at, command, args, options) => {
       const invocation = this.#invocationFor("schedule");
-      this.#refuseOptions("schedule", options);
+      if (options !== undefined) throw new Error("context.schedule takes no options");
       const { commands, taggedVersion } = this.#declarationsFor("schedule");
       const roles = commands.get(command)?.roles;
       if (roles !== undefined) requireRole(roles, invocation.user, `the scheduled command ${command}`);
       const number = invocation.schedule(
         checkTime(at),
-        withVersion(encodeScheduled(commands, command, args, this.#rules), taggedVersion),
+        withVersion(encodeScheduled(commands, command, args, this.#dropsUndefined), taggedVersion),
       );
-      // Before the rules of 0.4.0 there is no id, and a command that returns this value must still answer null.
-      const hasId = typeof number === "number" && this.#rules.cancellation !== false;
-      return (hasId ? `${ID_PREFIX}${number}` : undefined) as string;
+      return (typeof number === "number" ? `${ID_PREFIX}${number}` : undefined) as string;
     };
   }
 
@@ -146,17 +154,18 @@ export class CallContext implements NamedCommandContext {
     };
   }
 
-  #readersIn(options: unknown): string[] | undefined {
-    if (this.#rules.eventReaders) return readersOf(options);
-    this.#refuseOptions("emit", options);
-    // Level 3 ignores a third argument, but must not publish an event that names readers.
-    if (typeof options === "object" && options !== null && "readers" in options) throw new Error(NO_READERS);
-    return undefined;
+  get user(): string | undefined {
+    return this.#invocationFor("user").user?.user;
   }
 
-  #refuseOptions(member: string, options: unknown): void {
-    if (options !== undefined && this.#rules.checkedOptions)
-      throw new Error(`context.${member} takes no options`);
+  get roles(): readonly string[] {
+    // The list is copied, because the replica's own list must not reach the service's realm.
+    const certified = [...(this.#invocationFor("roles").user?.roles ?? [])];
+    return Object.freeze(this.#declaredRoles?.filter((role) => certified.includes(role)) ?? certified);
+  }
+
+  get risingId(): string {
+    return risingIdOf(this.now, this.#invocationFor("risingId").id());
   }
 
   #invocationFor(member: string): Invocation {
@@ -176,11 +185,22 @@ export class CallContext implements NamedCommandContext {
 
 freezeClass(CallContext);
 
+/** The time and the first bits of a call's id, in base 32. */
+function risingIdOf(now: number, id: Digest): string {
+  for (let at = TIME_DIGITS - 1, rest = now; at >= 0; at -= 1, rest = Math.floor(rest / 32))
+    UNITS[at] = DIGITS.charCodeAt(rest & 31);
+  for (let at = 0, bit = 0; at < ID_DIGITS; at += 1, bit += 5) {
+    const twoBytes = (id.charCodeAt(bit >> 3) << 8) | id.charCodeAt((bit >> 3) + 1);
+    UNITS[TIME_DIGITS + at] = DIGITS.charCodeAt((twoBytes >> (11 - (bit & 7))) & 31);
+  }
+  return String.fromCharCode.apply(null, UNITS);
+}
+
 function eventData(
   events: Declarations["events"],
   type: string,
   data: unknown,
-  { undefinedMembers }: StateRules,
+  dropsUndefined: boolean,
 ): CheckedData {
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
     throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
@@ -191,11 +211,11 @@ function eventData(
   const subject = `emit ${type}`;
   const schema = events.get(type);
   return withSubjectInError(subject, () => {
-    if (schema === undefined) return readData(data ?? null, ["data"], undefinedMembers);
+    if (schema === undefined) return readData(data ?? null, ["data"], dropsUndefined);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
     // objects may lack the inherited members that a schema uses.
-    const copy = data === undefined ? data : copyData(data, ["data"], undefinedMembers);
-    return readData(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
+    const copy = data === undefined ? data : copyData(data, ["data"], dropsUndefined);
+    return readData(applySchema(schema, copy, subject) ?? null, ["data"], dropsUndefined);
   });
 }
 
@@ -223,7 +243,7 @@ function encodeScheduled(
   commands: Declarations["commands"],
   name: string,
   args: unknown,
-  { undefinedMembers }: StateRules,
+  dropsUndefined: boolean,
 ): Uint8Array {
   if (typeof name !== "string")
     throw new Error("schedule: the second argument must be the name of a command");
@@ -231,7 +251,7 @@ function encodeScheduled(
   if (command === undefined) throw new Error(`schedule: the service has no command "${name}"`);
   const subject = `schedule ${name}`;
   const call = withSubjectInError(subject, () =>
-    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"], undefinedMembers),
+    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"], dropsUndefined),
   );
   if (command.schema !== undefined) applySchema(command.schema, (decodeJson(call) as Json[])[1], subject);
   return call;

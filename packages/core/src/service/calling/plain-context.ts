@@ -1,23 +1,14 @@
 import { freezeClass } from "../values/freeze-class.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
-import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
+import type { CallContext } from "./call-context.ts";
 
-type AnyContext = NamedCommandContext & Partial<RisingId & CallingUser>;
-type Member = keyof AnyContext;
+type Member = keyof CallContext;
 
-const OF_QUERY: readonly Member[] = ["caller", "callerName", "now"];
-const OF_COMMAND: readonly Member[] = [
-  ...OF_QUERY,
-  "id",
-  "scheduled",
-  "random",
-  "emit",
-  "schedule",
-  "cancel",
-];
-const OF_EXTENDED_QUERY: readonly Member[] = [...OF_QUERY, "user", "roles"];
-const OF_EXTENDED_COMMAND: readonly Member[] = [...OF_COMMAND, "risingId", "user", "roles"];
-const MEMBERS: ReadonlySet<PropertyKey> = new Set(OF_EXTENDED_COMMAND);
+const OF_CALL = ["caller", "callerName", "now"] as const;
+const ONLY_OF_COMMAND = ["id", "scheduled", "random", "emit", "schedule", "cancel", "risingId"] as const;
+const OF_QUERY: readonly Member[] = [...OF_CALL, "user", "roles"];
+const OF_COMMAND: readonly Member[] = [...OF_CALL, ...ONLY_OF_COMMAND, "user", "roles"];
+const MEMBERS: ReadonlySet<PropertyKey> = new Set(OF_COMMAND);
 
 /** `console.log` looks at a proxy's target. A listed context shows its getters, and reads no time. */
 class Unlisted {
@@ -31,19 +22,16 @@ freezeClass(Unlisted);
  * A context as a plain object with a getter for each member, so that a spread copies the members. Defining
  * getters is slow, and few calls list their context. So a proxy defines them only for those calls.
  */
-export function plainContext(context: AnyContext, isCommand: boolean): object {
-  const isExtended = "risingId" in context;
-  const ofCommand = isExtended ? OF_EXTENDED_COMMAND : OF_COMMAND;
-  const ofQuery = isExtended ? OF_EXTENDED_QUERY : OF_QUERY;
-  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? ofCommand : ofQuery));
+export function plainContext(context: CallContext, isCommand: boolean): object {
+  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? OF_COMMAND : OF_QUERY));
 }
 
 class LazyMembers implements ProxyHandler<object> {
-  readonly #context: AnyContext;
+  readonly #context: CallContext;
   readonly #listed: readonly Member[];
   #isDefined = false;
 
-  constructor(context: AnyContext, listed: readonly Member[]) {
+  constructor(context: CallContext, listed: readonly Member[]) {
     this.#context = context;
     this.#listed = listed;
   }
@@ -87,7 +75,7 @@ class LazyMembers implements ProxyHandler<object> {
   #define(target: object): object {
     if (this.#isDefined) return target;
     this.#isDefined = true;
-    for (const name of this.#listed) {
+    for (const name of this.#listed.filter((each) => this.#isMember(each))) {
       let first: unknown;
       const get = (): unknown => {
         // The read throws after the call. The first function is kept, so that two copies are equal.

@@ -17,10 +17,10 @@ import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import { CollectionChanges } from "./collection-changes.ts";
 import { collectionHandle } from "./handles.ts";
 import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
+import { EarlierCollection } from "./released/earlier-collection.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
 import { type Storage, Table } from "./table.ts";
-import { TableCollection } from "./table-collection.ts";
 
 export interface CollectionsOptions<State> {
   /** Fills the collections. */
@@ -72,7 +72,6 @@ export class CollectionsState<State> implements HeldState<State> {
     this.#handles = Object.freeze(Object.fromEntries(handles)) as State;
     const isOrdered = [...layouts.values()].some(({ table }) => table !== undefined);
     this.#collections = isOrdered ? this.#handles : (Object.freeze(Object.fromEntries(collections)) as State);
-    if (isOrdered) this.levelRules = serviceRulesOf(7, "0.7");
     if (initial !== undefined) this.change(initial);
   }
 
@@ -85,9 +84,7 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   setFeatureLevel(featureLevel: number): void {
-    // The rules of a conversion are those of the level, whichever rules the version names.
-    const { orderedCollections } = this.levelRules;
-    this.levelRules = { ...serviceRulesOf(featureLevel, this.rules.set), orderedCollections };
+    this.levelRules = serviceRulesOf(featureLevel, this.rules.set);
     this.#storage.changes.searchesNodes = this.levelRules.searchedNodes;
     if (this.levelRules.largeCollections) return;
     for (const { name, rules } of this.#tables.values()) {
@@ -120,8 +117,11 @@ export class CollectionsState<State> implements HeldState<State> {
     return this.#call(run);
   }
 
-  #collectionOf(table: Table): StoredCollection | TableCollection {
-    return new (table.rules.table ? TableCollection : StoredCollection)(table, this.#storage.changes, this);
+  #collectionOf(table: Table): StoredCollection {
+    const { changes } = this.#storage;
+    return table.rules.table
+      ? new StoredCollection(table, changes)
+      : new EarlierCollection(table, changes, this);
   }
 
   #call<Result>(run: (collections: State) => Result): Result {

@@ -11,15 +11,12 @@ import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
 import type { StoredCollection } from "./stored-collection.ts";
 import type { StoredIndex } from "./stored-index.ts";
-import { TableCollection, type TableIndex } from "./table-collection.ts";
 
 /** Tells the calls on one state apart. */
 export interface Calls {
   /** The number of the running call; 0 between calls. */
   readonly running: number;
 }
-
-type Source = StoredCollection | StoredIndex | TableCollection | TableIndex;
 
 /** Libraries that merge or copy plain objects keep an instance of a class as it is. */
 class Handle {}
@@ -34,17 +31,13 @@ const REFUSING_LISTS: ProxyHandler<object> = {
 };
 
 /** A frozen collection whose methods need no `this`. */
-export function collectionHandle(
-  name: string,
-  stored: StoredCollection | TableCollection,
-  calls: Calls,
-): object {
+export function collectionHandle(name: string, stored: StoredCollection, calls: Calls): object {
   const inCall = (): typeof stored => {
     if (calls.running === 0) throw new StateOutsideCommandError();
     countAccess(ACCESS_STEPS.collection);
     return stored;
   };
-  const isTable = stored instanceof TableCollection;
+  const isTable = "insert" in stored;
   const indexes = new Map<string, object>();
   const size = (): number => inCall().size;
   const members = Object.assign(Object.defineProperty(new Handle(), "size", { get: size }), {
@@ -52,8 +45,7 @@ export function collectionHandle(
     has: (key: string) => inCall().has(key),
     set: (key: string, value: Json, options?: unknown) => inCall().set(key, value, options),
     ...(isTable && {
-      insert: (key: unknown, value: Json, options?: unknown) =>
-        (inCall() as TableCollection).insert(key, value, options),
+      insert: (key: unknown, value: Json, options?: unknown) => inCall().insert(key, value, options),
     }),
     delete: (key: string) => inCall().delete(key),
     index: (index: string): object => {
@@ -74,7 +66,7 @@ export function collectionHandle(
   return sealed(members, listings(inCall, calls, isTable), "collection", name);
 }
 
-function listings(source: () => Source, calls: Calls, isTable: boolean): object {
+function listings(source: () => StoredCollection | StoredIndex, calls: Calls, isTable: boolean): object {
   const iterate = (inner: Iterator<unknown>): object =>
     new Proxy(new CallIterator(inner, calls), REFUSING_LISTS);
   const entries = (range?: Range & IndexRange): object => iterate(source().entries(range));
@@ -84,8 +76,8 @@ function listings(source: () => Source, calls: Calls, isTable: boolean): object 
     page: (range?: Range & IndexRange) => source().page(range),
     [Symbol.iterator]: entries,
     ...(isTable && {
-      count: (range?: IndexRange) => (source() as TableIndex).count(range),
-      sum: (field: string, range?: IndexRange) => (source() as TableIndex).sum(field, range),
+      count: (range?: Range & IndexRange) => source().count(range),
+      sum: (field: string, range?: Range & IndexRange) => source().sum(field, range),
     }),
   };
 }

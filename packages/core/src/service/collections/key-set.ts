@@ -14,7 +14,7 @@ export const CATALOG_NAME = "##";
 
 /** In which tree a collection is stored. */
 export interface Placement {
-  /** From the first version with the rule `orderedCollections` on, also if a later version lacks the rule. */
+  /** From the first version with the rules "0.7" on, also if a later version has earlier rules. */
   isOrdered?: true;
   /** Present while a part of an ordered collection is still in the hashed tree. */
   move?: {

@@ -4,18 +4,18 @@ import { defineService } from "../defining/define-service.ts";
 import { RECENT_VALUES, REREAD_VALUES_MAX } from "../storage/lookups.ts";
 import { decodeJson, encodeJson, type Json } from "../values/canonical-json.ts";
 import { collection } from "./collection.ts";
-import type { TableCollection } from "./table-collection.ts";
+import type { StoredCollection } from "./stored-collection.ts";
 
 type User = { email: string; city: string; credit: number };
-type Body = (users: TableCollection, first: User) => unknown;
+type Body = (users: StoredCollection, first: User) => unknown;
 
 const indexed = collection<User>().withIndexes({ byEmail: ({ email }) => email, byCity: ({ city }) => city });
-const find = (users: TableCollection, email: string) => [...users.index("byEmail").keys({ equals: email })];
+const find = (users: StoredCollection, email: string) => [...users.index("byEmail").keys({ equals: email })];
 let reads = 0;
 
 /** Runs `body` in a command that has added so many users after the first, each after a lookup. */
 function afterLookups(count: number, body: Body, rules: "0.6" | "0.7" = "0.7"): Json {
-  const run = ({ users }: { users: TableCollection }): unknown => {
+  const run = ({ users }: { users: StoredCollection }): unknown => {
     const first = { email: "old", city: "Bern", credit: 0 };
     users.set("first", first);
     for (let at = 0; at < count; at += 1) {

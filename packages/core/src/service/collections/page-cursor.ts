@@ -1,23 +1,34 @@
-// The `next` of a page under the rule `boundCursors` (docs/adr/exact-input.md). That of an index is "c", a checksum, a dot and the last
+// The `next` of a page (docs/adr/exact-input.md). That of an index is "c", a checksum, a dot and the last
 // row. That of a collection is the last key. A row never begins with "c".
 
 import type { Range } from "../interface/collection-types.ts";
-import type { ServiceRules } from "../interface/service-rules.ts";
 import { isRow } from "./index-key.ts";
 
 const TAG = /^c[0-9a-f]{8}\./;
 const FNV_OFFSET = 0x811c_9dc5;
 const FNV_PRIME = 0x0100_0193;
 const REMEDY = "pass the next of a page of the same range, or begin again without after";
+export const OUTSIDE_RANGE: string = `after lies outside the range: ${REMEDY}`;
 
-type ErrorOf = (message: string) => Error;
+/** Makes, reads and checks cursors. */
+export interface Cursors {
+  readonly cursorOf: typeof cursorOf;
+  readonly rowInCursor: typeof rowInCursor;
+  readonly checkIndexCursor: typeof checkIndexCursor;
+  readonly checkKeyCursor: typeof checkKeyCursor;
+  readonly checkWithin: typeof checkWithin;
+}
+
+export const CURSORS: Cursors = { cursorOf, rowInCursor, checkIndexCursor, checkKeyCursor, checkWithin };
+
+export type ErrorOf = (message: string) => Error;
 
 /**
  * The cursor after a row. Its checksum finds mistakes, and is no protection: any cursor yields only rows of
  * the range. The values of `from` and `to` are left out, because a bound such as the present time moves from
  * page to page.
  */
-export function cursorOf(
+function cursorOf(
   index: string,
   { prefix = "", from = "", to, reverse = false }: Range,
   row: string,
@@ -29,12 +40,12 @@ export function cursorOf(
 }
 
 /** The row of a cursor. A cursor of feature level 4, which a service may have stored, is only the row. */
-export function rowInCursor(cursor: string): string {
+function rowInCursor(cursor: string): string {
   return cursor.replace(TAG, "");
 }
 
 /** Throws unless the cursor is of this index, direction, prefix and kinds of bounds. */
-export function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: ErrorOf): void {
+function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: ErrorOf): void {
   const row = rowInCursor(cursor);
   if (row !== cursor && cursor !== cursorOf(index, rows, row))
     throw errorOf(
@@ -43,7 +54,7 @@ export function checkIndexCursor(index: string, rows: Range, cursor: string, err
 }
 
 /** Throws if no page of a collection in this direction can have ended with `after`. */
-export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
+function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
   const { after } = range;
   // The empty text begins an ascending page, but a descending page would look like that of an empty range.
   if (after === "" && range.reverse && !isKey(after))
@@ -53,11 +64,7 @@ export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, er
     throw errorOf(`after belongs to an index: ${REMEDY}`);
 }
 
-/** Throws if the rules refuse a cursor's position for this range. */
-export function checkWithin(range: Range, position: string, rules: ServiceRules, errorOf: ErrorOf): void {
-  if (!rules.boundCursors) return;
-  const { prefix = "", from = "", to } = range;
-  const isPassed = position < from || (to !== undefined && position >= to);
-  if (!position.startsWith(prefix) || (isPassed && !rules.movingBounds))
-    throw errorOf(`after lies outside the range: ${REMEDY}`);
+/** Throws if a cursor's position lacks the range's prefix. `from` or `to` may have passed the position. */
+function checkWithin({ prefix = "" }: Range, position: string, errorOf: ErrorOf): void {
+  if (!position.startsWith(prefix)) throw errorOf(OUTSIDE_RANGE);
 }

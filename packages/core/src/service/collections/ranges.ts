@@ -1,18 +1,16 @@
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import { utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
-import type { ServiceRules } from "../interface/service-rules.ts";
 import { type Json, jsonText } from "../values/canonical-json.ts";
 import { causeOf } from "./errors.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
 import type { KeySet } from "./key-set.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import { rowInCursor } from "./page-cursor.ts";
+import type { Cursors, ErrorOf } from "./page-cursor.ts";
 
 /** Replies list these names, so a further name needs a new feature level. */
-const RANGE_NAMES: OptionNames<Range> = {
-  ...{ prefix: true, from: true, to: true, reverse: true, after: true, limit: true },
-};
+export const BOUND_NAMES = { prefix: true, from: true, to: true } as const;
+const RANGE_NAMES: OptionNames<Range> = { ...BOUND_NAMES, reverse: true, after: true, limit: true };
 const INDEX_RANGE_NAMES: OptionNames<IndexRange> = { equals: true, ...RANGE_NAMES };
 
 /** An entry, with the size of its value's JSON unless the running command may have changed that value. */
@@ -21,8 +19,6 @@ export interface SizedEntry {
   readonly value: Json;
   readonly storedBytes: number | undefined;
 }
-
-type ErrorOf = (message: string) => Error;
 
 /** Throws unless the range of a collection has known members of the right types. */
 export function checkRange(range: Range, errorOf: ErrorOf): void {
@@ -34,12 +30,17 @@ export function checkRange(range: Range, errorOf: ErrorOf): void {
 }
 
 /** Checks the range of an index, and returns the range of the index's rows. */
-export function rangeOfRows(range: IndexRange, rules: ServiceRules, errorOf: ErrorOf): Range {
+export function rangeOfRows(
+  range: IndexRange,
+  cursors: Cursors,
+  isOrdered: boolean,
+  errorOf: ErrorOf,
+): Range {
   checkOptionNames(range, INDEX_RANGE_NAMES, errorOf);
   checkPaging(range, errorOf);
   const { equals, prefix, from, to, limit, reverse = false } = range;
-  const after = rowAfter(range, rules, errorOf);
-  const encodeKey = (key: unknown): string => encodeIndexKey(key, rules.orderedCollections);
+  const after = rowAfter(range, cursors, isOrdered, errorOf);
+  const encodeKey = (key: unknown): string => encodeIndexKey(key, isOrdered);
   const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeKey): string => {
     try {
       return encoder(range[name] as never);
@@ -56,24 +57,20 @@ export function rangeOfRows(range: IndexRange, rules: ServiceRules, errorOf: Err
     from: from === undefined ? "" : encode("from"),
     to: to === undefined ? to : encode("to"),
   };
+  const beginsEveryKey = isOrdered && Array.isArray(prefix) && prefix.length === 0;
   // An `equals` that is undefined by mistake must not select all entries.
   if (equals !== undefined || "equals" in range) {
     if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
     rows.prefix = rowOf(encode("equals"), "");
-  } else if (isRestricting(prefix, rules))
+  } else if (prefix !== undefined && !beginsEveryKey)
     rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeKey);
   return rows as Range;
 }
 
-/** Every key begins with the empty list, which earlier rules refuse. */
-function isRestricting(prefix: IndexRange["prefix"], { orderedCollections }: ServiceRules): boolean {
-  return prefix !== undefined && !(orderedCollections && Array.isArray(prefix) && prefix.length === 0);
-}
-
-function rowAfter({ after }: IndexRange, rules: ServiceRules, errorOf: ErrorOf): string | undefined {
+function rowAfter({ after }: IndexRange, cursors: Cursors, isOrdered: boolean, errorOf: ErrorOf) {
   if (typeof after !== "string") return undefined;
-  const row = rules.boundCursors ? rowInCursor(after) : after;
-  if (isRow(row, rules.orderedCollections)) return row;
+  const row = cursors.rowInCursor(after);
+  if (isRow(row, isOrdered)) return row;
   throw errorOf("after must be the next of a page of this index");
 }
 

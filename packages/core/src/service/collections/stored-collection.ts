@@ -1,9 +1,8 @@
 import { present } from "../../kernel/invariant.ts";
+import { checkOptionNames } from "../../kernel/options.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
-import type { CollectionPage, Range } from "../interface/collection-types.ts";
-import type { ServiceRules } from "../interface/service-rules.ts";
+import type { CollectionPage, IndexKey, Range } from "../interface/collection-types.ts";
 import { KEY_BYTES_MAX, quoted } from "../storage/entries.ts";
-import type { StateRules } from "../storage/held-state.ts";
 import type { LookedUp, OpenValue, ValueOwner } from "../storage/lookups.ts";
 import { type Json, PlainDataError, parseStored } from "../values/canonical-json.ts";
 import { type CheckedData, dataOfParsed, isSameData } from "../values/checked-data.ts";
@@ -11,46 +10,54 @@ import { freezeClass } from "../values/freeze-class.ts";
 import { countAccess } from "../values/function-guard.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { freeze, readValue, valueJson } from "./entry-functions.ts";
-import { checkKeyCursor, checkWithin } from "./page-cursor.ts";
-import { checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
+import { readValue, valueJson } from "./entry-functions.ts";
+import { duplicateKey } from "./errors.ts";
+import type { KeySet } from "./key-set.ts";
+import { CURSORS, type Cursors, type ErrorOf } from "./page-cursor.ts";
+import { BOUND_NAMES, checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";
-import { StoredIndex } from "./stored-index.ts";
+import { StoredIndex, sumOf, totalOf } from "./stored-index.ts";
 import type { Table } from "./table.ts";
-import { shownKey } from "./typed-keys.ts";
+import { givenKey, givenPage, showKey, shownKey, storedKey } from "./typed-keys.ts";
 
-/** The rules of a collection that depend on the feature level. */
-export interface LevelRules {
-  /** Without `checkedOptions`, ranges ignore `after` and `limit`, as the logs of earlier versions need. */
-  readonly rules: StateRules;
-  readonly levelRules: ServiceRules;
+/** The parts of a collection that a subclass can replace. */
+interface Parts {
+  readonly Index: typeof StoredIndex;
+  readonly cursors: Cursors;
+  readonly readOnly: typeof readOnly;
+  readonly dropsUndefined: boolean;
 }
+
+const PARTS: Parts = { Index: StoredIndex, cursors: CURSORS, readOnly, dropsUndefined: true };
 
 /** The methods of a collection. A service's functions get it through `handles.ts`. */
 export class StoredCollection {
   readonly #table: Table;
   readonly #values: CollectionChanges;
-  readonly #state: LevelRules;
+  readonly #parts: Parts;
   readonly #owner: ValueOwner;
 
-  constructor(table: Table, values: CollectionChanges, state: LevelRules) {
+  constructor(table: Table, values: CollectionChanges, parts: Parts = PARTS) {
     this.#table = table;
     this.#values = values;
-    this.#state = state;
+    this.#parts = parts;
     this.#owner = {
       name: table.name,
       save: (open) => this.#save(open),
       checkSkipped: (open, lookedUp) => this.#checkSkipped(open, lookedUp),
     };
-    Object.freeze(this);
   }
 
   get size(): number {
     return this.#table.keys.size;
   }
 
-  get(key: string): Json | undefined {
-    const entryName = this.#entryNameOf(key);
+  get(key: unknown): Json | undefined {
+    return this.#valueAt(this.#storedKey(key));
+  }
+
+  #valueAt(key: string): Json | undefined {
+    const entryName = this.#table.prefix + key;
     const { open } = this.#values;
     const known = open?.use(entryName);
     if (known !== undefined) return known.value;
@@ -58,18 +65,30 @@ export class StoredCollection {
     if (bytes === undefined) return undefined;
     const value = parseStored(decodeUtf8(bytes));
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
-      return this.#fixed(value);
+      return this.#parts.readOnly(value);
     return open.add(this.#opened(key, entryName, value, dataOfParsed(value)));
   }
 
-  has(key: string): boolean {
-    return this.#table.has(key, this.#entryNameOf(key));
+  has(key: unknown): boolean {
+    return this.#table.has(this.#storedKey(key));
   }
 
-  set(key: string, value: Json, options?: unknown): void {
-    if (options !== undefined && this.#state.rules.checkedOptions)
-      throw new Error(`${this.#table.name}.set takes no options`);
-    const entryName = this.#entryNameOf(key);
+  set(key: unknown, value: Json, options?: unknown): void {
+    if (options !== undefined) throw new Error(`${this.#table.name}.set takes no options`);
+    this.#write(this.#storedKey(key), value);
+  }
+
+  insert(given: unknown, value: Json, options?: unknown): void {
+    const { name: collection } = this.#table;
+    if (options !== undefined) throw new Error(`${collection}.insert takes no options`);
+    const key = this.#storedKey(given);
+    if (this.#table.has(key))
+      throw duplicateKey({ collection }, `${collection} already has the key ${showKey(given)}`);
+    this.#write(key, value);
+  }
+
+  #write(key: string, value: Json): void {
+    const entryName = this.#table.prefix + key;
     const data = this.#read(key, value);
     const json = valueJson(this.#table.name, data);
     const old = this.#values.open?.use(entryName);
@@ -79,9 +98,10 @@ export class StoredCollection {
     this.#values.open?.set(this.#opened(key, entryName, value, data), old);
   }
 
-  delete(key: string): boolean {
+  delete(given: unknown): boolean {
     this.#values.checkWritable();
-    const entryName = this.#entryNameOf(key);
+    const key = this.#storedKey(given);
+    const entryName = this.#table.prefix + key;
     if (!this.#table.has(key, entryName)) return false;
     const old = this.#values.open?.use(entryName);
     this.#table.delete(key);
@@ -89,37 +109,39 @@ export class StoredCollection {
     return true;
   }
 
-  *entries(range?: Range): Generator<[string, Json]> {
-    for (const key of this.keys(range)) yield [key, this.get(key) as Json];
+  *entries(range: Range<IndexKey> = {}): Generator<[IndexKey, Json]> {
+    for (const key of checkedKeys(this.#table, this.#storedRange(range)))
+      yield [givenKey(this.#table.rules, key), this.#valueAt(key) as Json];
   }
 
-  keys(range: Range = {}): Generator<string> {
-    if (!this.#state.rules.checkedOptions) {
-      const { prefix, from, to, reverse } = range;
-      return keysIn(this.#table.keys, { prefix, from, to, reverse } as Range);
-    }
-    checkRange(range, (message) => this.#rangeError(message));
-    const keys = keysIn(this.#table.keys, range);
-    return range.limit === undefined ? keys : firstOf(keys, range.limit);
+  *keys(range: Range<IndexKey> = {}): Generator<IndexKey> {
+    for (const key of checkedKeys(this.#table, this.#storedRange(range)))
+      yield givenKey(this.#table.rules, key);
   }
 
-  page(range: Range = {}): CollectionPage<Json> {
-    if (!this.#state.levelRules.largeCollections)
-      throw new Error(`${this.#table.name}.page needs a cluster of feature level 4: run destiny upgrade`);
-    const errorOf = (message: string): Error => this.#rangeError(message);
+  page(given: Range<IndexKey> = {}): CollectionPage<Json, IndexKey> {
+    const [table, range, { cursors }] = [this.#table, this.#storedRange(given), this.#parts];
+    const errorOf = rangeErrorOf(table);
     checkRange(range, errorOf);
-    if (this.#state.levelRules.boundCursors) checkKeyCursor(range, (key) => this.has(key), errorOf);
-    if (range.after) checkWithin(range, range.after, this.#state.levelRules, errorOf);
-    return pageOf(keysIn(this.#table.keys, range), this.#entryAt, range, errorOf);
+    cursors.checkKeyCursor(range, (key) => table.has(key), errorOf);
+    if (range.after) cursors.checkWithin(range, range.after, errorOf);
+    const page = givenPage(table.rules, pageOf(keysIn(table.keys, range), this.#entryAt, range, errorOf));
+    return page.more ? { ...page, next: givenKey(table.rules, page.next as string) } : page;
+  }
+
+  count(range?: Range<IndexKey>): number {
+    return totalOf(this.#table, "count", (errorOf) => this.#select(range, errorOf)).count;
+  }
+
+  sum(field: string, range?: Range<IndexKey>): number {
+    return sumOf(this.#table, this.#values, field, (errorOf) => this.#select(range, errorOf));
   }
 
   index(name: string): StoredIndex {
     const { name: collection, rules } = this.#table;
+    const { Index, cursors } = this.#parts;
     if (rules.indexes.has(name))
-      return new StoredIndex(name, this.#table, this.#values, {
-        entryAt: this.#entryAt,
-        rules: this.#state.levelRules,
-      });
+      return new Index(name, this.#table, this.#values, { entryAt: this.#entryAt, cursors });
     const declared =
       rules.indexes.size === 0
         ? "declare it with withIndexes"
@@ -129,25 +151,17 @@ export class StoredCollection {
 
   readonly #entryAt = (key: string): SizedEntry => {
     countAccess(ACCESS_STEPS.listedEntry);
-    if (this.#values.open !== null) return { key, value: this.get(key) as Json, storedBytes: undefined };
+    if (this.#values.open !== null) return { key, value: this.#valueAt(key) as Json, storedBytes: undefined };
     const bytes = present(this.#table.read(key), "an entry for each key");
-    return { key, value: this.#fixed(parseStored(decodeUtf8(bytes))), storedBytes: bytes.length };
+    return { key, value: this.#parts.readOnly(parseStored(decodeUtf8(bytes))), storedBytes: bytes.length };
   };
-
-  #fixed(value: Json): Json {
-    return this.#state.levelRules.ordinaryObjects ? readOnly(value) : freeze(value);
-  }
 
   #opened(key: string, name: string, value: Json, data: CheckedData): OpenValue {
     return { owner: this.#owner, key, name, value, data };
   }
 
-  #rangeError(message: string): Error {
-    return new Error(`a range of ${this.#table.name}: ${message}`);
-  }
-
   #read(key: string, value: Json): CheckedData {
-    return readValue(this.#table, key, value, this.#state.rules.undefinedMembers);
+    return readValue(this.#table, key, value, this.#parts.dropsUndefined);
   }
 
   #save(open: OpenValue): void {
@@ -173,11 +187,35 @@ export class StoredCollection {
     );
   }
 
-  /** The name of a key's entry in the map that all collections share. */
-  #entryNameOf(key: string): string {
-    if (typeof key !== "string")
-      throw new PlainDataError(`a key in ${this.#table.name} is text, not ${typeof key}`);
-    return this.#table.prefix + key;
+  #storedKey(key: unknown): string {
+    const { name, rules } = this.#table;
+    if (rules.table?.keyType !== undefined) return storedKey(name, rules.table.keyType, key);
+    if (typeof key === "string") return key;
+    const couldBeTyped = rules.table && (typeof key === "number" || Array.isArray(key));
+    const advice = ": for numbers and lists, declare the collection with withKey";
+    throw new PlainDataError(`a key in ${name} is text${couldBeTyped ? advice : `, not ${typeof key}`}`);
+  }
+
+  #storedRange(range: Range<IndexKey>): Range {
+    const { name, rules } = this.#table;
+    const type = rules.table?.keyType;
+    if (type === undefined || typeof range !== "object" || range === null || Array.isArray(range))
+      return range as Range;
+    const stored: Record<string, unknown> = { ...range };
+    if (type === "number" && range.prefix !== undefined)
+      throw new Error(`a range of ${name}: a number has no prefix, so give from and to`);
+    for (const bound of ["prefix", "from", "to"] as const)
+      if (range[bound] !== undefined) stored[bound] = storedKey(name, type, range[bound], type !== "number");
+    if (range.after !== undefined && range.after !== null)
+      stored["after"] = storedKey(name, type, range.after);
+    return stored;
+  }
+
+  #select(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [KeySet, Range] {
+    checkOptionNames(range, BOUND_NAMES, errorOf);
+    const stored = this.#storedRange(range ?? {});
+    checkRange(stored, errorOf);
+    return [this.#table.keys, stored];
   }
 
   #checkKey(key: string): void {
@@ -190,5 +228,14 @@ export class StoredCollection {
 }
 
 freezeClass(StoredCollection);
-// The iterators of a collection inherit from this generator.
-freezeClass(firstOf);
+
+/** Checks a range, and returns its stored keys. */
+export function checkedKeys(table: Table, range: Range): Generator<string> {
+  checkRange(range, rangeErrorOf(table));
+  const keys = keysIn(table.keys, range);
+  return range.limit === undefined ? keys : firstOf(keys, range.limit);
+}
+
+function rangeErrorOf({ name }: Table): ErrorOf {
+  return (message) => new Error(`a range of ${name}: ${message}`);
+}

@@ -1,15 +1,19 @@
 import { present } from "../../kernel/invariant.ts";
-import type { CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
-import type { ServiceRules } from "../interface/service-rules.ts";
+import { checkOptionNames } from "../../kernel/options.ts";
+import { numberOf, type Total } from "../../state-tree/ordered/totals.ts";
+import type { CollectionPage, IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
+import { quoted } from "../storage/entries.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { freezeClass } from "../values/freeze-class.ts";
+import { WORK } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
 import { CATALOG_NAME, type KeySet } from "./key-set.ts";
-import { checkIndexCursor, checkWithin, cursorOf } from "./page-cursor.ts";
-import { keysIn, pageOf, rangeOfRows, type SizedEntry } from "./ranges.ts";
+import type { Cursors, ErrorOf } from "./page-cursor.ts";
+import { BOUND_NAMES, boundsOf, keysIn, pageOf, rangeOfRows, type SizedEntry } from "./ranges.ts";
 import type { Table } from "./table.ts";
+import { givenKey, givenPage } from "./typed-keys.ts";
 
 /** An index as a service's functions get it. */
 export class StoredIndex {
@@ -17,31 +21,61 @@ export class StoredIndex {
   readonly #table: Table;
   readonly #values: CollectionChanges;
   readonly #entryAt: (key: string) => SizedEntry;
-  readonly #rules: ServiceRules;
+  readonly #cursors: Cursors;
 
   constructor(
     name: string,
     table: Table,
     values: CollectionChanges,
-    { entryAt, rules }: { readonly entryAt: (key: string) => SizedEntry; readonly rules: ServiceRules },
+    { entryAt, cursors }: { readonly entryAt: (key: string) => SizedEntry; readonly cursors: Cursors },
   ) {
     this.#name = name;
     this.#table = table;
     this.#values = values;
     this.#entryAt = entryAt;
-    this.#rules = rules;
+    this.#cursors = cursors;
     Object.freeze(this);
   }
 
-  *entries(range?: IndexRange): Generator<[string, Json]> {
-    for (const key of this.keys(range)) yield [key, this.#entryAt(key).value];
+  *entries(range?: IndexRange): Generator<[IndexKey, Json]> {
+    for (const key of this.#storedKeys(range))
+      yield [givenKey(this.#table.rules, key), this.#entryAt(key).value];
   }
 
-  *keys(range: IndexRange = {}): Generator<string> {
+  *keys(range: IndexRange = {}): Generator<IndexKey> {
+    for (const key of this.#storedKeys(range)) yield givenKey(this.#table.rules, key);
+  }
+
+  page(range: IndexRange = {}): CollectionPage<Json, IndexKey> {
+    const rows = this.#rangeOfRows(range);
+    const entryAt = (row: string): SizedEntry => this.#entryAt(keyInRow(row));
+    const page = givenPage(
+      this.#table.rules,
+      pageOf(keysIn(this.#rows(), rows), entryAt, rows, this.#rangeError),
+    );
+    if (!page.more) return page;
+    return { ...page, next: this.#cursors.cursorOf(this.#identity(), rows, page.next as string) };
+  }
+
+  count(range?: IndexRange): number {
+    return totalOf(this.#table, "count", (errorOf) => this.#select(range, errorOf)).count;
+  }
+
+  sum(field: string, range?: IndexRange): number {
+    return sumOf(this.#table, this.#values, field, (errorOf) => this.#select(range, errorOf));
+  }
+
+  #select(range: IndexRange | undefined, errorOf: ErrorOf): [KeySet, Range] {
+    checkOptionNames(range, { equals: true, ...BOUND_NAMES }, errorOf);
+    const rows = this.#rangeOfRows(range ?? {}, errorOf);
+    return [this.#rows(), rows];
+  }
+
+  *#storedKeys(range: IndexRange = {}): Generator<string> {
     const rows = this.#rangeOfRows(range);
     // A loop that moves its entries ahead in the index would otherwise meet them again, and might never end.
     const yielded = new Set<string>();
-    for (const row of this.#rowsIn(rows)) {
+    for (const row of keysIn(this.#rows(), rows)) {
       const key = keyInRow(row);
       if (yielded.has(key)) continue;
       yielded.add(key);
@@ -50,22 +84,13 @@ export class StoredIndex {
     }
   }
 
-  page(range: IndexRange = {}): CollectionPage<Json> {
-    const errorOf = (message: string): Error => this.#rangeError(message);
-    const rows = this.#rangeOfRows(range);
-    const page = pageOf(this.#rowsIn(rows), (row) => this.#entryAt(keyInRow(row)), rows, errorOf);
-    if (page.next === undefined || !this.#rules.boundCursors) return page;
-    return { ...page, next: cursorOf(this.#identity(), rows, page.next) };
-  }
-
-  #rangeOfRows(range: IndexRange): Range {
+  #rangeOfRows(range: IndexRange, errorOf = this.#rangeError): Range {
     // The catalog says which rows belong to the index, and whether they are complete.
     this.#values.observer?.read(CATALOG_NAME);
-    const errorOf = (message: string): Error => this.#rangeError(message);
-    const rows = rangeOfRows(range, this.#rules, errorOf);
-    if (this.#rules.boundCursors && typeof range.after === "string")
-      checkIndexCursor(this.#identity(), rows, range.after, errorOf);
-    if (typeof rows.after === "string") checkWithin(rows, rows.after, this.#rules, errorOf);
+    const rows = rangeOfRows(range, this.#cursors, this.#table.rules.table !== undefined, errorOf);
+    if (typeof range.after === "string")
+      this.#cursors.checkIndexCursor(this.#identity(), rows, range.after, errorOf);
+    if (typeof rows.after === "string") this.#cursors.checkWithin(rows, rows.after, errorOf);
     return rows;
   }
 
@@ -75,31 +100,48 @@ export class StoredIndex {
     return `${this.#table.name}:${id}:${this.#name}`;
   }
 
-  #rowsIn(range: Range): Iterable<string> {
-    return keysIn(currentRows(this.#table, this.#values, this.#name), range);
+  /** The rows, with the running command's changes. Throws if the index is incomplete. */
+  #rows(): KeySet {
+    // Values that the command has changed in place may have other keys by now.
+    this.#values.open?.saveForLookup(this.#table.name, this.#name);
+    const index = this.#table.layout?.indexes.find(({ name }) => name === this.#name);
+    const { id, isComplete } = present(index, "a record of each index");
+    if (isComplete) return this.#table.rows(id);
+    throw incompleteError(this.#table, "the index", this.#name);
   }
 
-  #rangeError(message: string): Error {
-    return new Error(`a range of the index ${this.#name} of ${this.#table.name}: ${message}`);
-  }
+  readonly #rangeError: ErrorOf = (message) =>
+    new Error(`a range of the index ${this.#name} of ${this.#table.name}: ${message}`);
 }
 
 freezeClass(StoredIndex);
 
-/** The rows of an index, with the running command's changes. Throws if the index is incomplete. */
-export function currentRows(table: Table, values: CollectionChanges, name: string): KeySet {
-  // Values that the command has changed in place may have other keys by now.
-  values.open?.saveForLookup(table.name, name);
-  const index = present(
-    table.layout?.indexes.find((each) => each.name === name),
-    "a record of each index",
-  );
-  if (index.isComplete) return table.rows(index.id);
-  throw incompleteError(table, "the index", name);
+/** Checks the range of a count or sum, and returns what it selects. */
+type Select = (errorOf: ErrorOf) => [KeySet, Range];
+
+/** The sum of a field over a range of a collection or an index. */
+export function sumOf(table: Table, values: CollectionChanges, field: string, select: Select): number {
+  const { fields = [], isComplete } = table.layout?.sums ?? {};
+  const at = fields.indexOf(field);
+  if (at < 0)
+    throw new Error(`${table.name} has no summed field ${quoted(String(field))}: declare it with withSums`);
+  values.observer?.read(CATALOG_NAME);
+  if (!isComplete) throw incompleteError(table, "the sum", field);
+  values.open?.saveForLookup(table.name, null);
+  values.work.units += WORK.summedField * fields.length;
+  return numberOf(totalOf(table, "sum", select).sums[at]);
+}
+
+/** The totals that the ordered tree keeps for such a range. */
+export function totalOf({ name }: Table, method: "count" | "sum", select: Select): Total {
+  const [keys, bounds] = select((message) => new Error(`a ${method} in ${name}: ${message}`));
+  if (keys.hashedFrom === undefined) return keys.ordered.total(...boundsOf(bounds), method === "sum");
+  const message = `${name} has no ${method} until its entries are stored in key order: try again later`;
+  throw indexBuilding({ collection: name, index: method }, message);
 }
 
 /** The refusal of a read of an index or a sum that lacks outdated entries. */
-export function incompleteError(table: Table, kind: "the index" | "the sum", name: string): Error {
+function incompleteError(table: Table, kind: "the index" | "the sum", name: string): Error {
   const layout = present(table.layout, "a layout for a collection with indexes");
   const subject = `${kind} ${name} of ${table.name}`;
   const data = { collection: table.name, index: name };

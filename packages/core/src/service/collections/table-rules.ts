@@ -1,4 +1,4 @@
-// Checks the declarations of a collection that need the rule `orderedCollections`.
+// Checks the declarations of a collection that need the rules "0.7".
 import { checkOptionNames } from "../../kernel/options.ts";
 import type { KeyType } from "../interface/collection-types.ts";
 import type { TableRules } from "../storage/collection-rules.ts";

@@ -1,7 +1,8 @@
 // A key that is a number or a list is stored as a text, in the encoding of index-key.ts.
-import type { IndexKey, KeyType } from "../interface/collection-types.ts";
+import type { CollectionPage, IndexKey, KeyType } from "../interface/collection-types.ts";
 import type { CollectionRules } from "../storage/collection-rules.ts";
 import { quoted } from "../storage/entries.ts";
+import type { Json } from "../values/canonical-json.ts";
 import { PlainDataError } from "../values/data-errors.ts";
 import { causeOf } from "./errors.ts";
 import { decodeIndexKey, encodeIndexKey } from "./index-key.ts";
@@ -23,6 +24,15 @@ export function storedKey(collection: string, type: KeyType, key: unknown, isSta
 /** A stored key as a service's functions get it. */
 export function givenKey({ table }: CollectionRules, stored: string): IndexKey {
   return table?.keyType === undefined ? stored : typedKey(table.keyType, stored);
+}
+
+/** A page whose entries have their keys as a service's functions get them. */
+export function givenPage(
+  rules: CollectionRules,
+  page: CollectionPage<Json>,
+): CollectionPage<Json, IndexKey> {
+  if (rules.table?.keyType === undefined) return page;
+  return { ...page, entries: page.entries.map(([key, value]) => [givenKey(rules, key), value]) };
 }
 
 /** The inverse of {@link storedKey}. */

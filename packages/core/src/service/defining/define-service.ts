@@ -157,7 +157,7 @@ function serviceOf(
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   const own = { ...id, commands, queries, events };
   const contract = follows ? contractAfter(follows, own, definition) : contractOf(own, definition, sameAs);
-  const form = storedFormOf(definition, sameAs, inForce.orderedCollections);
+  const form = storedFormOf(definition, sameAs, inForce.currentRules);
   const { rules } = definition;
   const parts = {
     rules,

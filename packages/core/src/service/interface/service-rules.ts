@@ -34,8 +34,6 @@ const FIRST_SET = {
   frozenValues: "0.6",
   /** An upgrade to the version waits until all entries, indexes and scheduled commands fit. */
   fitData: "0.6",
-  /** Collections are stored in the ordered tree, and have typed keys, unique indexes, `insert`, counts and sums. */
-  orderedCollections: "0.7",
   /** The version runs with the code outside the folders `released`: `Behaviour`, and the node's `CURRENT_HOSTING`. */
   currentRules: "0.7",
 } as const;

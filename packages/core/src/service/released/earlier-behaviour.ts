@@ -1,13 +1,14 @@
 import { Behaviour, type Limited } from "../behaviour.ts";
-import { CallContext, type Declarations } from "../calling/call-context.ts";
+import type { CallContext, Declarations } from "../calling/call-context.ts";
 import type { FunctionParts } from "../calling/checked-function.ts";
 import { type CallLimits, RELEASED_CALL_LIMITS } from "../interface/call-limits.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import { InvalidArguments } from "../interface/service.ts";
+import { Transaction } from "../plain-state/transaction.ts";
 import type { BeginAccess } from "../storage/held-state.ts";
 import { OpenValues } from "../storage/open-values.ts";
-import type { InheritedMembers } from "../values/inherited-members.ts";
 import { beginCopying } from "./copying-tree.ts";
+import { EarlierContext } from "./earlier-context.ts";
 import { releasedMembers } from "./spelled-members.ts";
 import { UnfrozenValues } from "./watched-value.ts";
 
@@ -24,7 +25,7 @@ export class EarlierBehaviour extends Behaviour {
   }
 
   override contextOf(invocation: Invocation | undefined, declarations: Declarations | null): CallContext {
-    return new CallContext(invocation, declarations, this.rules);
+    return new EarlierContext(invocation, declarations, this.rules);
   }
 
   override furtherArguments(context: CallContext, isCommand: boolean, target: FunctionParts): [object?] {
@@ -34,11 +35,9 @@ export class EarlierBehaviour extends Behaviour {
   }
 
   override accessOf(call: Uint8Array, reserve?: Invocation["reserve"]): BeginAccess {
-    return this.rules.plainReferences ? super.accessOf(call, reserve) : beginCopying;
-  }
-
-  protected override inheritedIn(call: Uint8Array): InheritedMembers | undefined {
-    return releasedMembers(this.rules, call);
+    if (!this.rules.plainReferences) return beginCopying;
+    return (observer) =>
+      new Transaction(this.rules.undefinedMembers, reserve, releasedMembers(this.rules, call), observer);
   }
 
   override openValues(

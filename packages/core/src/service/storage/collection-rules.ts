@@ -23,7 +23,7 @@ export interface Reversion {
   readonly undoes: string | null;
 }
 
-/** What a version with the rule `orderedCollections` declares about a collection in addition. */
+/** What a version with the rules "0.7" declares about a collection in addition. */
 export interface TableRules {
   /** Undefined for keys that are texts. */
   readonly keyType: KeyType | undefined;

@@ -114,7 +114,7 @@ export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrad
     try {
       before.read((unconverted) => synchronous(convert?.(state as never, unconverted as never), "convert"));
     } catch (error) {
-      if (!(after.levelRules.orderedCollections && indexBuilding.is(error))) throw error;
+      if (!(rules.currentRules && indexBuilding.is(error))) throw error;
       throw withOriginal(new Error(error.message.replace("try again later", UNBUILT_ADVICE)), error);
     }
     const lost = [...from.keys()].find((name) => !to.has(name) && state[name]?.size !== 0);

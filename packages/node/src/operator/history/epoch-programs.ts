@@ -13,8 +13,7 @@ import { keptNameOf, keptNamesOf } from "../../service/approval/kept-versions.ts
 import { modulesOf } from "../../service/approval/program-files.ts";
 import { importVersion, loadService } from "../../service/loading/load-service.ts";
 import { sourceDigestOf } from "../../service/loading/source-digest.ts";
-import { loadInRealm } from "../../service/placement/choose-hosting.ts";
-import { noteModules } from "../../service/placement/placement.ts";
+import { loadInRealm, noteModules } from "../../service/placement/placement.ts";
 import { hardenWhenShared, prepareForProgram } from "../../service/running/guard-process.ts";
 import type { ProgramModule } from "../../service/version-file/program-module.ts";
 import { programsIn } from "../../service/version-file/succession.ts";

@@ -7,8 +7,7 @@ import { useEnvironment } from "../loading/first-environment.ts";
 import { importServices } from "../loading/load-service.ts";
 import { loadTypeScript } from "../loading/load-typescript.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
-import { loadInRealm } from "../placement/choose-hosting.ts";
-import { noteModules } from "../placement/placement.ts";
+import { loadInRealm, noteModules } from "../placement/placement.ts";
 import type { SavedCode } from "./edits-file.ts";
 
 /** One state of a service's files, as a replica has loaded it. */

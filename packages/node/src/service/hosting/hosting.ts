@@ -8,15 +8,12 @@ import { isSameService, type Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import type { Scope } from "../built-ins/command-scope.ts";
-import type { GuardPolicy } from "../guard/guard-policy.ts";
-import type { runGuarded } from "../guard/guarded-invocation.ts";
-import {
-  type LoadingRules,
-  type RealmProgram,
-  type RealmVersion,
-  resultOrCause,
-} from "../realm/realm-program.ts";
-import type { RealmService } from "../realm/realm-service.ts";
+import { caughtWarner, type GuardPolicy, STRICT_POLICY, setGuardPolicy } from "../guard/guard-policy.ts";
+import { runGuarded } from "../guard/guarded-invocation.ts";
+import { useEnvironment } from "../loading/first-environment.ts";
+import { flawOfEncoding } from "../loading/source-encoding.ts";
+import { type LoadingRules, RealmProgram, type RealmVersion, resultOrCause } from "../realm/realm-program.ts";
+import { RealmService } from "../realm/realm-service.ts";
 import type { DataCheck, TriedChange } from "../upgrades/data-check.ts";
 import type { ProgramModule } from "../version-file/program-module.ts";
 
@@ -36,7 +33,7 @@ export interface Placed extends RealmVersion {
 export type GuardOptions = Pick<Service, "rules"> & Pick<GuardPolicy, "allow" | "onCaught" | "runner">;
 
 /** The guard of one service. */
-export interface VersionGuard {
+interface VersionGuard {
   readonly scope: Scope;
   /** Runs a command or query in that scope. */
   readonly enter: typeof runGuarded;
@@ -45,8 +42,7 @@ export interface VersionGuard {
 }
 
 /** Listens to the guard for as long as a version is in force. */
-export interface GuardListener {
-  readonly options: Pick<GuardOptions, "onCaught">;
+export interface GuardListener extends Pick<GuardOptions, "onCaught"> {
   /** Why the version, after what it has done, is not ready for these levels. */
   flawAt?(levels: ServiceLevels, rules: RulesName | undefined): string | null;
 }
@@ -110,4 +106,45 @@ export function compilerOf<Made extends RealmProgram>(
     programs.set(source, program);
     return program;
   };
+}
+
+const compile = compilerOf(RealmProgram);
+
+/** How a version with the rules "0.7" is hosted. */
+export const CURRENT_HOSTING: Hosting = {
+  needsRealm: (version) => flawOfAllowed(version) === undefined,
+  place(source, version, _, wanted) {
+    const program = flawOfAllowed(version) ?? compile(source, wanted);
+    if (typeof program === "string") return program;
+    const rules = strictRulesOf(version);
+    const place = flawOfEncoding(program.modules) ?? indexIn(program, rules, version);
+    if (typeof place === "string") return place;
+    return {
+      program,
+      place,
+      rules: { ...rules, markedMembers: true, isCounted: true },
+      Service: RealmService,
+    };
+  },
+  guardOf: (_, { allow, onCaught, runner }) => ({
+    scope: "guarded service",
+    enter: runGuarded,
+    install: (hasEqualCaches) =>
+      setGuardPolicy({ ...STRICT_POLICY, allow, onCaught, runner: hasEqualCaches ? undefined : runner }),
+  }),
+  listenerOf: (log) => ({ onCaught: caughtWarner(log) }),
+  checkData: (check, change) => check.resume(change),
+};
+
+/** The versions of a program whose definition is not known yet; undefined if it cannot load in the realm. */
+export function lineInRealm(source: ModuleSource): readonly ServiceVersion[] | undefined {
+  const program = compile(source);
+  if (typeof program === "string") return undefined;
+  const environment = { ...process.env };
+  for (const allowsEnvironment of [false, true]) {
+    const line = program.lineUnder({ isStrict: true, allowsEnvironment });
+    useEnvironment(environment);
+    if (typeof line !== "string") return line;
+  }
+  return undefined;
 }

@@ -1,11 +1,50 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins.
+// No other file of this package imports `service/released`.
 
-import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
+import type { Service } from "@destiny/core/service/interface/service";
+import { type ServiceLevels, serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, type Program } from "../../configuration/program.ts";
-import type { ModuleSource, Placed } from "../hosting/hosting.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import {
+  CURRENT_HOSTING,
+  type Hosting,
+  lineInRealm,
+  type ModuleSource,
+  NEW_VERSION,
+  type Placed,
+} from "../hosting/hosting.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
-import { hostingOf } from "./choose-hosting.ts";
+import { hasWithheldOutput } from "../realm/machine-modules.ts";
+import { EARLIER_HOSTING, isLikelyEarlier, loadEarlier } from "../released/hosting.ts";
+
+const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
+  serviceRulesOf(undefined, rules).currentRules;
+
+/** How a version is hosted. */
+export function hostingOf(version: Pick<Service, "rules">): Hosting {
+  return isCurrent(version) ? CURRENT_HOSTING : EARLIER_HOSTING;
+}
+
+/**
+ * The newest version of a program, for a process that does not import the program. Undefined if a version runs
+ * outside the realm, or will do so after an upgrade.
+ */
+export async function loadInRealm(source: ModuleSource, epoch: Genesis): Promise<ServiceVersion | undefined> {
+  const fits = (version: ServiceVersion, levels: ServiceLevels): boolean =>
+    typeof hostingOf(version).place(source, version, levels) === "object";
+  const line = isLikelyEarlier(source, epoch) ? undefined : lineInRealm(source);
+  if (!line?.every(isCurrent)) return loadEarlier(source, epoch, fits);
+  return line.every((version) => fits(version, NEW_VERSION)) ? line.at(-1) : undefined;
+}
+
+/**
+ * Whether a replica must also import a program that {@link loadInRealm} has loaded. Only the import prints, and the
+ * checks before an upgrade must not run in the realm of the running version.
+ */
+export function needsImport(newest: ServiceVersion): boolean {
+  return !isCurrent(newest) || (newest.previous ?? newest.inPlace) !== undefined || hasWithheldOutput();
+}
 
 /** What a {@link ModuleSource} throws if a file may no longer be the one that the process has loaded. */
 export class ChangedFileError extends Error {

@@ -11,7 +11,7 @@ import { runGuarded } from "../guard/guarded-invocation.ts";
 import { VIOLATION_GUARD } from "../guard/violations.ts";
 import { ENTERED, type Placed } from "../hosting/hosting.ts";
 import { describeError } from "../output/error-description.ts";
-import { hostingOf } from "../placement/choose-hosting.ts";
+import { hostingOf } from "../placement/placement.ts";
 
 const LIBRARY = "/app/node_modules/library/index.js";
 const MODULES = ["assert", "crypto", "events", "fs", "os", "path", "util", "zlib"];

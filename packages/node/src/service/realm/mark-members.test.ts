@@ -3,7 +3,7 @@ import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-j
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { ENTERED } from "../hosting/hosting.ts";
 import { instrument } from "../instrumentation/instrument.ts";
-import { hostingOf } from "../placement/choose-hosting.ts";
+import { hostingOf } from "../placement/placement.ts";
 
 /** Expressions over the stored objects `table` and `cars`, which are true for every `key`. */
 const COMPUTED = [

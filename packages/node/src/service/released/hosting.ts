@@ -54,7 +54,7 @@ export const EARLIER_HOSTING: Hosting = {
   listenerOf(log) {
     const uses = new ResourceUses(log);
     const options = { onUse: uses.note, onCaught: uses.noteCaught };
-    return { options, flawAt: (levels, rules) => uses.flawAt(rulesInForce(levels, rules)) };
+    return { ...options, flawAt: (levels, rules) => uses.flawAt(rulesInForce(levels, rules)) };
   },
   takesUnfitData,
   checkData(check, change, epoch, log) {

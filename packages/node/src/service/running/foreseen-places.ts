@@ -3,8 +3,7 @@
 import { isInstance, type Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { keptServiceLevel } from "../../genesis/service-level.ts";
-import { hostingOf } from "../placement/choose-hosting.ts";
-import { sourceOf } from "../placement/placement.ts";
+import { hostingOf, sourceOf } from "../placement/placement.ts";
 
 /** The fields of the same names in a `MachineReport`. */
 export interface ForeseenPlaces {

@@ -12,7 +12,7 @@ import { listBuiltIns } from "../built-ins/list-built-ins.ts";
 import { installDeterminismGuard, useUtc } from "../guard/determinism-guard.ts";
 import { hideProcessData } from "../guard/process-data.ts";
 import type { ModuleSource } from "../hosting/hosting.ts";
-import { loadInRealm } from "../placement/choose-hosting.ts";
+import { loadInRealm } from "../placement/placement.ts";
 import { installPortableBuiltIns, installPortableMethods } from "../portable/portable-built-ins.ts";
 import { usePortablePowers } from "../portable/portable-powers.ts";
 

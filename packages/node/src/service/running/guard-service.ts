@@ -14,7 +14,7 @@ import type { GuardOptions } from "../hosting/hosting.ts";
 import { framesOf } from "../output/error-description.ts";
 import { BACKGROUND_STEP, observed } from "../output/function-observer.ts";
 import { surviveLateErrors } from "../output/late-errors.ts";
-import { hostingOf } from "../placement/choose-hosting.ts";
+import { hostingOf } from "../placement/placement.ts";
 import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
 
 type Policy = Partial<Omit<GuardOptions, "runner">> & { readonly isInRealm?: boolean };

@@ -11,8 +11,7 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import { NEW_VERSION } from "../hosting/hosting.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
-import { hostingOf } from "../placement/choose-hosting.ts";
-import { ChangedFileError, placeOf, sourceOf } from "../placement/placement.ts";
+import { ChangedFileError, hostingOf, placeOf, sourceOf } from "../placement/placement.ts";
 import { warnOfSmallStack } from "../realm/metering/stack-room.ts";
 import { shareBuiltIns, shareMethods, useFeatureLevel } from "./guard-process.ts";
 

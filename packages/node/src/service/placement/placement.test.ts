@@ -2,7 +2,7 @@ import vm from "node:vm";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { NEW_VERSION, type Placed } from "../hosting/hosting.ts";
-import { hostingOf, loadInRealm } from "./choose-hosting.ts";
+import { hostingOf, loadInRealm } from "./placement.ts";
 
 const EPOCH = { parameters: NEW_VERSION } as Genesis;
 const LIBRARY = "/app/node_modules/library/index.js";
