@@ -3,6 +3,7 @@ import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hyb
 import { PbftViewChange, viewChangeContent } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { sbft } from "@destiny/core/agreement/sbft/sbft";
+import { ViewChange } from "@destiny/core/agreement/shared/trusted/messages";
 import { newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -48,6 +49,20 @@ test("f + 1 replicas that leave a view take its next primary along", () => {
     const { view, active } = cluster.agreement(replica);
     assert(view === 1 && active, `replica ${replica} is in view ${view}`);
   }
+});
+
+// Copies for all would grow with the cube of n, and fill thin links until the next view times out too.
+test("after a timeout, the ViewChanges of others go only to replicas that have sent none", () => {
+  const cluster = hybster();
+  const receivers = new Set<ReplicaId>();
+  cluster.drop(({ from, to, message }) => {
+    if (message instanceof ViewChange && message.sender !== from) receivers.add(to);
+    return to === 1;
+  });
+  suspect(cluster, 1, 0, 2);
+  cluster.run(10 * SECOND);
+  assert.deepEqual([...receivers], [1]);
+  assert(cluster.agreement(0).view === 2 && cluster.agreement(0).active, "the next view has begun");
 });
 
 // A proposal of the view that it has left comes late. Its counter is past it: to vote would look like a lost memory.

@@ -1,4 +1,4 @@
-import type { ReplicaId, View } from "../../../kernel/ids.ts";
+import { peersOf, type ReplicaId, type View } from "../../../kernel/ids.ts";
 import type { ViewChange } from "./messages.ts";
 
 /**
@@ -51,6 +51,15 @@ export class ViewChangeStore {
   /** Whether f + 1 replicas, and so at least one correct replica, ask for this view or a higher one. */
   isBackedByCorrectReplica(view: View): boolean {
     return this.atLeast(view).length >= this.#oneCorrect;
+  }
+
+  /** The ViewChanges of others that take a peer along to `view`, for each peer that has not asked for it. */
+  relays(view: View, self: ReplicaId, n: number): [ReplicaId, ViewChange][] {
+    const reasons = this.atLeast(view).slice(0, this.#oneCorrect);
+    const behind = peersOf(self, n).filter((peer) => (this.#newestBySender.get(peer)?.to ?? 0) < view);
+    return reasons.flatMap((each) =>
+      each.sender === self ? [] : behind.map((peer): [ReplicaId, ViewChange] => [peer, each]),
+    );
   }
 
   /** If f + 1 replicas ask for views above `view`, the lowest of these views; otherwise null. */

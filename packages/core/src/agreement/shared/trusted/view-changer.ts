@@ -311,9 +311,8 @@ export class ViewChanger {
     const { view, active, counts } = this.#position;
     if (active || !counts) return; // A replica without a vote only follows the others.
     const { self, faults, port } = this.#context;
-    for (const each of this.#views.viewChangeStore.atLeast(view).slice(0, faults.oneCorrect)) {
-      if (each.sender !== self) port.broadcast(each);
-    }
+    for (const [peer, each] of this.#views.viewChangeStore.relays(view, self, faults.n))
+      port.send(peer, each);
     this.#timer.failed();
     this.leave(view + 1);
   }
