@@ -314,6 +314,19 @@ test("a first long request waits for the coordinator's permit, and later ones on
   expect(stage.takeKinds()).toEqual(["inquire 0"]);
 });
 
+test("a quick reply after a long wait for the permit does not free the next request from asking", () => {
+  const [stage] = asking(30_000);
+  for (let second = 0; second < 9; second += 1) {
+    stage.tell(0, { uploadWait: 1e6 });
+    stage.pass(1_000);
+  }
+  expect(stage.takeKinds()).not.toContain("submit 0");
+  stage.tell(0, { uploadWait: 0 });
+  stage.answer(stage.takeRequest());
+  stage.submitAll(LONG);
+  expect(stage.takeKinds()).toEqual(["inquire 0"]);
+});
+
 const HOUR = { uploadWait: 3_600e6 };
 const ROOM = { uploadWait: 0 };
 

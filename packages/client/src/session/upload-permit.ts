@@ -88,8 +88,9 @@ export class UploadPermit {
   }
 
   /** Called for the reply to a request that is not short. After a prompt one, no permit is needed for a while. */
-  onAnswered({ sentAt }: Submission, now: Micros): void {
-    this.#measuredUntil = now - sentAt < this.#parts.retryMaxMicros ? now + STALE_MICROS : 0;
+  onAnswered({ sentAt, heldMicros }: Submission, now: Micros): void {
+    // Permits keep the coordinator's queue short, so a quick reply after a long wait for one shows no room.
+    this.#measuredUntil = heldMicros + now - sentAt < this.#parts.retryMaxMicros ? now + STALE_MICROS : 0;
   }
 
   tick(now: Micros): void {
