@@ -1,5 +1,5 @@
-import { type Cut, listedBytesOf } from "@destiny/core/key-value/etcd/range-cuts";
 import type { Interval } from "@destiny/core/key-value/bytes";
+import { type Cut, listedBytesOf } from "@destiny/core/key-value/etcd/range-cuts";
 import { type EtcdRange, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
 import type { KeysResult } from "@destiny/core/key-value/etcd/results";
 import { LARGE_VALUE_BYTES_MAX } from "@destiny/core/key-value/limits";

@@ -1,4 +1,3 @@
-import type { Cut } from "./range-cuts.ts";
 import type { StateSize } from "../../service/interface/invocation.ts";
 import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
 import { Reader } from "../../wire/reader.ts";
@@ -19,6 +18,7 @@ import {
   writeListed,
   writeRevisions,
 } from "../results.ts";
+import type { Cut } from "./range-cuts.ts";
 import { NUMBER_MAX } from "./requests.ts";
 
 const RESULTS = [

@@ -1,16 +1,16 @@
-import { KeyReader } from "../key-reader.ts";
-import { type Cut, findCuts } from "./range-cuts.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
 import { contains, type Interval, NO_BYTES } from "../bytes.ts";
 import type { ChangeHistory } from "../change-history.ts";
 import { type Branch, Evaluator, tooMuch } from "../evaluator.ts";
+import { KeyReader } from "../key-reader.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import type { VisitedKey } from "../past-keys.ts";
 import { overlap, partsOutside } from "../pending-deletion.ts";
 import { StoreRefusal } from "../refusal.ts";
 import type { StoreDraft } from "../store-draft.ts";
+import { type Cut, findCuts } from "./range-cuts.ts";
 import {
   type EtcdDelete,
   type EtcdPut,

@@ -1,4 +1,3 @@
-import type { ReadCounts } from "../reads/read-plan.ts";
 import type { Outbox } from "../../effects/port.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
@@ -8,6 +7,7 @@ import type { MemoryOrigin } from "../base/memory-check.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import type { ClockOptions } from "../clock/clock-reader.ts";
 import type { ExecutionStateOptions, StateHooks } from "../execution/execution-state.ts";
+import type { ReadCounts } from "../reads/read-plan.ts";
 import type { ResultComparisonOptions } from "../replies/result-comparison.ts";
 
 /** What a driver gives a replica. */
