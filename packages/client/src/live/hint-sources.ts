@@ -53,12 +53,10 @@ export class HintSources {
   #openFromCoordinator(): void {
     const first = this.#client.coordinator ?? 0;
     let [chosen, open] = [0, 0];
+    const isUsable = (replica: ReplicaId): boolean =>
+      this.#feeds.has(replica) || !(this.#isAvoided(replica, "failed") || this.#isAvoided(replica, "misled"));
     for (const replica of [first, ...this.#client.ranking.besides(first)]) {
-      if (
-        !this.#feeds.has(replica) &&
-        (this.#isAvoided(replica, "failed") || this.#isAvoided(replica, "misled"))
-      )
-        continue;
+      if (!isUsable(replica)) continue;
       if (open >= this.#needed) this.#leave(replica);
       else if (chosen < this.#needed && !this.#feeds.has(replica)) this.#open(replica);
       chosen += 1;

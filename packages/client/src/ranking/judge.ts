@@ -26,7 +26,7 @@ export class Judge {
   /** The sums of the present period. */
   #period = { since: NEVER, count: 0, latency: 0, bytes: 0 };
   /** A mean of the last latencies, each weighted by its length, so that rare long waits show. */
-  #recent = { latency: 0, weight: 0, at: 0 };
+  readonly #recent = { latency: 0, weight: 0, at: 0 };
   /** The coordinator with which the present one is compared; null outside a trial. */
   #former: { readonly replica: ReplicaId; readonly latency: Micros } | null = null;
   #tolerated = { latency: 0, until: 0, cases: 0 };

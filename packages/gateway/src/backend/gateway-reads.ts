@@ -69,7 +69,8 @@ export class GatewayReads implements Reads {
         if ("reason" in result) PROCESS_READS.add(result.reason);
         if (result.type === "answered") resolve(result.answer);
         else if (result.type === "needs order") resolve(this.#options.execute(operation, result.millisLeft));
-        else reject(result.type === "failed" ? result.error : this.#refusal(result.type, localAfter));
+        else if (result.type === "failed") reject(result.error);
+        else reject(this.#refusal(result.type, localAfter));
       };
       this.#reads.open({ operation, localAfter, address, deadlineMillis, settle });
     });

@@ -1,4 +1,4 @@
-import type { ReadCounts } from "@destiny/core/replica/reads/read-plan";
+import type { ReadCounts } from "@destiny/core/replica/base/read-plan";
 
 /**
  * Takes the measurements that the host makes. Each call is on the hot path: it must be cheap and must not

@@ -1,5 +1,5 @@
 import { PROCESS_READS } from "@destiny/client/reads/process-reads";
-import { ReadCounts } from "@destiny/core/replica/reads/read-plan";
+import { ReadCounts } from "@destiny/core/replica/base/read-plan";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { type Buckets, registerHistogram } from "@destiny/gateway/metrics/plain-histogram";
 import { registerSampled } from "@destiny/gateway/metrics/sampled-metric";

@@ -72,9 +72,10 @@ function mixedReaderOf(shape: Shape, options: ReadingOptions): CellReader {
   const unstated = ["number", "boolean", "null"].filter((type) => types.has(type) && !shape.states(type));
   return (cell) => {
     const value: unknown = unlessFailing(() => JSON.parse(cell));
-    if (unstated.includes(value === null ? "null" : typeof value)) throw new CellError(NO_TYPE);
-    if (typeof value === "number" && takesNumber) return readNumber(cell.trim(), options.decimal, false);
-    if (value !== null && types.has(Array.isArray(value) ? "array" : typeof value)) return readJson(cell);
+    const type = jsonTypeOf(value);
+    if (unstated.includes(type)) throw new CellError(NO_TYPE);
+    if (type === "number" && takesNumber) return readNumber(cell.trim(), options.decimal, false);
+    if (value !== null && types.has(type)) return readJson(cell);
     // A schema that converts texts would read such a cell in its own notation.
     if (/^\s*[+-]?\d+([.,/-]\d+)+( |$)/.test(cell) && !/^\d{4}-/.test(cell))
       throw new CellError(
@@ -82,6 +83,11 @@ function mixedReaderOf(shape: Shape, options: ReadingOptions): CellReader {
       );
     return readText(cell);
   };
+}
+
+function jsonTypeOf(value: unknown): string {
+  if (value === null) return "null";
+  return Array.isArray(value) ? "array" : typeof value;
 }
 
 function readBoolean(cell: string): boolean {

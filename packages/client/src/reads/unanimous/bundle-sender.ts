@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReadReason } from "@destiny/core/replica/base/read-plan";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { ReadReason } from "@destiny/core/replica/reads/read-plan";
 import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
 import { ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import { fromHex } from "@destiny/core/wire/hex";

@@ -1,5 +1,5 @@
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
-import { planRead, type ReadReason } from "@destiny/core/replica/reads/read-plan";
+import { planRead, type ReadReason } from "@destiny/core/replica/base/read-plan";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
@@ -187,7 +187,7 @@ export class UnanimousReader {
     const { reads } = sent;
     this.#sent.delete(sent);
     const vouched = typeof answer === "object" ? answer : null;
-    if (vouched !== null || answer === "query") this.#learnFrom(reads, answer);
+    this.#learnFrom(reads, answer);
     const states = vouched !== null && this.#keepsOrder(vouched, sent) && { ...vouched, outcomes: [] };
     for (const read of reads) {
       const outcome = vouched?.outcomes[read.index];
@@ -205,6 +205,7 @@ export class UnanimousReader {
   }
 
   #learnFrom(reads: readonly Read[], answer: Vouched | ReadReason): void {
+    if (typeof answer !== "object" && answer !== "query") return;
     const outcomes = typeof answer === "object" ? answer.outcomes : [];
     let [count, bytes] = [0, 0];
     for (const { name, index, lane } of reads) {

@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { setRevision } from "@destiny/core/key-value/result-revisions";
 import { isBefore } from "@destiny/core/replica/base/order-position";
-import type { ReadReason } from "@destiny/core/replica/reads/read-plan";
+import type { ReadReason } from "@destiny/core/replica/base/read-plan";
 import { latestState } from "@destiny/core/replica/reads/unanimous/latest-state";
 import { decodeOutcome, type Outcome } from "@destiny/core/wire/reply";
 import { vouchStatement } from "@destiny/core/wire/statement";

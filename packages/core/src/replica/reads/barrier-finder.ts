@@ -1,5 +1,5 @@
 import type { OrderPosition } from "../base/order-position.ts";
-import { planRead, type ReadPlan, type ReadReason } from "./read-plan.ts";
+import { planRead, type ReadPlan, type ReadReason } from "../base/read-plan.ts";
 import type { PollSource } from "./unanimous/polls.ts";
 import { encodeRunBarrier } from "./unanimous/run-barrier.ts";
 

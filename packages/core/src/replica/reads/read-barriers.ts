@@ -1,6 +1,6 @@
 import type { OrderPosition } from "../base/order-position.ts";
+import type { ReadReason } from "../base/read-plan.ts";
 import { BarrierFinder, type BarrierFinderOptions, type OnFound, type OnOrdered } from "./barrier-finder.ts";
-import type { ReadReason } from "./read-plan.ts";
 
 export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
   /** Asks for one later call of {@link ReadBarriers.flush}. The delay lets more reads share the barrier. */

@@ -4,10 +4,10 @@ import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { BatchObserver, OrderingProtocol } from "../../ordering/orderer.ts";
 import type { HistoryObserver } from "../base/history-observer.ts";
 import type { MemoryOrigin } from "../base/memory-check.ts";
+import type { ReadCounts } from "../base/read-plan.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import type { ClockOptions } from "../clock/clock-reader.ts";
 import type { ExecutionStateOptions, StateHooks } from "../execution/execution-state.ts";
-import type { ReadCounts } from "../reads/read-plan.ts";
 import type { ResultComparisonOptions } from "../replies/result-comparison.ts";
 
 /** What a driver gives a replica. */

@@ -281,7 +281,10 @@ async function writeCluster(
   ignoreFolder(directory);
   writePublicFiles(directory, genesis);
   const { source } = protocolOf(genesis.protocol);
-  if (source !== undefined) writeProtocolMemory(directory, source.file);
+  const writeProtocol = (folder: string): void => {
+    if (source !== undefined) writeProtocolMemory(folder, source.file);
+  };
+  writeProtocol(directory);
   writeClientKey(join(directory, CLUSTER_FILES.clientKey), clientSeed);
   if (adminSeed !== undefined) writeClientKey(join(directory, CLUSTER_FILES.adminKey), adminSeed);
   for (const [id, replica] of replicas.entries()) {
@@ -302,7 +305,7 @@ async function writeCluster(
     // No digest covers this file, so a replica on another machine makes its own. A checksum finds a lost write.
     if (translations && hostTemplate === undefined)
       writeFileSync(join(folder, TRANSLATIONS_FILE), translations, { mode: 0o600 });
-    if (source !== undefined) writeProtocolMemory(folder, source.file);
+    writeProtocol(folder);
     writeSecrets(folder, genesis, id, replica);
   }
 }

@@ -79,11 +79,12 @@ export class Delays {
     if (this.#isBypassed(instance)) return true;
     if (transit === undefined) return false;
     const isOwn = instance === context.self;
+    const bytesOf = (slot: SequenceNumber): number =>
+      isOwn ? state.submissions.bytesOf(slot) : state.headers.bytesOf(instance, slot);
     if (isOwn && (transit.isQueueing || transit.isBacklogged)) return true;
     let bytes = 0;
     for (let each = agreement.decided + 1; each <= seq; each += 1)
-      if (agreement.isHeldByAll?.(each) !== true)
-        bytes += isOwn ? state.submissions.bytesOf(each) : state.headers.bytesOf(instance, each);
+      if (agreement.isHeldByAll?.(each) !== true) bytes += bytesOf(each);
     const isLong = areLong(bytes, transit);
     if (isLong) this.awaitingVotes.add(instance);
     return isLong;

@@ -11,8 +11,8 @@ import {
   VouchAsk,
 } from "../../../wire/unanimous-reads.ts";
 import { isBefore, type OrderPosition, START } from "../../base/order-position.ts";
+import { planRead, type ReadCounts, type ReadReason } from "../../base/read-plan.ts";
 import type { ClientRead } from "../../base/read-source.ts";
-import { planRead, type ReadCounts, type ReadReason } from "../read-plan.ts";
 import { latestState } from "./latest-state.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { type Asked, needsConfirmation, type Voucher, type VoucherOptions } from "./voucher.ts";

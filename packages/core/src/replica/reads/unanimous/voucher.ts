@@ -13,7 +13,7 @@ import {
 import type { Hash } from "../../../wire/value.ts";
 import { isBefore, type OrderPosition } from "../../base/order-position.ts";
 import { CallerBudget, ReadBudget } from "../../base/read-budget.ts";
-import { planRead, type ReadReason } from "../read-plan.ts";
+import { planRead, type ReadReason } from "../../base/read-plan.ts";
 import type { BundleRunner, Findings } from "./bundle-runner.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import type { RunBarriers } from "./run-barrier.ts";
