@@ -66,7 +66,7 @@ export class GatewayReads implements Reads {
     this.#ticker ??= setInterval(() => this.#tick(), READ_TICK_MILLIS).unref();
     return new Promise((resolve, reject) => {
       const settle = (result: ReadResult): void => {
-        if ("reason" in result) PROCESS_READS.add(result.reason);
+        count(result);
         if (result.type === "answered") resolve(result.answer);
         else if (result.type === "needs order") resolve(this.#options.execute(operation, result.millisLeft));
         else if (result.type === "failed") reject(result.error);
@@ -137,4 +137,8 @@ function setTimer(millis: number, expire: () => void): () => void {
     isCancelled = true;
     clearTimeout(timer);
   };
+}
+
+function count(result: ReadResult): void {
+  if ("reason" in result) PROCESS_READS.add(result.reason);
 }
