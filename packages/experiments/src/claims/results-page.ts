@@ -20,12 +20,6 @@ export const VARIANTS_READING: string =
   "These runs have longer timers. Each variant of the modelled machine has prices at the ends of what their sources allow. " +
   "The variants are run at the first size alone, so they say nothing about the second size, nor about what the model leaves out.";
 
-const DQSBFT_NOTE =
-  "**Destiny's lead in throughput over DQSBFT at 301 replicas comes from a timer.** DQSBFT's fast path needs the vote of every replica, " +
-  "and the wait for the last votes follows from the pull delay. With the shipped 200 ms, collectors often give up just before those votes arrive. " +
-  "Most slots then run the slow path as well, and its signatures take processor time from commands. " +
-  "See [the measurements](runs.md#dqsbft-and-the-pull-delay).";
-
 /** The paper's main results beside ours with the timers of a new cluster. */
 export function headlineTable(results: readonly HeadlineResult[]): Table {
   return {
@@ -187,7 +181,6 @@ export function resultsPage({ headlines: results, origin, shippedOrigin }: Findi
     markdownTable(headlineTable(results)),
     READING,
     "The runs [repeat the loads and systems](runs.md#timers) that were best with longer timers, with one seed, so each peak is a lower bound. DQSBFT's two highest loads at 301 replicas are left out.",
-    DQSBFT_NOTE,
     "## What each ratio is",
     results.map((result) => `* **${result.statement}.** ${detailText(result)}`).join("\n"),
     `## ${variants.title}`,
