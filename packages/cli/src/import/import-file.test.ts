@@ -1,4 +1,4 @@
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { versionOf } from "@destiny/core/service/interface/version-tag";
@@ -113,7 +113,10 @@ test("importers in two folders make the same calls despite lost replies and over
   scene.hindrance = () => scene.sent % 3 === 0 && failed(OutcomeCode.Overloaded);
   const both = Promise.all([scene.run(), scene.run({ out: new Scene().folder })]);
   await expect(scene.run()).rejects.toThrow("another destiny import is using");
+  const locks = () => readdirSync(scene.folder).filter((name) => name.endsWith(".lock"));
+  expect(locks()).toHaveLength(1);
   await both;
+  expect(locks()).toEqual([]);
   expect(scene.stored).toEqual(NUMBERS);
 });
 

@@ -1,4 +1,4 @@
-import { closeSync, constants, fstatSync, ftruncateSync, openSync } from "node:fs";
+import { closeSync, constants, fstatSync, ftruncateSync, openSync, unlinkSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { tryLockFile } from "@destiny/node/store/file/directory-lock";
 import { readJson } from "@destiny/system/files/read-json";
@@ -78,6 +78,11 @@ export class ProgressFile {
   }
 
   close(): void {
+    try {
+      unlinkSync(lockPathOf(this.path));
+    } catch {
+      // A file that stays, as after a crash, hinders no later import.
+    }
     closeSync(this.#lock);
   }
 
@@ -114,15 +119,18 @@ export class ProgressFile {
   }
 }
 
+const lockPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.lock`);
+
 function lock(path: string): number {
   let file: number;
   try {
-    file = openSync(join(dirname(path), `.${basename(path)}.lock`), "a");
+    file = openSync(lockPathOf(path), "a");
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new UsageError(`${path} cannot be written (${code}): give --out a folder that this user may write`);
   }
-  if (tryLockFile(file)) return file;
+  // An import that has just ended may have removed the file, whose lock then excludes nobody.
+  if (tryLockFile(file) && fstatSync(file).nlink > 0) return file;
   closeSync(file);
   throw new Failure(`another destiny import is using ${path}: wait for its end`);
 }
