@@ -49,9 +49,7 @@ const WIDE_LEASE = 255;
 const BOUND_BYTES_MAX = KEY_BYTES_MAX + 1;
 /** The size of an encoded {@link BlindPut} without its key and value. */
 const BLIND_PUT_BYTES = 14;
-/**
- * The highest revision that can be skipped, which leaves most of the 48 bits for later writes and restores.
- */
+/** The highest revision that can be skipped. Most of the 48 bits remain for later writes and restores. */
 const SKIPPED_MAX = 2 ** 46;
 
 /** The highest number in a request. No revision, version or lease id reaches this number. */
@@ -358,24 +356,15 @@ function readComparison(input: Reader, rules: Rules): EtcdComparison {
   const target = TARGETS[choice];
   if (target === undefined) throw new DecodeError("an unknown operation");
   if (target === "value")
-    return {
-      keys,
-      operator,
-      target,
-      operand: input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : VALUE_BYTES_MAX),
-    };
+    return { keys, operator, target, operand: readValue(input, rules, VALUE_BYTES_MAX) };
   return { keys, operator, target, operand: input.u48() - 1 };
 }
 
 function readPut(input: Reader, rules: Rules): EtcdPut {
-  const key = input.bytes(KEY_BYTES_MAX);
-  if (rules.binaryKeys) checkStoredKey(key);
-  else checkUtf8(key);
+  const key = readKey(input, rules);
   const withPrevious = input.flag();
   const lease = readLeaseOfPut(input, rules);
-  const value = input.flag()
-    ? input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : ETCD_LIMITS.entryBytesMax - key.length)
-    : null;
+  const value = input.flag() ? readValue(input, rules, ETCD_LIMITS.entryBytesMax - key.length) : null;
   return { type: "put", key, value, lease, withPrevious };
 }
 
@@ -387,14 +376,19 @@ function readLeaseOfPut(input: Reader, rules: Rules): EtcdLeaseId | null {
 }
 
 function readBlindPut(input: Reader, rules: Rules): BlindPut {
+  const key = readKey(input, rules);
+  return { key, value: readValue(input, rules, ETCD_LIMITS.entryBytesMax - key.length), lease: input.u48() };
+}
+
+function readKey(input: Reader, rules: Rules): Uint8Array {
   const key = input.bytes(KEY_BYTES_MAX);
   if (rules.binaryKeys) checkStoredKey(key);
   else checkUtf8(key);
-  return {
-    key,
-    value: input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : ETCD_LIMITS.entryBytesMax - key.length),
-    lease: input.u48(),
-  };
+  return key;
+}
+
+function readValue(input: Reader, rules: Rules, earlierBytesMax: number): Uint8Array {
+  return input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : earlierBytesMax);
 }
 
 function readInterval(input: Reader): Interval {
