@@ -22,9 +22,20 @@ export class Behaviour {
   readonly rules: StateRules;
   /** What a call with a refused argument throws. */
   readonly Failure: new (message: string) => Error = InvalidArguments;
+  /** Whether calls, results and scheduled commands name their version. */
+  readonly tagsVersions: boolean = true;
+  /** Whether a function may be async or return a promise. */
+  readonly takesAsync: boolean = false;
+  /** Whether the first state is made again once the feature level is known. */
+  readonly remakesFirstState: boolean = true;
 
   constructor(rules: StateRules) {
     this.rules = rules;
+  }
+
+  /** The rules of the state that holds until the feature level is known. */
+  provisionalRules(): StateRules {
+    return { currentRules: true, plainReferences: true, checkedOptions: true, undefinedMembers: true };
   }
 
   /** Throws a TypeError for a mistake in the definition. */

@@ -155,7 +155,7 @@ export class TestReplica {
     const { line, converters } = version.evaluate();
     const running = new Convertible(this.#service, line.slice(place), NEWEST_FEATURE_LEVEL);
     running.follow(line.slice(place), converters);
-    const calls = new CallUpgrade(line.slice(place), { featureLevel: NEWEST_FEATURE_LEVEL }, this.#schedule);
+    const calls = new CallUpgrade(line.slice(place), this.#schedule);
     this.#thrown = undefined;
     const failure = calls.run(() =>
       this.#guarded(

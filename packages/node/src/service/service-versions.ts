@@ -1,6 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
@@ -187,7 +186,7 @@ export class ServiceVersions {
       });
       service = watch?.(guarded, made) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
-      const mayRefuse = rulesOf(parametersOf(genesis)).checkedIndexes && line.length <= 1;
+      const mayRefuse = line.length <= 1 && !hostingOf(made).takesStaleIndexes?.(parametersOf(genesis));
       const readsWithSlot = made instanceof RealmService ? made.readsWithSlot : { verified: true };
       service = { ...(this.#indexes?.wrap(service, mayRefuse) ?? service), readsWithSlot };
     }
@@ -294,7 +293,9 @@ export class ServiceVersions {
     const passed = this.#line.slice(running.place, this.#versionIndexOf(next) + 1);
     const { line, converters } = evaluatedAnew(passed, next);
     running.convertible.follow([...line, ...this.#line.slice(running.place + line.length)], converters);
-    return new CallUpgrade(line, parametersOf(next), scheduled);
+    return (
+      hostingOf(running.made).callUpgradeOf?.(line, parametersOf(next)) ?? new CallUpgrade(line, scheduled)
+    );
   }
 
   get #line(): ServiceVersion[] {
@@ -344,7 +345,7 @@ export class ServiceVersions {
   /** Such a change needs no new service, whose `initial` could set variables that the running service reads. */
   #keepsRules(before: ServiceLevels, next: ServiceLevels): boolean {
     if (before.featureLevel === next.featureLevel) return true;
-    return !this.#sharedState && rulesOf(before).guardedCommands && rulesOf(next).separateSteps;
+    return !this.#sharedState && !hostingOf(this.#runningEpoch?.made ?? {}).changesRules?.(before, next);
   }
 
   #createService(place: number): Service {

@@ -15,7 +15,6 @@ import {
   type KeptLevels,
   type RulesName,
   rulesInForce,
-  type ServiceRules,
   serviceRulesOf,
 } from "../interface/service-rules.ts";
 import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
@@ -62,7 +61,6 @@ export class TypedService<State> implements Service {
   #parts: ServiceParts<State>;
   /** What commands may emit and schedule, at the cluster's feature level. */
   #declarations: Declarations;
-  #rules: ServiceRules;
   #behaviour: Behaviour;
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
@@ -71,12 +69,11 @@ export class TypedService<State> implements Service {
 
   constructor(id: ServiceId, parts: ServiceParts<State>) {
     this.id = id;
-    this.#rules = serviceRulesOf(NEWEST_FEATURE_LEVEL, parts.rules);
-    this.#behaviour = behaviourOf(this.#rules);
+    this.#behaviour = behaviourOf(serviceRulesOf(NEWEST_FEATURE_LEVEL, parts.rules));
     this.#parts = parts;
     this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
-    this.#heldState.rules = this.#rules;
+    this.#heldState.rules = this.#behaviour.rules;
     this.state = this.#heldState.pages;
     this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
   }
@@ -151,11 +148,8 @@ export class TypedService<State> implements Service {
       const further = behaviour.furtherArguments(context, declarations !== null, target);
       const returned = this.#checkResult(run(state, checked, ...further));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
-      const bytes = encodeResult(
-        convertBack(route, result),
-        this.#rules,
-        isTagged ? route.version : undefined,
-      );
+      const version = isTagged ? route.version : undefined;
+      const bytes = encodeResult(convertBack(route, result), behaviour.rules, version);
       // A replica copies the result at once. A caller without an invocation may keep it.
       return invocation === undefined ? bytes.slice() : bytes;
     } finally {
@@ -171,27 +165,15 @@ export class TypedService<State> implements Service {
     if (typeof result !== "object" || tagOf(result) !== "Promise") return result;
     // The caller gets an error in any case, so a rejection must not also end the process.
     (result as PromiseLike<unknown>).then(undefined, () => undefined);
-    if (!this.#rules.guardedCommands) return result;
+    if (this.#behaviour.takesAsync) return result;
     throw new PlainDataError("a command or query must not be async or return a promise");
   }
 
-  /**
-   * Makes the state that holds until the feature level is known. It is made by the rules of the older levels,
-   * because an older cluster must start from the same initial state as before. Undefined members are dropped,
-   * as the level may turn out to allow them.
-   */
+  /** Makes the state that holds until the feature level is known. */
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
-    // No older cluster runs the newest rules.
-    const isNew = this.#rules.currentRules;
-    const rules = {
-      currentRules: isNew,
-      plainReferences: isNew,
-      checkedOptions: isNew,
-      undefinedMembers: true,
-    };
     try {
-      if (schema === undefined) return hold(rules, undefined);
+      if (schema === undefined) return hold(this.#behaviour.provisionalRules(), undefined);
     } catch (error) {
       if (parameter === "none") throw error;
     }
@@ -201,16 +183,16 @@ export class TypedService<State> implements Service {
 
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false, ...kept: KeptLevels): void {
     const [serviceLevel, realmLevel] = kept;
-    this.#rules = rulesInForce({ featureLevel, serviceLevel, realmLevel }, this.#parts.rules);
-    this.#behaviour = behaviourOf(this.#rules);
-    checkLevelFits(this.#rules);
-    this.#heldState.rules = this.#rules;
-    const taggedVersion = this.#rules.serviceVersions ? this.id.version : undefined;
+    const rules = rulesInForce({ featureLevel, serviceLevel, realmLevel }, this.#parts.rules);
+    this.#behaviour = behaviourOf(rules);
+    checkLevelFits(rules);
+    this.#heldState.rules = rules;
+    const taggedVersion = this.#behaviour.tagsVersions ? this.id.version : undefined;
     this.#declarations = { ...this.#parts, taggedVersion };
     this.#heldState.setFeatureLevel?.(featureLevel);
-    if (this.#rules.guardedCommands) this.#refuseAsyncFunctions();
+    if (!this.#behaviour.takesAsync) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
-    else if (this.#awaitsFounding || (this.#rules.plainReferences && this.#isProvisional))
+    else if (this.#awaitsFounding || (this.#behaviour.remakesFirstState && this.#isProvisional))
       this.#makeFirstState(founding);
     this.#isProvisional = false;
   }
@@ -234,7 +216,7 @@ export class TypedService<State> implements Service {
    */
   #makeFirstState(founding: Json | undefined): void {
     const { pages } = foundState(this.id.name, this.#parts.beginning, founding, {
-      ...this.#rules,
+      ...this.#behaviour.rules,
       plainReferences: true,
     });
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));

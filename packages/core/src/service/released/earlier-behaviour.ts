@@ -5,7 +5,7 @@ import { type CallLimits, RELEASED_CALL_LIMITS } from "../interface/call-limits.
 import type { Invocation } from "../interface/invocation.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import { Transaction } from "../plain-state/transaction.ts";
-import type { BeginAccess } from "../storage/held-state.ts";
+import type { BeginAccess, StateRules } from "../storage/held-state.ts";
 import { OpenValues } from "../storage/open-values.ts";
 import { beginCopying } from "./copying-tree.ts";
 import { EarlierContext } from "./earlier-context.ts";
@@ -16,6 +16,14 @@ import { UnfrozenValues } from "./watched-value.ts";
 export class EarlierBehaviour extends Behaviour {
   /** Clients below feature level 3 do not know the outcome `InvalidArguments`. */
   override readonly Failure: Behaviour["Failure"] = this.rules.applications ? InvalidArguments : Error;
+  override readonly tagsVersions: boolean = this.rules.serviceVersions === true;
+  override readonly takesAsync: boolean = !this.rules.guardedCommands;
+  override readonly remakesFirstState: boolean = this.rules.plainReferences;
+
+  /** The oldest clusters must keep their first state. Undefined members are dropped, as the level may allow them. */
+  override provisionalRules(): StateRules {
+    return { plainReferences: false, checkedOptions: false, undefinedMembers: true };
+  }
 
   override limitsOf({ name, limits, roles }: Limited): CallLimits {
     if (roles !== undefined) throw new TypeError(`${name} declares roles, which need rules: "0.7"`);

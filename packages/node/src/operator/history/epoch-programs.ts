@@ -13,7 +13,7 @@ import { keptNameOf, keptNamesOf } from "../../service/approval/kept-versions.ts
 import { modulesOf } from "../../service/approval/program-files.ts";
 import { importVersion, loadService } from "../../service/loading/load-service.ts";
 import { sourceDigestOf } from "../../service/loading/source-digest.ts";
-import { loadInRealm, noteModules } from "../../service/placement/placement.ts";
+import { noteModules } from "../../service/placement/placement.ts";
 import { hardenWhenShared, prepareForProgram } from "../../service/running/guard-process.ts";
 import type { ProgramModule } from "../../service/version-file/program-module.ts";
 import { programsIn } from "../../service/version-file/succession.ts";
@@ -202,9 +202,8 @@ async function loadFile(file: string, epoch: Genesis): Promise<Program> {
 
 async function loadModules(modules: Modules, epoch: Genesis): Promise<Program> {
   const source = (): Modules => modules;
-  await prepareForProgram(source, epoch);
-  const program =
-    (await loadInRealm(source, epoch)) ?? (await importVersion(modules, interceptReplicaProgram()));
+  const inRealm = await prepareForProgram(source, epoch);
+  const program = inRealm ?? (await importVersion(modules, interceptReplicaProgram()));
   await noteModules(program, source);
   hardenWhenShared();
   return program;

@@ -29,7 +29,6 @@ export class ServiceEdit {
   readonly #isUpgrade: boolean;
   /** What the author should know about the data. */
   readonly notes: string[] = [];
-  readonly #epoch: Genesis;
   readonly #running: ServiceVersion;
   readonly #edited: ServiceVersion;
   readonly #converters: Converters | undefined;
@@ -40,7 +39,6 @@ export class ServiceEdit {
     const running = present(lineOf(program).find(isInForce), "the version in force");
     checkFollows(running, edited);
     createState(edited, epoch, { continues: true });
-    this.#epoch = epoch;
     this.#running = running;
     this.#edited = edited;
     this.#converters = converters;
@@ -66,7 +64,7 @@ export class ServiceEdit {
   }
 
   #calls(scheduled: PendingCommands | undefined): CallUpgrade {
-    return new CallUpgrade(this.#line, parametersOf(this.#epoch), this.#isUpgrade ? scheduled : undefined);
+    return new CallUpgrade(this.#line, this.#isUpgrade ? scheduled : undefined);
   }
 
   #convert(data: Convertible, run: typeof runConversion): string | null {

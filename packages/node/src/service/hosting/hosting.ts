@@ -7,13 +7,16 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isSameService, type Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
-import type { Scope } from "../built-ins/command-scope.ts";
+import { type Scope, setPortable } from "../built-ins/command-scope.ts";
+import { useUtc } from "../guard/determinism-guard.ts";
 import { caughtWarner, type GuardPolicy, STRICT_POLICY, setGuardPolicy } from "../guard/guard-policy.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { useEnvironment } from "../loading/first-environment.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
+import { usePortablePowers } from "../portable/portable-powers.ts";
 import { type LoadingRules, RealmProgram, type RealmVersion, resultOrCause } from "../realm/realm-program.ts";
 import { RealmService } from "../realm/realm-service.ts";
+import type { CallUpgrade } from "../upgrades/call-upgrade.ts";
 import type { DataCheck, TriedChange } from "../upgrades/data-check.ts";
 import type { ProgramModule } from "../version-file/program-module.ts";
 
@@ -27,6 +30,8 @@ export interface ModuleSource {
 /** A version that can run in a realm. */
 export interface Placed extends RealmVersion {
   readonly Service: typeof RealmService;
+  /** Whether values of the process keep the methods that Node gives them. */
+  readonly hasNativeMethods?: boolean;
 }
 
 /** What the guard needs besides the levels. */
@@ -64,6 +69,14 @@ export interface Hosting {
   fitsEverywhere?(source: ModuleSource, version: ServiceVersion, serviceLevel?: number): boolean;
   /** Whether a version stays outside the realm until `destiny upgrade --enter-realm`. */
   isBeforeRealm?(version: Program, serviceLevel?: number): boolean;
+  /** Selects the process's time zone and arithmetic. */
+  useBuiltIns(levels: ServiceLevels, named?: RulesName): void;
+  /** Whether a raise of the feature level can give the running version other rules. */
+  changesRules?(before: ServiceLevels, next: ServiceLevels): boolean;
+  /** Whether the version starts although a stored index does not match its key function. */
+  takesStaleIndexes?(levels: ServiceLevels): boolean;
+  /** Replaces the usual upgrade of calls from the running version, with which `line` begins. */
+  callUpgradeOf?(line: readonly ServiceVersion[], next: ServiceLevels): CallUpgrade | undefined;
   guardOf(levels: ServiceLevels, options: GuardOptions, log: HostLog): VersionGuard;
   listenerOf(log: HostLog): GuardListener;
   /** Whether an upgrade to the version goes ahead although stored data does not fit. */
@@ -125,6 +138,11 @@ export const CURRENT_HOSTING: Hosting = {
       rules: { ...rules, markedMembers: true, isCounted: true },
       Service: RealmService,
     };
+  },
+  useBuiltIns() {
+    setPortable(true);
+    usePortablePowers();
+    useUtc();
   },
   guardOf: (_, { allow, onCaught, runner }) => ({
     scope: "guarded service",

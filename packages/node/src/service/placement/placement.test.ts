@@ -4,7 +4,6 @@ import type { Genesis } from "../../genesis/genesis.ts";
 import { NEW_VERSION, type Placed } from "../hosting/hosting.ts";
 import { hostingOf, loadInRealm } from "./placement.ts";
 
-const EPOCH = { parameters: NEW_VERSION } as Genesis;
 const LIBRARY = "/app/node_modules/library/index.js";
 const CURRENT = { name: "s", version: "1", rules: "0.7" } as never;
 
@@ -17,14 +16,15 @@ function programWith({ members = 'rules: "0.7"', top = "", library = "" }) {
   return () => modules;
 }
 
-async function load(parts: Parameters<typeof programWith>[0]) {
+async function load(parts: Parameters<typeof programWith>[0], parameters = NEW_VERSION) {
   const source = programWith(parts);
-  const version = await loadInRealm(source, EPOCH);
+  const version = await loadInRealm(source, { parameters } as Genesis);
   return (version && hostingOf(version).place(source, version, NEW_VERSION)) as Placed;
 }
 
 test.each([
   [{}, 1],
+  [{ members: "rules: String(7 / 10)" }, 1],
   [{ members: 'rules: "0.7", allow: ["environment"]', top: "process.env.FEE;" }, 1],
   [{ library: "exports.a = 1;" }, 2],
 ])('a program of "0.7" with %j builds %i realms, all with listed built-ins', async (parts, count) => {
@@ -46,10 +46,10 @@ test.each([
   expect(hostingOf(CURRENT).place(programWith(parts), CURRENT, NEW_VERSION)).toMatch(why);
 });
 
-test("a version runs in the realm of its rules, whatever its text suggests", async () => {
+test("a version runs in the realm of its rules, whichever realm is tried first", async () => {
   vi.stubEnv("FEE", "20");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const computed = await load({ members: "rules: String(7 / 10)" });
+  const computed = await load({ members: "rules: String(7 / 10)" }, { ...NEW_VERSION, realmLevel: 6 });
   const earlier = await load({ members: "version: 1", library: 'process.env.FEE ??= "0.7";' });
   expect([computed, earlier].map(({ program }) => "WebAssembly" in program.realm.global)).toEqual([
     false,
@@ -57,3 +57,13 @@ test("a version runs in the realm of its rules, whatever its text suggests", asy
   ]);
   expect(process.env["FEE"]).toBe("20");
 });
+
+test.each([{ featureLevel: 6 }, { ...NEW_VERSION, serviceLevel: 5 }, { ...NEW_VERSION, realmLevel: 6 }])(
+  "a version that an earlier release has begun, with %j, never loads with listed built-ins",
+  async (parameters) => {
+    const made = vi.spyOn(vm, "createContext");
+    onTestFinished(() => made.mockRestore());
+    await load({ members: 'version: "0.7"' }, parameters);
+    expect(new Set(made.mock.results.map(({ value }) => "WebAssembly" in value))).toEqual(new Set([true]));
+  },
+);

@@ -16,7 +16,7 @@ import {
 } from "../hosting/hosting.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { hasWithheldOutput } from "../realm/machine-modules.ts";
-import { EARLIER_HOSTING, isLikelyEarlier, loadEarlier } from "../released/hosting.ts";
+import { EARLIER_HOSTING, hasEarlierVersion, loadEarlier } from "../released/hosting.ts";
 
 const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
   serviceRulesOf(undefined, rules).currentRules;
@@ -33,7 +33,8 @@ export function hostingOf(version: Pick<Service, "rules">): Hosting {
 export async function loadInRealm(source: ModuleSource, epoch: Genesis): Promise<ServiceVersion | undefined> {
   const fits = (version: ServiceVersion, levels: ServiceLevels): boolean =>
     typeof hostingOf(version).place(source, version, levels) === "object";
-  const line = isLikelyEarlier(source, epoch) ? undefined : lineInRealm(source);
+  // Only an evaluation tells a program's rules. Each version then runs in the realm of its own rules.
+  const line = hasEarlierVersion(epoch) ? undefined : lineInRealm(source);
   if (!line?.every(isCurrent)) return loadEarlier(source, epoch, fits);
   return line.every((version) => fits(version, NEW_VERSION)) ? line.at(-1) : undefined;
 }

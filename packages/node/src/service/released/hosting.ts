@@ -6,10 +6,12 @@ import { rulesInForce } from "@destiny/core/service/interface/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { isInstance, STORE_PROGRAM } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import { inScope } from "../built-ins/command-scope.ts";
+import { inScope, setPortable } from "../built-ins/command-scope.ts";
+import { useUtc } from "../guard/determinism-guard.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
-import { flawOfAllowed, type Hosting, type ModuleSource, NEW_VERSION } from "../hosting/hosting.ts";
-import { resultOrCause } from "../realm/realm-program.ts";
+import { flawOfAllowed, type Hosting, NEW_VERSION } from "../hosting/hosting.ts";
+import { usePortablePowers } from "../portable/portable-powers.ts";
+import { CallUpgrade } from "../upgrades/call-upgrade.ts";
 import { collectionsOf } from "../upgrades/data-check.ts";
 import { guardBy } from "./guard-rules.ts";
 import { nodeEnvWarner } from "./other-node-env.ts";
@@ -38,6 +40,15 @@ export const EARLIER_HOSTING: Hosting = {
     if (version === STORE_PROGRAM || (isInstance(version) && version.state.view === undefined)) return false;
     return !rulesInForce({ ...NEW_VERSION, serviceLevel }, version.rules).serviceRealm;
   },
+  useBuiltIns(levels, named) {
+    const { portableBuiltIns, guardedCommands } = rulesInForce(levels, named);
+    setPortable(portableBuiltIns);
+    if (portableBuiltIns) usePortablePowers();
+    if (guardedCommands) useUtc();
+  },
+  changesRules: (before, next) => !(rulesOf(before).guardedCommands && rulesOf(next).separateSteps),
+  takesStaleIndexes: (levels) => !rulesOf(levels).checkedIndexes,
+  callUpgradeOf: (line, next) => (rulesOf(next).serviceVersions ? undefined : new UntaggedUpgrade(line)),
   guardOf(levels, given, log) {
     const rules = rulesInForce(levels, given.rules);
     const options = { onOtherNodeEnv: nodeEnvWarner((message) => log("warn", message, {})), ...given };
@@ -67,18 +78,26 @@ export const EARLIER_HOSTING: Hosting = {
   },
 };
 
+/** Below feature level 4, calls and scheduled commands name no version. */
+class UntaggedUpgrade extends CallUpgrade {
+  override flaw(): string | null {
+    const declaring = this.line
+      .slice(1)
+      .find(({ contract }) => (contract?.fromPrevious ?? contract?.unversioned) !== undefined);
+    if (declaring === undefined) return null;
+    return `version ${declaring.version} has fromPrevious or unversioned, which need feature level 4: upgrade with --features 4`;
+  }
+}
+
 function takesUnfitData(version: ServiceVersion): boolean {
   const hasSchema = [...collectionsOf(version).values()].some(({ schema }) => schema !== undefined);
   return !(hasSchema || rulesInForce(NEW_VERSION, version.rules).fitData);
 }
 
-/**
- * Only an evaluation tells a program's rules. This answer chooses the realm of that evaluation, so that a released
- * program loads as it always has. After a wrong answer, each version still runs in the realm of its own rules.
- */
-export function isLikelyEarlier(source: ModuleSource, epoch: Genesis): boolean {
-  const modules = rulesOf(parametersOf(epoch)).countedCalls ? resultOrCause(source) : [];
-  return typeof modules === "string" || !modules.some(({ content }) => /["'`]0\.7["'`]/.test(content));
+/** Whether an epoch's version came into force below feature level 7. A raise records that in one of the two levels. */
+export function hasEarlierVersion(epoch: Genesis): boolean {
+  const levels = parametersOf(epoch);
+  return !rulesOf(levels).separateSteps || (levels.serviceLevel ?? levels.realmLevel) !== undefined;
 }
 
 /** As `loadInRealm`, for a program with a version of earlier rules. */

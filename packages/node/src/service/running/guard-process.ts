@@ -1,30 +1,20 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
-import {
-  type RulesName,
-  rulesInForce,
-  type ServiceLevels,
-} from "@destiny/core/service/interface/service-rules";
+import type { RulesName, ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import { setPortable } from "../built-ins/command-scope.ts";
 import { freezeBuiltIns } from "../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../built-ins/list-built-ins.ts";
-import { installDeterminismGuard, useUtc } from "../guard/determinism-guard.ts";
+import { installDeterminismGuard } from "../guard/determinism-guard.ts";
 import { hideProcessData } from "../guard/process-data.ts";
-import type { ModuleSource } from "../hosting/hosting.ts";
-import { loadInRealm } from "../placement/placement.ts";
+import type { ModuleSource, Placed } from "../hosting/hosting.ts";
+import { hostingOf, loadInRealm } from "../placement/placement.ts";
 import { installPortableBuiltIns, installPortableMethods } from "../portable/portable-built-ins.ts";
-import { usePortablePowers } from "../portable/portable-powers.ts";
 
 let hardening: "off" | "when shared" | "done" = "off";
 let hasPortableMethods = false;
 
 /** Selects the time zone and the arithmetic of an epoch's version. */
 export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): void {
-  const { portableBuiltIns, guardedCommands } = rulesInForce(parameters, named);
-  setPortable(portableBuiltIns);
-  if (portableBuiltIns) usePortablePowers();
-  if (guardedCommands) useUtc();
+  hostingOf({ rules: named }).useBuiltIns(parameters, named);
 }
 
 /**
@@ -64,9 +54,8 @@ export function shareBuiltIns(): void {
  * To be called before a service runs in the realm. Node gives it values of the process, such as a `Buffer`'s iterator.
  * Their methods must not depend on whether this process has run an earlier epoch outside the realm.
  */
-export function shareMethods({ featureLevel, realmLevel = featureLevel }: ServiceLevels): void {
-  if (hardening !== "when shared" || hasPortableMethods) return;
-  if (!rulesOf({ featureLevel: realmLevel }).separateSteps) return;
+export function shareMethods({ hasNativeMethods }: Placed): void {
+  if (hardening !== "when shared" || hasPortableMethods || hasNativeMethods) return;
   hasPortableMethods = true;
   installPortableMethods();
 }

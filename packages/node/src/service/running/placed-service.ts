@@ -29,7 +29,7 @@ export function createPlaced(version: Program, epoch: Genesis, log: HostLog): Se
     ? version.state.view && GIVEN_INSTANCE
     : placeOf(version, parametersOf(epoch));
   if (typeof placed === "object") {
-    shareMethods(parametersOf(epoch));
+    shareMethods(placed);
     if (placed.rules.isCounted === true) warnOfSmallStack(log);
     const why = flawOfEncoding(placed.program.modules);
     if (why !== undefined) log("warn", "a text of the service is misread", { why });

@@ -72,7 +72,9 @@ export const placeEarlier: Hosting["place"] = (source, version, levels, wanted) 
   const rules = strictLoading ? strictRulesOf(version) : LENIENT;
   const line = program.lineUnder(rules);
   if (typeof line === "string") return line;
-  return { program, place, rules: { ...rules, isCounted: countedCalls }, Service: EarlierService };
+  const hasNativeMethods = !rulesOf({ featureLevel: levels.realmLevel ?? levels.featureLevel }).separateSteps;
+  const compiled = { ...rules, isCounted: countedCalls };
+  return { program, place, rules: compiled, Service: EarlierService, hasNativeMethods };
 };
 
 /** As `Hosting.fitsEverywhere`. */
