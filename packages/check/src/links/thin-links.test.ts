@@ -39,6 +39,17 @@ test.each(["idle", "busy"])(
 );
 
 test(
+  "puts of 8 kB from more connections than the links can serve are served or refused, and none times out",
+  async () => {
+    const load = { clients: 200, calls: 1, bytes: 7_800, warmup: 25, seconds: 10 };
+    const { errors, ofLimit } = await simulateLinks({ ...OVERLOAD, ...load, replicas: 3, mbit: 0.7 });
+    expect(Object.keys(errors)).toEqual(["OverloadedError"]);
+    expect(ofLimit).toBeGreaterThan(0.4);
+  },
+  HANG_MILLIS,
+);
+
+test(
   "a scenario with lost packets and a crash gives the same result twice",
   async () => {
     const scenario = { ...OVERLOAD, bytes: 2_000, loss: 1, kill: 4, warmup: 1, seconds: 2 };

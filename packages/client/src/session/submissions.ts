@@ -1,3 +1,4 @@
+import { BULK_BYTES_MIN } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
@@ -12,9 +13,6 @@ import type { RequestSigner } from "./request-signer.ts";
 import { SendWindow } from "./send-window.ts";
 import type { SessionOptions, Settlement } from "./session-port.ts";
 import { SHORT_BYTES_MAX, type Submission } from "./submission.ts";
-
-/** A request up to this size needs no permit. It fits in the first round trip of a TCP connection. */
-const UNASKED_BYTES_MAX = 8_192;
 
 interface Permit {
   check(submission: Submission, now: Micros): boolean | "refused";
@@ -174,7 +172,7 @@ export class Submissions implements Taker {
     now: Micros,
   ): boolean | "refused" {
     if (submission.bytes > this.#room() || reservation?.hasTimestamp(now) === false) return false;
-    return submission.bytes <= UNASKED_BYTES_MAX || permit.check(submission, now);
+    return submission.bytes <= BULK_BYTES_MIN || permit.check(submission, now);
   }
 
   #putInFlight(submission: Submission, request: Request, now: Micros): void {
