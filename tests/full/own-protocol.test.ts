@@ -52,8 +52,9 @@ async function whileRunning(line: string, use: (printed: string) => Promise<void
 }
 
 beforeAll(async () => {
+  const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   // `npm pack` would build the checkout again, while other tests run its files.
-  await packOwnCopy(folder, AbortSignal.timeout(HANG_MILLIS));
+  await packOwnCopy(join(folder, `destiny-${version}.tgz`), AbortSignal.timeout(HANG_MILLIS));
   await typeAll(linesOf("Install"));
 }, HANG_MILLIS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
