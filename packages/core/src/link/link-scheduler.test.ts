@@ -224,6 +224,30 @@ test("for a peer that acknowledges nothing, bulk is dropped above the limit and 
   expect(link.next()?.item, "the message that is sent in part").toBe("0");
 });
 
+test.for([
+  ["come at once", 1, {}],
+  ["feign a distant link without a queue", 100_000, {}],
+  ["claim a long hold and a busy processor", 100_000, { heldMicros: 2 ** 32 - 1, isBusy: true }],
+  ["give an impossible time", 100_000, { arrivedAt: 2 ** 53 }],
+] as const)("acknowledgements that %s raise neither window nor queue above the limit", ([, delay, lie]) => {
+  const uplink = new Uplink(20, 1);
+  const link = uplink.addPeer();
+  const most = { inFlight: 0, waiting: 0 };
+  for (let round = 0; round < 20; round += 1) {
+    let chunks = 0;
+    for (let i = 0; i < 200; i += 1) {
+      link.push("bulk", MIB, BULK);
+      chunks += released(link).length;
+    }
+    most.inFlight = Math.max(most.inFlight, link.inFlightBytes);
+    most.waiting = Math.max(most.waiting, link.waitingBytes);
+    uplink.now += delay;
+    expect(link.onAck({ chunks, arrivedAt: uplink.now, heldMicros: 0, isBusy: false, ...lie })).toBe(true);
+  }
+  expect(Math.floor(most.inFlight / MIB), "the limit, and less than one more chunk").toBe(64);
+  expect(Math.ceil(most.waiting / MIB)).toBe(64);
+});
+
 test("on a distant link in TCP's slow start, the second message of 1 MB leaves at once", () => {
   const uplink = new Uplink(1_000, 100);
   const link = uplink.addPeer();
