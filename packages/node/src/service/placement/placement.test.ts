@@ -24,7 +24,6 @@ async function load(parts: Parameters<typeof programWith>[0], parameters = NEW_V
 
 test.each([
   [{}, 1],
-  [{ members: "rules: String(7 / 10)" }, 1],
   [{ members: 'rules: "0.7", allow: ["environment"]', top: "process.env.FEE;" }, 1],
   [{ library: "exports.a = 1;" }, 2],
 ])('a program of "0.7" with %j builds %i realms, all with listed built-ins', async (parts, count) => {
@@ -49,7 +48,7 @@ test.each([
 test("a version runs in the realm of its rules, whichever realm is tried first", async () => {
   vi.stubEnv("FEE", "20");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const computed = await load({ members: "rules: String(7 / 10)" }, { ...NEW_VERSION, realmLevel: 6 });
+  const computed = await load({ members: "rules: String(7 / 10)" });
   const earlier = await load({ members: "version: 1", library: 'process.env.FEE ??= "0.7";' });
   expect([computed, earlier].map(({ program }) => "WebAssembly" in program.realm.global)).toEqual([
     false,
@@ -58,12 +57,17 @@ test("a version runs in the realm of its rules, whichever realm is tried first",
   expect(process.env["FEE"]).toBe("20");
 });
 
-test.each([{ featureLevel: 6 }, { ...NEW_VERSION, serviceLevel: 5 }, { ...NEW_VERSION, realmLevel: 6 }])(
-  "a version that an earlier release has begun, with %j, never loads with listed built-ins",
-  async (parameters) => {
+test.each([
+  ["0.7", { featureLevel: 6 }],
+  ["0.7", { ...NEW_VERSION, serviceLevel: 5 }],
+  ["0.7", { ...NEW_VERSION, realmLevel: 6 }],
+  ["1", NEW_VERSION],
+])(
+  "version %s of a released program, with %j, never loads with listed built-ins",
+  async (version, parameters) => {
     const made = vi.spyOn(vm, "createContext");
     onTestFinished(() => made.mockRestore());
-    await load({ members: 'version: "0.7"' }, parameters);
+    await load({ members: `version: "${version}"` }, parameters);
     expect(new Set(made.mock.results.map(({ value }) => "WebAssembly" in value))).toEqual(new Set([true]));
   },
 );

@@ -16,7 +16,7 @@ import {
 } from "../hosting/hosting.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { hasWithheldOutput } from "../realm/machine-modules.ts";
-import { EARLIER_HOSTING, hasEarlierVersion, loadEarlier } from "../released/hosting.ts";
+import { EARLIER_HOSTING, loadEarlier, mayBeReleased } from "../released/hosting.ts";
 
 const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
   serviceRulesOf(undefined, rules).currentRules;
@@ -34,7 +34,7 @@ export async function loadInRealm(source: ModuleSource, epoch: Genesis): Promise
   const fits = (version: ServiceVersion, levels: ServiceLevels): boolean =>
     typeof hostingOf(version).place(source, version, levels) === "object";
   // Only an evaluation tells a program's rules. Each version then runs in the realm of its own rules.
-  const line = hasEarlierVersion(epoch) ? undefined : lineInRealm(source);
+  const line = mayBeReleased(source, epoch) ? undefined : lineInRealm(source);
   if (!line?.every(isCurrent)) return loadEarlier(source, epoch, fits);
   return line.every((version) => fits(version, NEW_VERSION)) ? line.at(-1) : undefined;
 }

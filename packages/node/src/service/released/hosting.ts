@@ -9,8 +9,9 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { inScope, setPortable } from "../built-ins/command-scope.ts";
 import { useUtc } from "../guard/determinism-guard.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
-import { flawOfAllowed, type Hosting, NEW_VERSION } from "../hosting/hosting.ts";
+import { flawOfAllowed, type Hosting, type ModuleSource, NEW_VERSION } from "../hosting/hosting.ts";
 import { usePortablePowers } from "../portable/portable-powers.ts";
+import { resultOrCause } from "../realm/realm-program.ts";
 import { CallUpgrade } from "../upgrades/call-upgrade.ts";
 import { collectionsOf } from "../upgrades/data-check.ts";
 import { guardBy } from "./guard-rules.ts";
@@ -94,10 +95,15 @@ function takesUnfitData(version: ServiceVersion): boolean {
   return !(hasSchema || rulesInForce(NEW_VERSION, version.rules).fitData);
 }
 
-/** Whether an epoch's version came into force below feature level 7. A raise records that in one of the two levels. */
-export function hasEarlierVersion(epoch: Genesis): boolean {
+/**
+ * Whether the program may be one of an earlier release: its version came into force below feature level 7, or no
+ * module names the rules "0.7". Such a program might never finish loading in the newest realm, whose clock stands.
+ */
+export function mayBeReleased(source: ModuleSource, epoch: Genesis): boolean {
   const levels = parametersOf(epoch);
-  return !rulesOf(levels).separateSteps || (levels.serviceLevel ?? levels.realmLevel) !== undefined;
+  if (!rulesOf(levels).separateSteps || (levels.serviceLevel ?? levels.realmLevel) !== undefined) return true;
+  const modules = resultOrCause(source);
+  return typeof modules === "string" || !modules.some(({ content }) => /["'`]0\.7["'`]/.test(content));
 }
 
 /** As `loadInRealm`, for a program with a version of earlier rules. */
