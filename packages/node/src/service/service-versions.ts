@@ -30,13 +30,13 @@ import type { EditedPrograms } from "./edits/edited-programs.ts";
 import type { ServiceEdit } from "./edits/service-edit.ts";
 import { runConversion, tryConversion } from "./guard/guarded-conversion.ts";
 import type { GuardListener } from "./hosting/hosting.ts";
-import { hostingOf } from "./placement/placement.ts";
+import { callUpgradeOf, hostingOf } from "./placement/placement.ts";
 import { RealmService } from "./realm/realm-service.ts";
 import { type ForeseenPlaces, foreseePlaces } from "./running/foreseen-places.ts";
 import { guardForGenesis } from "./running/guard-service.ts";
 import { lastingState } from "./running/lasting-state.ts";
 import { createPlaced, evaluatedAnew, flawOfPlace } from "./running/placed-service.ts";
-import { CallUpgrade } from "./upgrades/call-upgrade.ts";
+import type { CallUpgrade } from "./upgrades/call-upgrade.ts";
 import { DataCheck, type TriedChange } from "./upgrades/data-check.ts";
 
 /**
@@ -293,9 +293,7 @@ export class ServiceVersions {
     const passed = this.#line.slice(running.place, this.#versionIndexOf(next) + 1);
     const { line, converters } = evaluatedAnew(passed, next);
     running.convertible.follow([...line, ...this.#line.slice(running.place + line.length)], converters);
-    return (
-      hostingOf(running.made).callUpgradeOf?.(line, parametersOf(next)) ?? new CallUpgrade(line, scheduled)
-    );
+    return callUpgradeOf(line, next, scheduled);
   }
 
   get #line(): ServiceVersion[] {

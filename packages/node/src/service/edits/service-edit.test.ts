@@ -4,7 +4,7 @@ import { joinPages } from "@destiny/core/service/storage/snapshot-pages";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { ApprovedCode } from "../approval/approved-code.ts";
@@ -49,6 +49,26 @@ test.each([
 ])("an edit that gives a plain service %s is refused with its cause", (_, edited, cause) => {
   expect(() => new ServiceEdit(plain({}), edited, epoch)).toThrow(cause);
 });
+
+test.each([
+  [3, false],
+  [4, true],
+])(
+  "at feature level %i, an edit to a later version tags the scheduled commands: %s",
+  (featureLevel, tags) => {
+    const before = plain({});
+    const after = plain({}, { version: 2, previous: before });
+    const data = new Convertible(before.create(), [before], featureLevel, true);
+    const edit = new ServiceEdit(before, after, {
+      ...epoch,
+      parameters: { ...epoch.parameters, featureLevel },
+    });
+    const rewrite = vi.fn();
+
+    expect(edit.applyTo(data, { commands: () => [], rewrite })).toBeNull();
+    expect(rewrite.mock.calls.length > 0).toBe(tags);
+  },
+);
 
 test("an edit that renames a collection gets a note on each name", () => {
   expect(new ServiceEdit(collected("a"), collected("b"), epoch).notes.join()).toMatch(

@@ -13,7 +13,8 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { runConversion, tryConversion } from "../guard/guarded-conversion.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
 import { allowing } from "../guard/resource-guard.ts";
-import { CallUpgrade } from "../upgrades/call-upgrade.ts";
+import { callUpgradeOf } from "../placement/placement.ts";
+import type { CallUpgrade } from "../upgrades/call-upgrade.ts";
 import { DataCheck } from "../upgrades/data-check.ts";
 
 /** Begins a replica's reason for not being ready, if waiting would not help. */
@@ -29,6 +30,7 @@ export class ServiceEdit {
   readonly #isUpgrade: boolean;
   /** What the author should know about the data. */
   readonly notes: string[] = [];
+  readonly #epoch: Genesis;
   readonly #running: ServiceVersion;
   readonly #edited: ServiceVersion;
   readonly #converters: Converters | undefined;
@@ -39,6 +41,7 @@ export class ServiceEdit {
     const running = present(lineOf(program).find(isInForce), "the version in force");
     checkFollows(running, edited);
     createState(edited, epoch, { continues: true });
+    this.#epoch = epoch;
     this.#running = running;
     this.#edited = edited;
     this.#converters = converters;
@@ -64,7 +67,7 @@ export class ServiceEdit {
   }
 
   #calls(scheduled: PendingCommands | undefined): CallUpgrade {
-    return new CallUpgrade(this.#line, this.#isUpgrade ? scheduled : undefined);
+    return callUpgradeOf(this.#line, this.#epoch, this.#isUpgrade ? scheduled : undefined);
   }
 
   #convert(data: Convertible, run: typeof runConversion): string | null {

@@ -16,7 +16,6 @@ import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { usePortablePowers } from "../portable/portable-powers.ts";
 import { type LoadingRules, RealmProgram, type RealmVersion, resultOrCause } from "../realm/realm-program.ts";
 import { RealmService } from "../realm/realm-service.ts";
-import type { CallUpgrade } from "../upgrades/call-upgrade.ts";
 import type { DataCheck, TriedChange } from "../upgrades/data-check.ts";
 import type { ProgramModule } from "../version-file/program-module.ts";
 
@@ -75,8 +74,6 @@ export interface Hosting {
   changesRules?(before: ServiceLevels, next: ServiceLevels): boolean;
   /** Whether the version starts although a stored index does not match its key function. */
   takesStaleIndexes?(levels: ServiceLevels): boolean;
-  /** Replaces the usual upgrade of calls from the running version, with which `line` begins. */
-  callUpgradeOf?(line: readonly ServiceVersion[], next: ServiceLevels): CallUpgrade | undefined;
   guardOf(levels: ServiceLevels, options: GuardOptions, log: HostLog): VersionGuard;
   listenerOf(log: HostLog): GuardListener;
   /** Whether an upgrade to the version goes ahead although stored data does not fit. */

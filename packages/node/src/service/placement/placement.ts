@@ -1,6 +1,7 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins.
 // No other file of this package imports `service/released`.
 
+import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { Service } from "@destiny/core/service/interface/service";
 import { type ServiceLevels, serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -16,7 +17,8 @@ import {
 } from "../hosting/hosting.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { hasWithheldOutput } from "../realm/machine-modules.ts";
-import { EARLIER_HOSTING, loadEarlier, mayBeReleased } from "../released/hosting.ts";
+import { EARLIER_HOSTING, loadEarlier, mayBeReleased, untaggedUpgradeOf } from "../released/hosting.ts";
+import { CallUpgrade } from "../upgrades/call-upgrade.ts";
 
 const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
   serviceRulesOf(undefined, rules).currentRules;
@@ -24,6 +26,15 @@ const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
 /** How a version is hosted. */
 export function hostingOf(version: Pick<Service, "rules">): Hosting {
   return isCurrent(version) ? CURRENT_HOSTING : EARLIER_HOSTING;
+}
+
+/** The upgrade of calls from the running version, with which `line` begins, to the epoch `next`. */
+export function callUpgradeOf(
+  line: readonly ServiceVersion[],
+  next: Genesis,
+  scheduled?: PendingCommands,
+): CallUpgrade {
+  return untaggedUpgradeOf(line, next) ?? new CallUpgrade(line, scheduled);
 }
 
 /**

@@ -49,7 +49,6 @@ export const EARLIER_HOSTING: Hosting = {
   },
   changesRules: (before, next) => !(rulesOf(before).guardedCommands && rulesOf(next).separateSteps),
   takesStaleIndexes: (levels) => !rulesOf(levels).checkedIndexes,
-  callUpgradeOf: (line, next) => (rulesOf(next).serviceVersions ? undefined : new UntaggedUpgrade(line)),
   guardOf(levels, given, log) {
     const rules = rulesInForce(levels, given.rules);
     const options = { onOtherNodeEnv: nodeEnvWarner((message) => log("warn", message, {})), ...given };
@@ -80,6 +79,10 @@ export const EARLIER_HOSTING: Hosting = {
 };
 
 /** Below feature level 4, calls and scheduled commands name no version. */
+export function untaggedUpgradeOf(line: readonly ServiceVersion[], next: Genesis): CallUpgrade | undefined {
+  return rulesOf(parametersOf(next)).serviceVersions ? undefined : new UntaggedUpgrade(line);
+}
+
 class UntaggedUpgrade extends CallUpgrade {
   override flaw(): string | null {
     const declaring = this.line
