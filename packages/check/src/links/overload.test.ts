@@ -25,6 +25,19 @@ test(
 );
 
 test(
+  "300 short puts that share six connections fill links of 1 Mbit/s, and none fails",
+  async () => {
+    const { ofLimit, errors, viewChanges } = await simulateLinks({
+      ...{ protocol, replicas: 3, seed: 1, mbit: 1, rtt: 0.2, flowControl: true },
+      ...{ clients: 6, calls: 50, bytes: 500, warmup: 15, seconds: 20 },
+    });
+    expect([errors, viewChanges]).toEqual([{}, 0]);
+    expect(ofLimit).toBeGreaterThan(0.6);
+  },
+  HANG_MILLIS,
+);
+
+test(
   "ten times the links' rate for a minute keeps the throughput, bounds the backlog, and leaves latency normal",
   async () => {
     const [n, rate, bytes] = [3, 240_000, 8_000];
