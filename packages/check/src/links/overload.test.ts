@@ -25,6 +25,19 @@ test(
 );
 
 test(
+  "80 connections whose puts need no permit leave a full coordinator for different ones, and none times out",
+  async () => {
+    const { ofLimit, errors } = await simulateLinks({
+      ...{ protocol, replicas: 7, seed: 1, mbit: 1, rtt: 0.2, flowControl: true },
+      ...{ clients: 80, calls: 1, bytes: 3_800, warmup: 20, seconds: 15 },
+    });
+    expect(errors).toEqual({});
+    expect(ofLimit).toBeGreaterThan(0.4);
+  },
+  HANG_MILLIS,
+);
+
+test(
   "300 short puts that share six connections fill links of 1 Mbit/s, and none fails",
   async () => {
     const { ofLimit, errors, viewChanges } = await simulateLinks({

@@ -183,7 +183,7 @@ export class CoordinatorChoice {
 
   /** Returns false if no other coordinator can be reached, or none can be faster. */
   #leave(isOverdue: boolean, now: Micros): boolean {
-    const { faults, seed } = this.#options;
+    const { faults, seed, submissions } = this.#options;
     const left = this.#coordination.coordinator;
     if (left === null || this.#coordination.hasNoChoice || !this.#hasHeardAll(now)) return false;
     if (!isOverdue && this.#isBestByDistance(left)) {
@@ -191,8 +191,10 @@ export class CoordinatorChoice {
       return false;
     }
     // Clients stay together at the lowest id, where they share batches, unless links are the limit. Clients
-    // that advice has spread would otherwise all return to the full link.
-    const disperses = this.#areLinksFull(now) || (this.#isSpread && this.#ranking.home !== left);
+    // that advice has spread would otherwise all return to the full link, and overdue long requests would
+    // together fill the next one.
+    const mayFillLink = this.#areLinksFull(now) || (isOverdue && submissions.hasLongInFlight);
+    const disperses = mayFillLink || (this.#isSpread && this.#ranking.home !== left);
     const may = (replica: ReplicaId): boolean =>
       this.#links.isUp(replica) && this.#coordination.mayChoose(replica);
     const next = this.#coordination.successor(may, disperses ? seed : faults.n - 1);
