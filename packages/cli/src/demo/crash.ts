@@ -11,7 +11,7 @@ export interface Crash {
    */
   readonly replicas: readonly ReplicaId[];
   readonly write: Drive;
-  /** The longest time in which no client was answered. */
+  /** The longest time in which no client was answered, within `servedSeconds`. `answers` shows all pauses. */
   readonly silentSeconds: number;
   /** The time from the crash until every client had an answer to a request that it sent after the crash. */
   readonly servedSeconds: number;
@@ -123,7 +123,7 @@ class CrashClock {
     const interval = this.#intervalOf(now);
     while (this.#answers.length <= interval) this.#answers.push(0);
     this.#answers[interval] = (this.#answers[interval] ?? 0) + 1;
-    if (now < this.#crashedAt) return;
+    if (now < this.#crashedAt || this.#served.every(Number.isFinite)) return;
     this.#silentMillis = Math.max(this.#silentMillis, now - this.#lastAt);
     this.#lastAt = now;
     if (sentAt >= this.#crashedAt) this.#served[client] = Math.min(this.#served[client] ?? now, now);
