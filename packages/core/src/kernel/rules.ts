@@ -7,7 +7,7 @@
  */
 
 /** The highest level that this version supports. New clusters get this level. */
-export const NEWEST_FEATURE_LEVEL = 7;
+export const NEWEST_FEATURE_LEVEL = 8;
 
 /** For each rule, the lowest level that has the rule. */
 const FIRST_LEVEL = {
@@ -284,6 +284,8 @@ const FIRST_LEVEL = {
   versionFiles: 7,
   /** A range of etcd's API can ask where its further pages begin. */
   rangeCuts: 7,
+  /** Under the rules "0.7", an operation is charged by the sizes of its operands and its result, unless it takes constant time. */
+  countedSizes: 8,
 } as const;
 
 /**

@@ -19,6 +19,8 @@ export interface FunctionGuard {
   readonly isComparedByNode?: (callee: Callee) => boolean;
   /** Counts steps of the running call, and throws if the call is beyond its limit. Only a realm's guard counts. */
   readonly count?: (steps: number) => void;
+  /** As `count`, for steps that grow with the size of a value. They count from feature level 8. */
+  readonly countSize?: (steps: number) => void;
   /** Whether the functions of the running background step have done as much work as one call may do. */
   readonly isStepFull?: () => boolean;
   /** Where the caller of `callee` is executing. Undefined for a built-in function and for code that `eval` has made. */
@@ -41,4 +43,9 @@ export function functionGuard(): FunctionGuard {
 /** As `count` of this process's guard. To be called only where an error leaves the state consistent. */
 export function countAccess(steps: number): void {
   functionGuard().count?.(steps);
+}
+
+/** As `countSize` of this process's guard. To be called only where an error leaves the state consistent. */
+export function countSize(steps: number): void {
+  functionGuard().countSize?.(steps);
 }

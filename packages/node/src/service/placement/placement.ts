@@ -8,7 +8,6 @@ import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/vers
 import { isInstance, type Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import {
-  CURRENT_HOSTING,
   type Hosting,
   lineInRealm,
   type ModuleSource,
@@ -17,7 +16,13 @@ import {
 } from "../hosting/hosting.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { hasWithheldOutput } from "../realm/machine-modules.ts";
-import { EARLIER_HOSTING, loadEarlier, mayBeReleased, untaggedUpgradeOf } from "../released/hosting.ts";
+import {
+  EARLIER_HOSTING,
+  LEVELLED_HOSTING,
+  loadEarlier,
+  mayBeReleased,
+  untaggedUpgradeOf,
+} from "../released/hosting.ts";
 import { CallUpgrade } from "../upgrades/call-upgrade.ts";
 
 const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
@@ -25,7 +30,7 @@ const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
 
 /** How a version is hosted. */
 export function hostingOf(version: Pick<Service, "rules">): Hosting {
-  return isCurrent(version) ? CURRENT_HOSTING : EARLIER_HOSTING;
+  return isCurrent(version) ? LEVELLED_HOSTING : EARLIER_HOSTING;
 }
 
 /** The upgrade of calls from the running version, with which `line` begins, to the epoch `next`. */

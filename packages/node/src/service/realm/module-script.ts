@@ -9,6 +9,8 @@ export interface Compilation {
   readonly isStrict?: boolean | undefined;
   /** Whether the code counts its steps and its depth. */
   readonly isCounted?: boolean | undefined;
+  /** Whether counted code has the rule `countedSizes`. */
+  readonly countsSizes?: boolean | undefined;
   /** Whether spelled members are marked, which only counted code can have. */
   readonly markedMembers?: boolean | undefined;
 }

@@ -77,7 +77,7 @@ export class Realm implements ModuleRealm {
   /** Puts the added globals of an evaluation in place of those of the evaluation before. */
   enter(instances: ModuleInstances): void {
     if (instances !== this.#entered) this.#exchangeGlobals(instances);
-    resetMeter(instances.compilation.isCounted === true);
+    resetMeter(instances.compilation.isCounted === true, instances.compilation.countsSizes === true);
     this.inside.forgetLastCall();
   }
 

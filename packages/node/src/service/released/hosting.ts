@@ -9,7 +9,13 @@ import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { inScope, setPortable } from "../built-ins/command-scope.ts";
 import { useUtc } from "../guard/determinism-guard.ts";
 import { runGuarded } from "../guard/guarded-invocation.ts";
-import { flawOfAllowed, type Hosting, type ModuleSource, NEW_VERSION } from "../hosting/hosting.ts";
+import {
+  CURRENT_HOSTING,
+  flawOfAllowed,
+  type Hosting,
+  type ModuleSource,
+  NEW_VERSION,
+} from "../hosting/hosting.ts";
 import { usePortablePowers } from "../portable/portable-powers.ts";
 import { resultOrCause } from "../realm/realm-program.ts";
 import { CallUpgrade } from "../upgrades/call-upgrade.ts";
@@ -75,6 +81,16 @@ export const EARLIER_HOSTING: Hosting = {
     check.end();
     if (why !== null) log("warn", "stored data does not fit the next version", { why });
     return null;
+  },
+};
+
+/** How a version with the rules "0.7" is hosted at any feature level. Level 7 does not count sizes. */
+export const LEVELLED_HOSTING: Hosting = {
+  ...CURRENT_HOSTING,
+  place(source, version, levels, wanted) {
+    const placed = CURRENT_HOSTING.place(source, version, levels, wanted);
+    if (typeof placed !== "object" || rulesOf(levels).countedSizes) return placed;
+    return { ...placed, rules: { ...placed.rules, countsSizes: false } };
   },
 };
 

@@ -2,7 +2,15 @@
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
-import { CountedCall, countSteps, meter, noteThrown, resetMeter, STEPS_PER_UNIT } from "./meter.ts";
+import {
+  CountedCall,
+  countSizeSteps,
+  countSteps,
+  meter,
+  noteThrown,
+  resetMeter,
+  STEPS_PER_UNIT,
+} from "./meter.ts";
 
 /** An ordered call that computes less is charged nothing for that. */
 const CHARGED_UNITS_MIN = 128;
@@ -53,7 +61,7 @@ export function runStep<Result>(
     step = undefined;
     // A trial that is ended by force skips the `finally` blocks inside it.
     meter.call = undefined;
-    resetMeter(meter.isInstrumented);
+    resetMeter(meter.isInstrumented, meter.countsSizes);
   }
 }
 
@@ -65,6 +73,7 @@ export function countingGuard(inner: FunctionGuard): FunctionGuard {
     pure: (code) =>
       step === undefined || meter.call !== undefined ? checked(inner.pure, code) : inStep(step, inner, code),
     count: countSteps,
+    countSize: countSizeSteps,
     isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
   } satisfies FunctionGuard);
 }

@@ -9,6 +9,8 @@ type Limit = "workMax" | "depthMax" | "argumentsMax";
 
 /** A step takes about 10 ns. */
 export const STEPS_PER_UNIT = 100;
+/** Steps and size steps together may reach this multiple of a call's limit, because sizes are priced for the worst case. */
+const SIZE_MARGIN = 3;
 /** V8's message in all supported versions of Node. */
 const OVERFLOW = "Maximum call stack size exceeded";
 
@@ -26,6 +28,8 @@ const MESSAGES: Record<Limit, (limit: number) => string> = {
 /** The counters of the running code. Instrumented code reads and writes them directly. */
 export const meter: {
   steps: number;
+  /** The steps that were charged by the sizes of values. */
+  sizeSteps: number;
   stepsMax: number;
   depth: number;
   limits: CallLimits;
@@ -33,13 +37,17 @@ export const meter: {
   call: CountedCall | undefined;
   /** Whether the modules of the running evaluation are instrumented. */
   isInstrumented: boolean;
+  /** Whether the running evaluation has the rule `countedSizes`. */
+  countsSizes: boolean;
 } = {
   steps: 0,
+  sizeSteps: 0,
   stepsMax: Number.POSITIVE_INFINITY,
   depth: 0,
   limits: RELEASED_CALL_LIMITS,
   call: undefined,
   isInstrumented: false,
+  countsSizes: false,
 };
 
 /** One call of a service, or one run of a key function or conversion outside a call. */
@@ -62,7 +70,9 @@ export class CountedCall {
   /** The steps for which the accesses so far have left room. */
   get stepsMax(): number {
     if (this.failure !== undefined && !this.#limits.isCatchable) return -1;
-    return (this.#limits.workMax - (this.#work.units - this.#unitsBefore)) * STEPS_PER_UNIT;
+    const { workMax } = this.#limits;
+    const excess = Math.max(0, meter.sizeSteps - (SIZE_MARGIN - 1) * workMax * STEPS_PER_UNIT);
+    return (workMax - (this.#work.units - this.#unitsBefore)) * STEPS_PER_UNIT - excess;
   }
 
   /** If the code throws after it has reached a limit, throws {@link failure} instead. */
@@ -74,7 +84,7 @@ export class CountedCall {
       noteThrown(error);
       throw error instanceof DamagedStateError ? error : (this.failure ?? error);
     } finally {
-      this.steps = meter.steps;
+      this.steps = meter.steps + meter.sizeSteps;
       begin(undefined, RELEASED_CALL_LIMITS);
     }
   }
@@ -84,12 +94,14 @@ function begin(call: CountedCall | undefined, limits: CallLimits): void {
   meter.call = call;
   meter.limits = limits;
   meter.steps = 0;
+  meter.sizeSteps = 0;
   meter.depth = 0;
   meter.stepsMax = call?.stepsMax ?? Number.POSITIVE_INFINITY;
 }
 
 /** To be called when an evaluation is entered. A conversion that was ended by force has left its depth behind. */
-export function resetMeter(isInstrumented: boolean): void {
+export function resetMeter(isInstrumented: boolean, countsSizes: boolean): void {
+  meter.countsSizes = countsSizes;
   meter.isInstrumented = isInstrumented;
   if (meter.call === undefined) begin(undefined, RELEASED_CALL_LIMITS);
 }
@@ -123,15 +135,23 @@ export function countSteps(steps: number): void {
   if (meter.steps > meter.stepsMax) exceed("workMax");
 }
 
+/** As {@link countSteps}, for steps that grow with the size of a value. Does nothing below feature level 8. */
+export function countSizeSteps(steps: number): void {
+  if (!meter.countsSizes || meter.call === undefined) return;
+  if (steps > 0) meter.sizeSteps += Math.ceil(Math.min(steps, Number.MAX_SAFE_INTEGER));
+  countSteps(0);
+}
+
 /**
  * Runs code of Node that visits a service's values, and forgets the steps of the getters and proxies that it
  * has met. Versions of Node visit values differently.
  */
 export function withoutSteps<Result>(code: () => Result): Result {
-  const { steps } = meter;
+  const { steps, sizeSteps } = meter;
   try {
     return code();
   } finally {
     meter.steps = steps;
+    meter.sizeSteps = sizeSteps;
   }
 }
