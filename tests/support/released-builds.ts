@@ -15,6 +15,7 @@ export const RELEASES = [
   { version: "0.4.0", commit: "140c7c1" },
   { version: "0.5.0", commit: "87bb41d" },
   { version: "0.6.0", commit: "f5a7fcf" },
+  { version: "0.7.0", commit: "5094fa0" },
 ] as const;
 
 /** The newest released version. */

@@ -1,7 +1,12 @@
 // Which tests of which releases are compared with the current build.
 
 /** The commit of each release. */
-export const RELEASES = { "0.4.0": "140c7c16", "0.5.0": "87bb41d5", "0.6.0": "f5a7fcf1" };
+export const RELEASES = {
+  "0.4.0": "140c7c16",
+  "0.5.0": "87bb41d5",
+  "0.6.0": "f5a7fcf1",
+  "0.7.0": "5094fa0f",
+};
 
 /** The folders whose tests describe what a service or a client observes. */
 const FOLDERS = [
@@ -19,9 +24,8 @@ const WITH_PROCESSES =
   event-readers events failing-service founding-version frozen-built-ins gateway gateway-reads holding-on
   key-value powers program-digest proven-entry raised-level receipts service-mistakes service-output shared-key
   short-lived-clients start-cluster typescript-service waiting-client watched-service
-  event-job history-readers live-queries module-variables module-variables-named service-rules stored-schema`.split(
-    /\s+/,
-  );
+  event-job history-readers live-queries module-variables module-variables-named service-rules stored-schema
+  call-limits deadline typed-keys user-connections users version-files`.split(/\s+/);
 
 /** Matches the paths of the compared test files. */
 export const COMPARED = new RegExp(

@@ -114,7 +114,7 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
     )
     .optional(),
   serviceLevel: whole(3, 5).optional(),
-  realmLevel: whole(6, 7).optional(),
+  realmLevel: whole(6, NEWEST_FEATURE_LEVEL).optional(),
   repeatsInitial: z.boolean().optional(),
   storageLevel: z.literal(5).optional(),
   uncountedCollections: z.boolean().optional(),

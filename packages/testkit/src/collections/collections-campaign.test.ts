@@ -6,7 +6,7 @@ import { IS_FULL_RUN } from "../test-scope.ts";
 import { StockRun } from "./stock-run.ts";
 
 const SETUPS = [
-  ...(IS_FULL_RUN ? [5, 6, NEWEST_FEATURE_LEVEL] : [6, NEWEST_FEATURE_LEVEL]).map((level) => ({
+  ...(IS_FULL_RUN ? [5, 6, 7, NEWEST_FEATURE_LEVEL] : [6, NEWEST_FEATURE_LEVEL]).map((level) => ({
     level,
     rules: undefined,
   })),

@@ -140,3 +140,43 @@ export const PLAIN: Workload = {
   },
   burst: (clock) => times(80, () => plain.command("later", [clock + 1_000, 15])),
 };
+
+const ordered = defineService({
+  name: "ordered",
+  rules: "0.7",
+  collections: {
+    lots: collection<{ price: number; text: string }>()
+      .withKey("number")
+      .withSums("price")
+      .withIndexes({ price: ({ price }) => price }),
+  },
+  commands: {
+    write: ({ lots }, [key, price]: [number, number]) =>
+      void lots.set(key, { price, text: "é".repeat(price) }),
+    stamp: ({ lots }, key: number, { risingId }) => void lots.set(key, { price: 1, text: risingId }),
+    takeLowest({ lots }) {
+      for (const key of [...lots.index("price").keys({ limit: 1 })]) lots.delete(key);
+      return lots.sum("price");
+    },
+    later(_state, [at, count]: [number, number], { schedule }) {
+      for (let left = count; left > 0; left -= 1) schedule(at, "takeLowest");
+    },
+  },
+});
+
+/** Collections in key order, with sums, rising ids and deadlines. */
+export const ORDERED: Workload = {
+  create(featureLevel, continues) {
+    const service = ordered.create();
+    service.state.setFeatureLevel?.(featureLevel, undefined, continues);
+    return service;
+  },
+  draw(random, clock) {
+    const key = random.below(400);
+    if (random.chance(0.7)) return ordered.command("write", [key, random.below(300)]);
+    return random.chance(0.5)
+      ? ordered.command("stamp", key)
+      : ordered.command("later", [clock + random.below(9_000), 1]);
+  },
+  burst: (clock) => times(80, () => ordered.command("later", [clock + 1_000, 15])),
+};

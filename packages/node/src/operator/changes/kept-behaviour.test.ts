@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { retentionsOf, withQuota } from "../../genesis/quota.ts";
 import { checkServiceLevel } from "../../genesis/service-level.ts";
+import { genesisShape } from "../../genesis/shape.ts";
 import { parametersFor } from "../export/restore.ts";
 import { offersOf, stepWarnings } from "./separate-steps.ts";
 import { upgraded } from "./upgraded.ts";
@@ -27,6 +28,8 @@ test.each([
   [{ featureLevel: 5 }, "0.5"],
   [{ featureLevel: 6 }, undefined],
   [{ featureLevel: 6 }, "0.5"],
+  [{ featureLevel: 7 }, "0.7"],
+  [{ featureLevel: 7, serviceLevel: 5, realmLevel: 7 }, undefined],
   [{ featureLevel: 6, serviceLevel: 5 }, undefined],
 ] as const)(
   "a raise from %j with the rules %s keeps rules, place and retentions, as does a restore",
@@ -58,6 +61,10 @@ test("each offered step has a warning, and leaves the other step open", () => {
   ]);
   expect(stepWarnings(raised, entered).join()).toContain("variables begin anew");
   expect(stepWarnings(raised, limited).join()).toMatch(/newest 4(.0)? MiB of events are deleted/);
+});
+
+test("replicas can read an epoch whose version enters the realm at the newest level", () => {
+  expect(genesisShape.safeParse(upgraded(raised, { entersRealm: true })).error).toBeUndefined();
 });
 
 test("a new version drops the record of the old one, and keeps the storage", () => {
