@@ -1,0 +1,91 @@
+// Runs a program with the realm, the guard and the operation runner of a built checkout.
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Outcome } from "@destiny/core/wire/reply";
+import type { ProgramModule } from "@destiny/node/service/version-file/program-module";
+
+interface Modules {
+  "core/kernel/rules": typeof import("@destiny/core/kernel/rules");
+  "core/replica/execution/operation-runner": typeof import("@destiny/core/replica/execution/operation-runner");
+  "core/replica/execution/time/schedule": typeof import("@destiny/core/replica/execution/time/schedule");
+  "crypto/hash/sha256": typeof import("@destiny/crypto/hash/sha256");
+  "node/service/placement/placement": typeof import("@destiny/node/service/placement/placement");
+  "node/service/realm/metering/meter": typeof import("@destiny/node/service/realm/metering/meter");
+  "node/service/running/guard-service": typeof import("@destiny/node/service/running/guard-service");
+}
+
+const [checkout = "", level] = process.argv.slice(2);
+const load = <Name extends keyof Modules>(name: Name): Promise<Modules[Name]> =>
+  import(pathToFileURL(join(checkout, "packages", `${name.replace("/", "/dist/")}.js`)).href);
+
+const { NEWEST_FEATURE_LEVEL } = await load("core/kernel/rules");
+const { OperationRunner } = await load("core/replica/execution/operation-runner");
+const { Schedule } = await load("core/replica/execution/time/schedule");
+const { digestOf } = await load("crypto/hash/sha256");
+const { hostingOf } = await load("node/service/placement/placement");
+const { CountedCall, meter, STEPS_PER_UNIT } = await load("node/service/realm/metering/meter");
+const { guardService } = await load("node/service/running/guard-service");
+
+const LEVELS = { featureLevel: level ? Number(level) : NEWEST_FEATURE_LEVEL };
+if (LEVELS.featureLevel < 7 || LEVELS.featureLevel > NEWEST_FEATURE_LEVEL)
+  throw new Error(`${checkout} counts work at levels 7 to ${NEWEST_FEATURE_LEVEL}, and not at level ${level}`);
+const VERSION = { name: "prices", version: "1", rules: "0.7", allow: [] } as const;
+const CALLER = digestOf(Uint8Array.of(1));
+const OCCASION = { caller: CALLER, origin: CALLER, isScheduled: false, seq: 1, entry: 0, time: 1.8e12 };
+/** As in the meter. */
+const SIZE_MARGIN = 3;
+
+/** How a call has ended. */
+export interface Ending {
+  outcome?: Outcome | null;
+  error?: unknown;
+  isAtLimit: boolean;
+  /** The part of its limit that the call has used. */
+  share: number;
+  /** The same without size steps. */
+  plainShare: number;
+}
+
+let ending: Ending = { isAtLimit: false, share: 0, plainShare: 0 };
+let work = { units: 0 };
+
+// A replica rounds the count of a call, so the exact count is read before the call ends.
+const { run } = CountedCall.prototype;
+CountedCall.prototype.run = function <Result>(this: InstanceType<typeof CountedCall>, code: () => Result) {
+  return (run<Result>).call(this, () => {
+    try {
+      return code();
+    } finally {
+      const limit = meter.limits.workMax * STEPS_PER_UNIT;
+      ending.plainShare = (meter.steps + work.units * STEPS_PER_UNIT) / limit;
+      ending.share = Math.max(ending.plainShare, (ending.plainShare + (meter.sizeSteps ?? 0) / limit) / SIZE_MARGIN);
+      ending.isAtLimit = this.failure !== undefined;
+    }
+  });
+};
+
+/** Runs an encoded command or query. */
+export type Execute = (operation: Uint8Array) => Ending;
+
+/** Loads a program, and returns the function that starts its service with an empty state. */
+export function place(modules: readonly ProgramModule[]): () => Execute {
+  hostingOf(VERSION).useBuiltIns(LEVELS, VERSION.rules);
+  const placed = hostingOf(VERSION).place(() => modules, VERSION as never, LEVELS);
+  if (typeof placed !== "object") throw new Error(`the cases cannot be loaded: ${placed}`);
+  return () => {
+    const empty = new Schedule({ get: () => undefined, put: () => false, delete: () => false, entries: () => [] }, true);
+    const runner = new OperationRunner({
+      service: guardService(new placed.Service(placed), LEVELS, () => undefined, { isInRealm: true }),
+      parameters: LEVELS,
+      explainsFailures: true,
+      hash: digestOf,
+      onCall: ({ error }) => Object.assign(ending, { error }),
+      schedule: { lastNumber: 0, refusal: empty.refusal.bind(empty), find: empty.find.bind(empty), add() {}, remove() {} },
+    });
+    return (operation) => {
+      work = Object.assign(runner.work, { units: 0 });
+      ending = { isAtLimit: false, share: 0, plainShare: 0 };
+      return Object.assign(ending, { outcome: runner.runOne(operation, OCCASION, 0) });
+    };
+  };
+}

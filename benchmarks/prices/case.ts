@@ -1,0 +1,48 @@
+import { hash } from "node:crypto";
+
+/** One use of an operation, as source text in which `N` is the size of the operands. */
+export interface Case {
+  /** Declares the operands, in a call of its own that is not measured. */
+  readonly setup: string;
+  /** The measured function. It sees `state`, `context`, the list `kept`, and `n`, the number of repetitions. */
+  readonly body: string;
+  readonly isRepeated: boolean;
+  readonly isQuery?: boolean;
+  /** The schema of the function, and the argument that a client sends. */
+  readonly input?: { readonly schema: string; readonly argument: string };
+}
+
+/** Chooses one of the items. */
+export type Choose = <Item>(items: readonly Item[]) => Item;
+
+/** The cases of one family share a program. */
+export const FAMILIES = ["syntax", "built-in", "context", "collection", "state", "zod", "valibot"] as const;
+export type Family = (typeof FAMILIES)[number];
+
+/** Something that has a price. */
+export interface Operation {
+  readonly family: Family;
+  readonly name: string;
+  draw(choose: Choose): Case;
+}
+
+/** A short digest of a text. */
+export const tagOf = (text: string): string => hash("sha256", text).slice(0, 8);
+
+/** The choices that a text determines. */
+export function chooserOf(seed: string): Choose {
+  let drawn = 0;
+  return <Item>(items: readonly Item[]) => {
+    drawn += 1;
+    return items[Number.parseInt(tagOf(`${seed} ${drawn}`), 16) % items.length] as Item;
+  };
+}
+
+/** The items of a table, which line ends or ` ¦ ` separate. */
+export const itemsOf = (table: string): string[] => table.trim().split(/\s*\n\s*| ¦ /);
+
+/** A case as a finding shows it. */
+export function sourceOf({ setup, body, input, isQuery }: Case): string[] {
+  if (input !== undefined) return [`schema: ${input.schema}`, `argument: ${input.argument}`];
+  return [...(setup === "" ? [] : [setup]), `${isQuery ? "query" : "command"}: ${body}`];
+}
