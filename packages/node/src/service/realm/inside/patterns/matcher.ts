@@ -1,0 +1,322 @@
+// A backtracking matcher that counts its steps (ECMAScript, section 22.2.2).
+import { countSizeSteps } from "../../metering/meter.ts";
+import { ASCII, type CharacterSet, isOrdinary, type StringSet, splitsPair } from "./character-set.ts";
+import type { Spans } from "./last-match.ts";
+import type { Instruction, Program } from "./program.ts";
+
+/** Where to go on, or undefined after a failure. */
+type Outcome = Instruction | undefined;
+
+const INSTRUCTION_STEPS = 3;
+const STEPS_PER_CHARGE = 2_000;
+/** 64 MiB, as in V8. */
+const STACK_MAX = 2 ** 24;
+/** 32 MiB. */
+const VISITS_MAX = 2 ** 28;
+/** Searches run no code of a service, so they never overlap. */
+const FIRST_STACK = new Int32Array(1_024);
+const SAME_LETTER = /^(.)-\1$/is;
+const SAME_UNICODE_LETTER = /^(.)-\1$/isu;
+
+/** One search in one text. */
+export class Matcher {
+  readonly #program: Program;
+  readonly #text: string;
+  readonly #from: number;
+  readonly #registers: number[] = [];
+  /** Pairs: an instruction to resume and a position, or the complement of a register and its earlier value. */
+  #stack = FIRST_STACK;
+  #top = 0;
+  #at = 0;
+  #steps = 0;
+  #chargedSteps = 0;
+  /** A bit for each row and position. It is made once the search has cost more than making it. */
+  #visits: Int32Array | undefined;
+
+  constructor(program: Program, text: string, from: number) {
+    this.#program = program;
+    this.#text = text;
+    this.#from = from;
+    for (let at = 0; at < program.registers; at += 1) this.#registers.push(-1);
+    this.#steps = program.registers;
+  }
+
+  /** The first match that begins at `last` or before. `first` is the table of the characters that can begin one. */
+  search(first: Int8Array, last: number): Spans | undefined {
+    const text = this.#text;
+    let found: Spans | undefined;
+    for (let start = this.#from; start <= last && found === undefined; start += 1) {
+      const before = start;
+      const end = Math.min(last, start + STEPS_PER_CHARGE);
+      while (start < end && first[Math.min(text.charCodeAt(start), ASCII)] === 0) start += 1;
+      this.#count(((start - before) >> 1) + 2);
+      this.#at = start;
+      if (!this.#matches(this.#program.start)) continue;
+      const offsets = this.#registers.slice(0, 2 * this.#program.names.length);
+      offsets[0] = start;
+      offsets[1] = this.#at;
+      found = { text, offsets };
+    }
+    countSizeSteps(this.#steps);
+    return found;
+  }
+
+  #count(steps: number): void {
+    this.#steps += steps;
+    if (this.#steps >= STEPS_PER_CHARGE) this.#charge();
+  }
+
+  #charge(): void {
+    countSizeSteps(this.#steps);
+    this.#chargedSteps += this.#steps;
+    this.#steps = 0;
+    const bits = this.#program.rows * (this.#text.length - this.#from + 1);
+    if (bits <= Math.min(VISITS_MAX, 8 * this.#chargedSteps))
+      this.#visits ??= new Int32Array((bits >> 5) + 1);
+  }
+
+  /** Notes a visit. An earlier one has failed, or the search would have ended. */
+  #wasVisited(row: number, at: number): boolean {
+    const visits = this.#visits;
+    if (visits === undefined || row < 0) return false;
+    const bit = (at - this.#from) * this.#program.rows + row;
+    const word = visits[bit >> 5] as number;
+    visits[bit >> 5] = word | (1 << bit);
+    return (word & (1 << bit)) !== 0;
+  }
+
+  #push(first: number, second: number): void {
+    if (this.#top === this.#stack.length) this.#growStack();
+    this.#stack[this.#top] = first;
+    this.#stack[this.#top + 1] = second;
+    this.#top += 2;
+  }
+
+  #growStack(): void {
+    if (this.#top === STACK_MAX)
+      throw new RangeError(
+        "a regular expression needs more than 64 MiB for backtracking: use a shorter text",
+      );
+    this.#count(this.#top >> 1);
+    const grown = new Int32Array(4 * this.#top);
+    grown.set(this.#stack);
+    this.#stack = grown;
+  }
+
+  #write(register: number, value: number): void {
+    const before = this.#registers[register] as number;
+    if (before !== value) this.#push(~register, before);
+    this.#registers[register] = value;
+    this.#steps += 1;
+  }
+
+  #matches(start: Instruction): boolean {
+    const base = this.#top;
+    let current: Outcome = start;
+    while (current !== undefined && current.kind !== "accept") {
+      this.#count(INSTRUCTION_STEPS);
+      current = this.#execute(current) ?? this.#backtrack(base);
+    }
+    return current !== undefined;
+  }
+
+  #execute(current: Instruction): Outcome {
+    switch (current.kind) {
+      case "run":
+        return this.#run(current);
+      case "choice":
+        if (this.#wasVisited(current.row, this.#at)) return undefined;
+        if (this.#failsAtOnce(current.next)) return current.other;
+        if (!this.#failsAtOnce(current.other)) this.#push(current.id, this.#at);
+        return current.next;
+      case "save":
+        this.#write(current.register, this.#at);
+        return current.next;
+      case "clear":
+        for (let register = current.min; register < current.max; register += 1) this.#write(register, -1);
+        return current.next;
+      case "repeat":
+        return this.#repeat(current);
+      case "strings":
+        return this.#pushStrings(current);
+      case "lookaround":
+        return this.#lookAround(current);
+      case "reference":
+        return this.#reference(current);
+      case "start":
+      case "end":
+      case "word":
+      case "accept":
+        return this.#isAtBoundary(current) ? current.next : undefined;
+    }
+  }
+
+  #failsAtOnce({ set, min, isBackward }: Instruction): boolean {
+    if (set === undefined || min === 0 || isBackward || this.#at >= this.#text.length) return false;
+    return set.table[Math.min(this.#text.charCodeAt(this.#at), ASCII)] === 0;
+  }
+
+  #backtrack(base: number): Outcome {
+    while (this.#top > base) {
+      this.#top -= 2;
+      const id = this.#stack[this.#top] as number;
+      const value = this.#stack[this.#top + 1] as number;
+      if (id >= 0) return this.#resume(this.#program.instructions[id] as Instruction, value);
+      this.#registers[~id] = value;
+    }
+    return undefined;
+  }
+
+  #resume(current: Instruction, at: number): Instruction {
+    this.#at = at;
+    this.#steps += 1;
+    if (current.kind === "choice") return current.other;
+    if (current.kind === "run") this.#shorten(current);
+    return current.isLazy ? this.#repeatOnce(current) : current.next;
+  }
+
+  #splitsCharacter(at: number): boolean {
+    return this.#program.isUnicode && splitsPair(this.#text, at);
+  }
+
+  /** The position on the other side of the next character if that is in the set, or -1. */
+  #pass(set: CharacterSet, at: number, isBackward: boolean): number {
+    const index = isBackward ? at - 1 : at;
+    if (index < 0 || index >= this.#text.length) return -1;
+    const code = this.#text.charCodeAt(index);
+    if (set.table[Math.min(code, ASCII)] === 0) return -1;
+    const direction = isBackward ? -1 : 1;
+    if (code < ASCII || (set.hasOrdinary === true && isOrdinary(code))) return at + direction;
+    return this.#passOther(set, at, direction);
+  }
+
+  #passOther(set: CharacterSet, at: number, direction: number): number {
+    this.#steps += 2 + set.otherSteps;
+    if (this.#splitsCharacter(at)) return -1;
+    const end = at + (this.#splitsCharacter(at + direction) ? 2 * direction : direction);
+    const start = Math.min(at, end);
+    return set.hasOther(this.#text, start, this.#codeAt(start)) ? end : -1;
+  }
+
+  #codeAt(at: number): number {
+    return this.#program.isUnicode ? (this.#text.codePointAt(at) as number) : this.#text.charCodeAt(at);
+  }
+
+  #run(run: Instruction): Outcome {
+    const set = run.set as CharacterSet;
+    let at = this.#at;
+    for (let count = 0; count < run.min && at >= 0; count += 1) {
+      at = this.#pass(set, at, run.isBackward);
+      this.#count(1);
+    }
+    if (at < 0 || this.#wasVisited(run.row, at)) return undefined;
+    this.#at = at;
+    if (run.max > run.min) this.#extend(run, set);
+    return run.next;
+  }
+
+  #extend({ id, min, max, row, isBackward }: Instruction, set: CharacterSet): void {
+    const isPlain = !isBackward && (row < 0 || this.#visits === undefined);
+    const skipped = isPlain ? set.asciiMembers(this.#text, this.#at, max - min) : 0;
+    this.#steps += INSTRUCTION_STEPS + (skipped >> 1);
+    let at = this.#at + skipped;
+    for (let count = min + skipped; count < max; count += 1) {
+      const after = this.#pass(set, at, isBackward);
+      this.#count(2);
+      if (after < 0 || this.#wasVisited(row, after)) break;
+      at = after;
+    }
+    if (at === this.#at) return;
+    // The lower pair has the end of the shortest run. It names register 0, which no instruction reads.
+    this.#push(~0, this.#at);
+    this.#push(id, at);
+    this.#at = at;
+  }
+
+  #shorten(run: Instruction): void {
+    const shortest = this.#stack[this.#top - 1];
+    const direction = run.isBackward ? 1 : -1;
+    do {
+      this.#at += this.#splitsCharacter(this.#at + direction) ? 2 * direction : direction;
+      this.#steps += 2;
+    } while (this.#at !== shortest && this.#failsAtOnce(run.next));
+    if (this.#at !== shortest) this.#push(run.id, this.#at);
+  }
+
+  #repeat(repeat: Instruction): Outcome {
+    const done = (this.#registers[repeat.register] as number) + 1;
+    if (done > repeat.min && this.#registers[repeat.register + 1] === this.#at) return undefined;
+    if (done < repeat.min) return this.#repeatOnce(repeat);
+    if (done === repeat.max) return repeat.next;
+    this.#push(repeat.id, this.#at);
+    return repeat.isLazy ? repeat.next : this.#repeatOnce(repeat);
+  }
+
+  #repeatOnce({ register, other }: Instruction): Instruction {
+    this.#write(register, (this.#registers[register] as number) + 1);
+    this.#write(register + 1, this.#at);
+    return other;
+  }
+
+  /** Leaves the ends of all matching members to backtracking, which takes the longest first. */
+  #pushStrings(current: Instruction): undefined {
+    const strings = current.strings as StringSet;
+    const ends: number[] = [];
+    for (let length = this.#text.length; length >= 0; length -= 1) {
+      this.#count(strings.steps);
+      length = strings.longest(this.#text, this.#at, this.#splitsCharacter(this.#at) ? 0 : length);
+      const end = this.#at + (current.isBackward ? -length : length);
+      if (length === 0 || (length > 0 && !this.#splitsCharacter(end))) ends.push(end);
+    }
+    for (const end of ends.reverse()) this.#push(current.id, end);
+  }
+
+  #lookAround({ other, next, isNegated }: Instruction): Outcome {
+    const at = this.#at;
+    const base = this.#top;
+    const hasMatched = this.#matches(other);
+    const top = this.#top;
+    this.#count(INSTRUCTION_STEPS + top - base);
+    // Backtracking does not enter a lookaround again, but restores its groups.
+    this.#top = base;
+    for (let pair = base; pair < top; pair += 2)
+      if ((this.#stack[pair] as number) < ~0)
+        this.#push(this.#stack[pair] as number, this.#stack[pair + 1] as number);
+    this.#at = at;
+    return hasMatched === isNegated ? undefined : next;
+  }
+
+  #reference({ register, isBackward, next }: Instruction): Outcome {
+    const start = this.#registers[register] as number;
+    const end = this.#registers[register + 1] as number;
+    if (start < 0 || end <= start) return next;
+    const after = this.#at + (isBackward ? start - end : end - start);
+    if (after < 0 || after > this.#text.length || this.#splitsCharacter(after)) return undefined;
+    const shift = Math.min(this.#at, after) - start;
+    for (let at = start; at < end; at += this.#splitsCharacter(at + 1) ? 2 : 1)
+      if (!this.#areSame(this.#codeAt(at), this.#codeAt(at + shift))) return undefined;
+    this.#at = after;
+    return next;
+  }
+
+  #areSame(one: number, other: number): boolean {
+    this.#count(2);
+    if (one === other || !this.#program.flags.includes("i")) return one === other;
+    this.#count(30);
+    return (this.#program.isUnicode ? SAME_UNICODE_LETTER : SAME_LETTER).test(
+      String.fromCodePoint(one, 0x2d, other),
+    );
+  }
+
+  #isAtBoundary({ kind, set, isNegated }: Instruction): boolean {
+    const at = this.#at;
+    if (set !== undefined)
+      return (this.#pass(set, at, true) < 0 === this.#pass(set, at, false) < 0) === isNegated;
+    const index = kind === "start" ? at - 1 : at;
+    if (index < 0 || index === this.#text.length) return true;
+    const code = this.#text.charCodeAt(index);
+    return (
+      this.#program.isMultiline && (code === 0x0a || code === 0x0d || code === 0x2028 || code === 0x2029)
+    );
+  }
+}

@@ -1,0 +1,244 @@
+import { Random } from "@destiny/core/kernel/random";
+import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
+import { afterAll, expect, test } from "vitest";
+import { CountedCall, meter, resetMeter } from "../../metering/meter.ts";
+import { patternOf } from "./compiled-patterns.ts";
+import { patternPrices } from "./pattern-prices.ts";
+
+type Call = (self: unknown, name: PropertyKey, ...args: unknown[]) => unknown;
+
+const ROUNDS = Number(process.env["DESTINY_PATTERN_ROUNDS"] ?? 500);
+const SEED = Number(process.env["DESTINY_PATTERN_SEED"] ?? 1);
+const EMAIL = /^[^\s@]+@[^\s@]+\.[^\s@]+$/;
+const statics = Object.getOwnPropertyDescriptors(RegExp);
+const rules = new Map(patternPrices());
+afterAll(() => {
+  for (const [name, each] of Object.entries(statics)) if (each.get) Object.defineProperty(RegExp, name, each);
+  resetMeter(false, false);
+});
+
+const native: Call = (self, name, ...args) => Object(self)[name].apply(self, args);
+const priced: Call = (self, name, ...args) => rules.get(Object(self)[name])!(Object(self)[name], self, args);
+
+function counted<Result>(code: () => Result, work = 200_000): { result: Result; steps: number } {
+  resetMeter(true, true);
+  return new CountedCall(callLimitsOf({ work })).run(() => ({ result: code(), steps: meter.sizeSteps }));
+}
+
+/** All that a program can see of an operation. */
+function observe(code: () => unknown): string {
+  /(b)(e)/.test("a before");
+  let result: unknown;
+  try {
+    result = code();
+  } catch (error) {
+    result = String(error);
+  }
+  const last = ["input", "$&", "$1", "$2", "$9", "lastParen", "$`", "$'"].map((name) =>
+    Reflect.get(RegExp, name),
+  );
+  return JSON.stringify([result, last], (_, value) =>
+    Array.isArray(value) ? { ...value } : (value ?? `${value}!`),
+  );
+}
+
+const ATOMS =
+  String.raw`a a a b b c A k ß é 😀 \ud83d \n . \w \W \d \s \S [ab] [^a] [a-cé] [😀b] \p{Lu} [\q{ab|a}c] [\w--b] \1 \2 \k<n>`.split(
+    " ",
+  );
+const QUANTIFIERS = "* + ? *? +? ?? {2} {0} {0,2} {1,3}? {2,}".split(" ");
+const CHARACTERS = [..."aaaaabbbcABK1 \néÉſ\u212a\u00a0\u2028😀", "\ud83d", "\ude00"];
+
+function generator(seed: number) {
+  const random = new Random(seed);
+  const pick = (list: readonly string[]): string => list[random.below(list.length)]!;
+  const some = (count: number, make: () => string): string[] => Array.from({ length: count }, make);
+  function term(depth: number): string {
+    if (random.chance(0.1)) return pick(["^", "$", "\\b", "\\B"]);
+    if (depth > 0 && random.chance(0.1)) return `(?${pick(["=", "!", "<=", "<!"])}${source(depth - 1)})`;
+    const atom =
+      depth > 0 && random.chance(0.35)
+        ? `(${pick(["", "", "?:", "?<n>"])}${source(depth - 1)})`
+        : pick(ATOMS);
+    return atom + (random.chance(0.45) ? pick(QUANTIFIERS) : "");
+  }
+  const source = (depth: number): string =>
+    some(random.chance(0.3) ? 2 : 1, () =>
+      some(random.chance(0.05) ? 0 : 1 + random.below(3), () => term(depth)).join(""),
+    ).join("|");
+  function regExp(): RegExp {
+    try {
+      return new RegExp(
+        source(2),
+        [..."dgimsy"].filter(() => random.chance(0.3)).join("") + pick(["", "", "u", "v"]),
+      );
+    } catch {
+      return regExp();
+    }
+  }
+  return {
+    random,
+    regExp,
+    text: (most: number) => some(random.below(most), () => pick(CHARACTERS)).join(""),
+  };
+}
+
+test("the matcher finds what V8 finds, for random patterns", () => {
+  const draw = generator(SEED);
+  const differences: string[] = [];
+  for (let round = 0; round < ROUNDS; round += 1) {
+    const regExp = draw.regExp();
+    // The first alternative fails after so many steps that the matcher begins to remember its visits.
+    const slow = new RegExp(`^(?:|){9}\\0|${regExp.source}`, regExp.flags);
+    for (const each of [regExp, regExp, regExp, slow, slow]) {
+      const text = draw.text(12);
+      const from = each.global || each.sticky ? draw.random.below(text.length + 1) >> 1 : 0;
+      each.lastIndex = from;
+      const own = observe(() => counted(() => patternOf(each).findCounting(text, from)).result);
+      const expected = observe(() => each.exec(text));
+      if (own !== expected) differences.push(`${each} ${from} ${JSON.stringify(text)} ${own} ${expected}`);
+    }
+  }
+  expect(differences).toEqual([]);
+});
+
+test("all methods give V8's results, for random patterns and for subclasses", () => {
+  const draw = generator(SEED + 1);
+  const differences: string[] = [];
+  // V8 follows the specification step by step for a subclass, as it does in a realm with frozen built-ins.
+  class Derived extends RegExp {}
+  for (let round = 0; round < ROUNDS; round += 1) {
+    const { source, flags } = draw.regExp();
+    // With this flag, Node 20 repeats an empty match before a surrogate pair for ever.
+    const text = flags.includes("v") ? draw.text(12).replaceAll("😀", "-") : draw.text(12);
+    const uses: Record<string, (call: Call, regExp: RegExp) => unknown> = {
+      exec: (call, regExp) => [call(regExp, "test", text), call(regExp, "exec", text)],
+      match: (call, regExp) => [call(text, "search", regExp), call(text, "match", regExp)],
+      matchAll: (call, regExp) => [...(call(text, "matchAll", regExp) as [])],
+      replaceAll: (call, regExp) => call(text, "replaceAll", regExp, "-"),
+      template: (call, regExp) => call(text, "replace", regExp, "$2$`$<n>$$$&"),
+      callback: (call, regExp) =>
+        call(text, "replace", regExp, (...args: unknown[]) => JSON.stringify(args) + RegExp.$1),
+      split: (call, regExp) => call(text, "split", regExp, round % 3 === 0 ? round % 5 : undefined),
+    };
+    for (const [name, use] of Object.entries(uses)) {
+      const run = (call: Call, Type: typeof Derived): string => {
+        const regExp = Object.assign(new Type(source, flags), { lastIndex: round % 3 });
+        return observe(() => counted(() => [use(call, regExp), regExp.lastIndex]).result);
+      };
+      const [own, expected] = [run(priced, round % 4 === 0 ? Derived : RegExp), run(native, Derived)];
+      if (own !== expected)
+        differences.push(`/${source}/${flags} ${name} ${JSON.stringify(text)} ${own} ${expected}`);
+    }
+  }
+  expect(differences).toEqual([]);
+});
+
+test("unusual arguments give V8's results and errors", () => {
+  const values = (): unknown[] => [
+    ...[
+      undefined,
+      null,
+      "",
+      ".",
+      "g",
+      "(",
+      "$'",
+      1,
+      Symbol.iterator,
+      ["a"],
+      /a/g,
+      Object.freeze(/a/g),
+      () => "$&",
+    ],
+    Object.assign(/a/, { exec: () => Object.assign(["b"], { index: 1 }) }),
+    Object.assign(/a/, { exec: () => 1 }),
+    { [Symbol.replace]: (...args: unknown[]) => args.length, [Symbol.split]: 1 },
+    { [Symbol.match]: () => 7, source: "b", flags: "g" },
+  ];
+  const methods = ["match", "search", "replace", "replaceAll", "split"].map(
+    (name) => [() => "a.1.null", name] as const,
+  );
+  for (const [self, name] of [
+    ...methods,
+    [() => globalThis, "RegExp"],
+    [() => /x/, "compile"],
+    [() => /l/, "exec"],
+  ] as const)
+    for (const first of values().keys())
+      for (const second of values().keys()) {
+        const run = (call: Call) =>
+          observe(() => String(counted(() => call(self(), name, values()[first], values()[second])).result));
+        expect(run(priced), `${name} ${first} ${second}`).toBe(run(native));
+      }
+});
+
+test.each([
+  [EMAIL, `a@${".".repeat(100_000)}@`],
+  [/(a+)+$/, `${"a".repeat(100_000)}!`],
+  [/^(\w+\s?)*$/, `${"a".repeat(100_000)}!`],
+  [/(?:a|a)*?b/, "a".repeat(100_000)],
+  [/\s+$/, `${" ".repeat(100_000)}!`],
+])("%s takes linear time", (regExp, text) => {
+  const { result, steps } = counted(() => priced(regExp, "test", text));
+  expect(result).toBe(false);
+  expect(steps).toBeGreaterThan(text.length);
+  expect(steps).toBeLessThan(100 * text.length);
+});
+
+const LONG = "a".repeat(20_000);
+test.each<[string, ...Parameters<Call>]>([
+  ["backtracking with a reference", /^(a+)+\1b/, "test", LONG.slice(0, 40)],
+  ["a lookahead at each position", /(?=.*b)/, "test", LONG],
+  ["empty repetitions", /(?:(?:){9999}){9999}/, "test", ""],
+  ["reading far behind each match", LONG, "match", /a.*b|a/g],
+  ["the text before each match", LONG, "replace", /a/g, "$`"],
+  ["the text behind each occurrence", LONG, "replaceAll", "a", "$'"],
+  ["a long replacement", LONG, "replace", /a/g, LONG],
+  ["long results of a function", LONG, "replaceAll", "", () => LONG],
+  ["many pieces", LONG.repeat(50), "split", ""],
+  ["a long source", globalThis, "RegExp", LONG],
+  ["many properties", globalThis, "RegExp", "\\p{L}".repeat(100), "u"],
+])("the limit ends %s", (_, ...call) => {
+  expect(() => counted(() => priced(...call), 10_000)).toThrow("exceeded its limit");
+});
+
+test("ordinary uses cost few steps for each character", () => {
+  const words = 'let name = "text";\n'.repeat(3_000);
+  const token = /\s+|\w+|"[^"]*"|[=;]/y;
+  for (const use of [
+    () => priced(/^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}==)?$/, "test", "a".repeat(words.length)),
+    () => priced(words, "split", /\s+/),
+    () => priced(words, "replace", /(\w+) =/g, "$1:"),
+    () => {
+      while (priced(token, "test", words));
+    },
+  ])
+    expect(counted(use).steps).toBeLessThan(50 * words.length);
+});
+
+test("the bound is constant for harmless patterns, and grows for ambiguous ones", () => {
+  const width = (regExp: RegExp, length: number) =>
+    counted(() => patternOf(regExp).bound.width(length)).result;
+  for (const each of [/\s+/, /^[\da-f]{8}-[\da-f]{4}$/, /^(?:[a-z]+\.)+[a-z]{2,}$/])
+    expect(width(each, 1e6)).toBeLessThan(10);
+  for (const each of [/\s+$/, EMAIL, /(?=a+)b/, /^(a|a)*$/, /^(?:é|É)*$/i])
+    expect(width(each, 30)).toBeGreaterThan(25);
+});
+
+test("a count does not depend on what earlier calls have compiled", () => {
+  const use = () => priced(priced(globalThis, "RegExp", "(?<=é)[^x]+once", "i"), "test", "éäonce");
+  expect(counted(use)).toEqual(counted(use));
+});
+
+test.each([
+  ["(?i:a)", "/(?i:a)/: Invalid group"],
+  ["(?<a>x)|(?<a>y)", "Duplicate capture group name"],
+  [`${"(".repeat(201)}${")".repeat(201)}`, "more than 200 nested groups"],
+])("every version of Node refuses source %#", (source, message) => {
+  expect(() => counted(() => priced(globalThis, "RegExp", source))).toThrow(message);
+});
+
+test("the matcher's stack has a limit", () => {
+  expect(() => counted(() => priced(/^((((a))))*$/, "test", LONG.repeat(30)))).toThrow("more than 64 MiB");
+});

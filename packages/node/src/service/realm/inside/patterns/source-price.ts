@@ -1,0 +1,54 @@
+// What it costs V8 and Destiny to compile a pattern, judged before either has parsed it.
+import { STRING_PROPERTY } from "./program.ts";
+
+const PATTERN_STEPS = 3_000;
+const CHARACTER_STEPS = 200;
+const CLASS_STEPS = 4_000;
+/** Under the flag `i`, V8 adds the other case of each member of a class. */
+const FOLDED_CLASS_STEPS = 150_000;
+const PROPERTY_STEPS = 150_000;
+const FOLDED_PROPERTY_FACTOR = 5;
+const STRING_PROPERTY_STEPS = 4_000_000;
+/** Parsers recurse, and no limit may depend on the size of the stack. */
+const NESTING_MAX = 200;
+const TOKEN = /\\p\{\w{0,12}|\\.|[()[\].]|-(?=\\u|[^\0-\u07ff])|[^\0-\x7f]/gis;
+
+/** The part of the price that is charged before {@link syntaxSteps} reads the source. */
+export function lengthSteps(source: string): number {
+  // Named references, and the members of a class, take quadratic time.
+  return PATTERN_STEPS + source.length * (CHARACTER_STEPS + source.length / 1_000);
+}
+
+/** The price of a pattern's classes. Throws if the pattern is nested too deeply. */
+export function syntaxSteps(source: string, flags: string): number {
+  const tokens = source.match(TOKEN) ?? [];
+  if (nestingOf(tokens, flags.includes("v")) > NESTING_MAX)
+    throw new SyntaxError(`Invalid regular expression: more than ${NESTING_MAX} nested groups or classes`);
+  return tokens.reduce((sum: number, token) => sum + tokenSteps(token, flags), 0);
+}
+
+function tokenSteps(token: string, flags: string): number {
+  if ("()]".includes(token)) return 3 * CHARACTER_STEPS;
+  const ignoresCase = flags.includes("i");
+  const factor = ignoresCase ? FOLDED_PROPERTY_FACTOR : 1;
+  if (token.length > 2) return factor * (STRING_PROPERTY.test(token) ? STRING_PROPERTY_STEPS : PROPERTY_STEPS);
+  if (ignoresCase && isWide(token, flags)) return FOLDED_CLASS_STEPS;
+  if (/^([.[]|\\[bdsw])/i.test(token)) return (/[uv]/.test(flags) ? 4 : 1) * CLASS_STEPS;
+  return ignoresCase && !/^\\[ -/:-`{-~]/.test(token) ? CLASS_STEPS : CHARACTER_STEPS;
+}
+
+/** Whether a token may stand for thousands of characters whose cases V8 looks up. */
+function isWide(token: string, flags: string): boolean {
+  return /^(-|\\[DSW])/.test(token) || (token === "." && /[uv]/.test(flags)) || (token === "[" && flags.includes("v"));
+}
+
+function nestingOf(tokens: readonly string[], nestsClasses: boolean): number {
+  let [groups, classes, deepest] = [0, 0, 0];
+  for (const token of tokens) {
+    if (token === "[") classes = nestsClasses ? classes + 1 : 1;
+    else if (classes > 0) classes -= Number(token === "]");
+    else groups += Number(token === "(") - Number(token === ")");
+    deepest = Math.max(deepest, groups + classes);
+  }
+  return deepest;
+}

@@ -1,0 +1,73 @@
+// The prices of replacements, and of `replace` and `split` with a plain text as the pattern.
+import { countSizeSteps } from "../../metering/meter.ts";
+
+/** A character of a new text. */
+export const CHARACTER_STEPS = 0.75;
+/** A part of a text, as an item of a list. */
+export const PIECE_STEPS = 12;
+const CALLBACK_STEPS = 15;
+/** V8 finds a text up to this length in linear time. */
+const LINEAR_SOUGHT_MAX = 250;
+
+/** Converts as a built-in does. The built-in then gets the result, so a service's `toString` runs once. */
+export function textOf(value: unknown): string {
+  if (typeof value === "string") return value;
+  const text = `${value}`;
+  countSizeSteps(text.length * CHARACTER_STEPS);
+  return text;
+}
+
+/** The most pieces that `split` may return. */
+export function limitOf(given: unknown): number {
+  return (given === undefined ? -1 : +(given as number)) >>> 0;
+}
+
+/** The second argument of `replace`. */
+export class Replacement {
+  /** What the built-in gets. A function charges for its own results. */
+  readonly value: string | ((...args: unknown[]) => string);
+  readonly #fixedSteps: number = CALLBACK_STEPS;
+  readonly #groups: number = 0;
+  readonly #contexts: number = 0;
+
+  constructor(given: unknown) {
+    if (typeof given === "function") {
+      this.value = (...args) => {
+        const text = `${given(...args)}`;
+        countSizeSteps(text.length * CHARACTER_STEPS);
+        return text;
+      };
+      return;
+    }
+    const template = textOf(given);
+    this.value = template;
+    this.#fixedSteps = template.length * CHARACTER_STEPS;
+    countSizeSteps(template.length / 16);
+    for (let at = template.indexOf("$"); at >= 0; at = template.indexOf("$", at + 2)) {
+      const sign = template[at + 1];
+      countSizeSteps(3);
+      // V8 searches the rest of the template for the end of a name.
+      this.#fixedSteps += PIECE_STEPS + (sign === "<" ? template.length / 16 : 0);
+      if (sign === "`" || sign === "'") this.#contexts += 1;
+      else this.#groups += 1;
+    }
+  }
+
+  /** The steps for one match in `text`, whose longest group has this length. */
+  steps(text: string, groupLength: number): number {
+    return this.#fixedSteps + (this.#groups * groupLength + this.#contexts * text.length) * CHARACTER_STEPS;
+  }
+}
+
+/** Charges for a search, and `steps` for each of the first `countMax` occurrences. */
+export function chargeOccurrences(text: string, sought: string, countMax: number, steps: number): void {
+  if (sought === "") return countSizeSteps(Math.min(text.length + 1, countMax) * steps);
+  const comparisons =
+    sought.length > LINEAR_SOUGHT_MAX ? Math.max(0, text.length - sought.length) * sought.length : 0;
+  countSizeSteps(1.5 * text.length + comparisons / 16);
+  for (let count = 0, at = 0; count < countMax; count += 1, at += sought.length) {
+    at = text.indexOf(sought, at);
+    if (at < 0) return;
+    countSizeSteps(steps);
+  }
+}
