@@ -29,12 +29,16 @@ export interface Operation {
 /** A short digest of a text. */
 export const tagOf = (text: string): string => hash("sha256", text).slice(0, 8);
 
-/** The choices that a text determines. */
-export function chooserOf(seed: string): Choose {
+/** Primes above the length of every table. */
+const STRIDES = [101, 103, 107, 109, 113, 127, 131, 137];
+
+/** The choices of one case. Cases with consecutive numbers get every item of a table before an item repeats. */
+export function chooserOf(seed: string, number: number): Choose {
   let drawn = 0;
   return <Item>(items: readonly Item[]) => {
     drawn += 1;
-    return items[Number.parseInt(tagOf(`${seed} ${drawn}`), 16) % items.length] as Item;
+    const start = Number.parseInt(tagOf(`${seed} ${drawn} ${Math.floor(number / items.length)}`), 16);
+    return items[(start + number * (STRIDES[start >>> 29] ?? 1)) % items.length] as Item;
   };
 }
 

@@ -67,11 +67,11 @@ async function chosenOperations(): Promise<Operation[]> {
 }
 
 async function continueRound(operations: readonly Operation[]): Promise<void> {
-  const seed = `${options.seed}.${Math.floor(progress.turns / operations.length)}`;
-  const batches = batchesOf(operations, seed);
+  const round = Math.floor(progress.turns / operations.length);
+  const batches = batchesOf(operations, `${options.seed}.${round}`);
   const open = new Set(batches.flat().slice(progress.turns % operations.length));
   for (const batch of batches.map((whole) => whole.filter((each) => open.has(each)))) {
-    const cases = casesOf(batch, seed, options.draws);
+    const cases = casesOf(batch, options.seed, round, options.draws);
     if (batch[0] !== undefined) search.child.use(batch[0].family, cases);
     for (const operation of batch) {
       if (processorSeconds() >= seconds) return;

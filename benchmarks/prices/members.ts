@@ -30,6 +30,7 @@ const OF_COLLECTION = itemsOf(`
   "n" + serial++, { k: serial, text: "t" } ¦ "k0", { k: 0, text: "t", more: $data } ¦ "語".repeat(300) + serial++, { k: serial, text: $text }`);
 const OF_LIST = ["", ...itemsOf("$any ¦ $callback ¦ $callback ¦ $number ¦ $number, $number ¦ 0, 1, $data ¦ ...$list")];
 const FILLINGS = itemsOf(`
+  @.set("k0", { k: 0, text: "t" })
   times(N / 2000, (k) => @.set("k" + k, { k, text: "t" + k })) ¦ @.set("k0", { k: 0, text: "t", more: $data })`);
 const OF_ROWS = itemsOf(`
   { @.get("k0").text = "t" + i; @.index("byText").count() } ¦ @.get("k0").more = $data ¦ @.set("k0", @.get("k0"))

@@ -49,7 +49,7 @@ export const PATTERNS: readonly string[] = itemsOf(String.raw`
 const KINDS: Record<string, readonly (readonly string[])[]> = {
   ...{ text: [text], list: [list], object: [object], bytes: [bytes], bigint: [bigint], number: [number] },
   ...{ word: [word], callback: [callback], set: [set], map: [map], pattern: [PATTERNS], exotic: [exotic] },
-  data: [text, list, list, object],
+  data: [[...text.filter((_, at) => at % 4 === 0), ...list, ...object]],
   iterable: [text, list, list, bytes, set, map],
   any: [text, text, text, list, list, object, exotic, bytes, bigint, number, number, word, callback, set, PATTERNS],
 };

@@ -8,9 +8,10 @@ const BATCH_OPERATIONS = 8;
 /** The name by which findings and `--only` know an operation. */
 export const titleOf = ({ family, name }: Operation): string => `${family} ${name}`;
 
-/** The case with this id, which begins with the tag of the operation's title. */
+/** The case with this id, which consists of the tag of the operation's title, the seed and a number. */
 export function drawCase(operation: Operation, id: string): Drawn {
-  return { ...operation.draw(chooserOf(id)), id, family: operation.family, operation: titleOf(operation), at: 0 };
+  const dot = id.lastIndexOf(".");
+  return { ...operation.draw(chooserOf(id.slice(0, dot), Number(id.slice(dot + 1)))), id, family: operation.family, operation: titleOf(operation), at: 0 };
 }
 
 /** One turn for each operation. The families alternate, so that a short run meets all of them. */
@@ -26,9 +27,9 @@ export function batchesOf(operations: readonly Operation[], seed: string): Opera
 }
 
 /** Up to `draws` different cases for each operation of a batch. */
-export function casesOf(batch: readonly Operation[], seed: string, draws: number): Drawn[] {
+export function casesOf(batch: readonly Operation[], seed: number, round: number, draws: number): Drawn[] {
   const cases = batch.flatMap((operation) =>
-    Array.from({ length: draws }, (_, at) => drawCase(operation, `${tagOf(titleOf(operation))}.${seed}.${at}`)),
+    Array.from({ length: draws }, (_, at) => drawCase(operation, `${tagOf(titleOf(operation))}.${seed}.${round * draws + at}`)),
   );
   const different = new Map(cases.map((each) => [JSON.stringify({ ...each, id: "" }), each]));
   return [...different.values()].map((each, at) => ({ ...each, at }));

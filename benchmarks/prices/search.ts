@@ -44,14 +44,14 @@ export class Search {
     this.#earlier = comparedLevel ? new WatchedChild({ ...target, level: comparedLevel }) : undefined;
   }
 
-  /** Examines cases of one operation, which gets at most one finding of each kind. `isForced` makes each case a suspect. */
+  /** Examines cases of one operation. `isForced` makes each case a suspect. */
   async examine(cases: readonly Drawn[], isForced = false): Promise<void> {
     const found = (): Finding[] => this.#progress.findings.filter((each) => each.operation === cases[0]?.operation);
     const lacks = (kind: Finding["kind"]): boolean => !found().some((each) => each.kind === kind);
     // Each further case of such an operation would cost a process.
     if (found().some(({ end }) => end === "was stopped" || end === "crashed")) return;
     const all = (await this.#screen(cases)).sort((a, b) => b.millis - a.millis);
-    if (lacks("too cheap")) await this.#findCheap(all, isForced ? 0 : 0.9);
+    if (found().filter(({ kind }) => kind === "too cheap").length < 2) await this.#findCheap(all, isForced ? 0 : 0.9);
     const refused = all.findLast((each) => (each.plainShare ?? 1) < 0.95 && each.millis < 2 * PROMISED.millis);
     if (refused && lacks("newly refused")) await this.#confirmRefused(refused);
     const dear = all.findLast((each) => each.plainShare !== undefined && each.repetitions <= DEAR_REPETITIONS_MAX);

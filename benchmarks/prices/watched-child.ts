@@ -2,16 +2,12 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import type { Case, Family } from "./case.ts";
+import { CHILD_FILE, FOLDER } from "./child-file.ts";
 import type { Requests } from "./child-main.ts";
 import type { Cost, Measured } from "./subject.ts";
 
-const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
-const NODE_OPTIONS = [
-  ...["--max-semi-space-size=64", "--no-allocation-site-pretenuring", "--expose-gc"],
-  ...["--import", pathOf("../../tools/typescript-sources.mjs")],
-];
+const NODE_OPTIONS = ["--max-semi-space-size=64", "--no-allocation-site-pretenuring", "--expose-gc"];
 const LOADING_MAX: Cost = { millis: 60_000, megabytes: 2_000 };
 const running = new Set<ChildProcess>();
 
@@ -75,9 +71,9 @@ export class WatchedChild {
   }
 
   #start(): ChildProcess {
-    const child = fork(pathOf("child-main.ts"), [this.#target.checkout, `${this.#target.level ?? ""}`], {
+    const child = fork(CHILD_FILE, [this.#target.checkout, `${this.#target.level ?? ""}`], {
       execArgv: NODE_OPTIONS,
-      env: { DESTINY_CODE_CACHE: pathOf("../../node_modules/.cache/destiny-prices"), ...process.env },
+      env: { DESTINY_CODE_CACHE: FOLDER, ...process.env },
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
     child.stderr?.on("data", (chunk: Buffer) => {
