@@ -71,13 +71,21 @@ function callRowOf(call: RecentCall, names: Activity["names"]): CallRow {
   };
 }
 
-function endOf({ outcome, error }: RecentCall): Pick<CallRow, "result" | "error" | "refusal" | "stack"> {
+function endOf({
+  outcome,
+  error,
+  errorText,
+}: RecentCall): Pick<CallRow, "result" | "error" | "refusal" | "stack"> {
   if (outcome.ok) return { result: (isCut(outcome.result) ? textOf : decoded)(outcome.result) };
   const { message, refusal } = readFailure(
     new OperationFailedError(outcome.code, outcome.text || undefined).message,
   );
   const wasThrown = outcome.code === OutcomeCode.ServiceFailed && error !== undefined;
-  return { error: message, refusal, stack: wasThrown ? reportText(describeError(error)) : undefined };
+  return {
+    error: message,
+    refusal,
+    stack: wasThrown ? (errorText ?? reportText(describeError(error))) : undefined,
+  };
 }
 
 /** Who has made a call. */

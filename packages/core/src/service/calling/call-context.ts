@@ -8,9 +8,11 @@ import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.
 import type { CheckedData } from "../values/checked-data.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeClass } from "../values/freeze-class.ts";
+import { countSize } from "../values/function-guard.ts";
 import { pooledJsonOf } from "../values/json-writer.ts";
 import { copyData, encodeWrapped, readData } from "../values/plain-data.ts";
 import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import { agreedRandom } from "./agreed-random.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
@@ -68,6 +70,8 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   readonly #declaredRoles: readonly string[] | undefined;
   #hasEnded = false;
   #caller: string | undefined;
+  #id: string | undefined;
+  #risingId: string | undefined;
   #random: (() => number) | undefined;
 
   constructor(
@@ -102,7 +106,9 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   }
 
   get id(): string {
-    return toHex(this.#invocationFor("id").id());
+    const invocation = this.#invocationFor("id");
+    this.#id ??= toHex(invocation.id());
+    return this.#id;
   }
 
   get scheduled(): boolean {
@@ -150,6 +156,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
     return (id) => {
       const invocation = this.#invocationFor("cancel");
       this.#declarationsFor("cancel");
+      countSize(SIZE_STEPS.cancellation);
       return cancelThrough(invocation, numberOfId(id));
     };
   }
@@ -161,15 +168,19 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   get roles(): readonly string[] {
     // The list is copied, because the replica's own list must not reach the service's realm.
     const certified = [...(this.#invocationFor("roles").user?.roles ?? [])];
+    countSize(SIZE_STEPS.context * (2 + certified.length + (this.#declaredRoles?.length ?? 0)));
     return Object.freeze(this.#declaredRoles?.filter((role) => certified.includes(role)) ?? certified);
   }
 
   get risingId(): string {
-    return risingIdOf(this.now, this.#invocationFor("risingId").id());
+    const { now } = this;
+    this.#risingId ??= risingIdOf(now, this.#invocationFor("risingId").id());
+    return this.#risingId;
   }
 
   #invocationFor(member: string): Invocation {
     if (this.#hasEnded) throw new ContextOutsideCommandError();
+    countSize(SIZE_STEPS.context);
     if (this.#invocation !== undefined) return this.#invocation;
     throw new Error(
       `context.${member} needs a cluster of feature level 3: run destiny upgrade. ` +
@@ -202,6 +213,7 @@ function eventData(
   data: unknown,
   dropsUndefined: boolean,
 ): CheckedData {
+  if (typeof type === "string") countSize(SIZE_STEPS.character * type.length);
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
     throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
   }

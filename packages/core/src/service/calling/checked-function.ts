@@ -1,9 +1,11 @@
 import { checkOptionNames } from "../../kernel/options.ts";
 import { InvalidArguments } from "../interface/service.ts";
+import { countSize } from "../values/function-guard.ts";
 import { copyData } from "../values/plain-data.ts";
 import { Refusal } from "../values/refusal.ts";
 import { applySchema, checkSchema, isSchema, type StandardSchema } from "../values/standard-schema.ts";
 import { synchronous } from "../values/synchronous.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import type { DefinedContext, DefinedQueryContext } from "./call-types.ts";
 import type { CallingUser, CommandContext, Context, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
@@ -269,6 +271,7 @@ export function partsOf(defined: AnyFunction): FunctionParts {
  * calls it directly.
  */
 function checked(maker: string, schemas: unknown, inner: AnyFunction | undefined): AnyFunction {
+  countSize(SIZE_STEPS.container);
   const { schema, resultSchema, roles = partsOf(inner as AnyFunction).roles } = checksOf(maker, schemas);
   if (typeof inner !== "function")
     throw new TypeError(`the second argument of ${maker}() must be a function`);

@@ -1,5 +1,7 @@
 import { freezeClass } from "../values/freeze-class.ts";
+import { countSize } from "../values/function-guard.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import type { CallContext } from "./call-context.ts";
 
 type Member = keyof CallContext;
@@ -49,6 +51,7 @@ class LazyMembers implements ProxyHandler<object> {
   }
 
   ownKeys(target: object): (string | symbol)[] {
+    countSize(SIZE_STEPS.listedKey * this.#listed.length);
     return Reflect.ownKeys(this.#define(target));
   }
 

@@ -6,7 +6,9 @@ import type {
   KeyType,
   OrderedCollection,
 } from "../interface/collection-types.ts";
+import { countSize } from "../values/function-guard.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import type { Declared } from "./table-rules.ts";
 
 /** Declares the type of the values of a collection. */
@@ -94,6 +96,7 @@ function declaration(
   method: string,
   ignored: unknown[] = [],
 ): CollectionDeclaration<unknown> {
+  countSize(SIZE_STEPS.definition);
   const declared = ignored.some((each) => each !== undefined) ? { ...given, misusedMethod: method } : given;
   return {
     ...declared,

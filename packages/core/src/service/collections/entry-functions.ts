@@ -6,7 +6,7 @@ import { VALUE_BYTES_MAX } from "../storage/entries.ts";
 import { type Json, parseStored } from "../values/canonical-json.ts";
 import { type CheckedData, checkData, copyOf, dataOfParsed } from "../values/checked-data.ts";
 import { functionGuard } from "../values/function-guard.ts";
-import { pooledJsonOf } from "../values/json-writer.ts";
+import { jsonWithin } from "../values/json-writer.ts";
 import { withOriginal } from "../values/original-error.ts";
 import { withPath } from "../values/plain-data.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
@@ -35,11 +35,9 @@ export function readValue(
 
 /** The JSON of a value of a collection. Throws if the value is too large. */
 export function valueJson(collection: string, data: CheckedData): Uint8Array {
-  const json = pooledJsonOf(data);
-  if (json.length <= VALUE_BYTES_MAX) return json;
-  throw new Error(
-    `a value in ${collection} has ${json.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
-  );
+  const json = jsonWithin(VALUE_BYTES_MAX, data);
+  if (typeof json !== "number") return json;
+  throw new Error(`a value in ${collection} has ${json} bytes of JSON, and may have ${VALUE_BYTES_MAX}`);
 }
 
 /** The value that stored JSON contains. */

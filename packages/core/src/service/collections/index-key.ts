@@ -1,7 +1,9 @@
 // An index is a sorted set of rows. A row is a text: each part of the entry's key in the index, with a letter for its type before it and
 // a space after it; one more space; and the entry's own key. Rows are ordered by `<` as their keys are.
-import { encodeUtf8, exceedsBytes } from "../../wire/utf8.ts";
-import { checkScalar, jsonText } from "../values/canonical-json.ts";
+import { checkScalar } from "../values/canonical-json.ts";
+import { countSize } from "../values/function-guard.ts";
+import { measureData } from "../values/plain-data.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 
 const END = " ";
@@ -24,9 +26,8 @@ export function encodeIndexKey(key: unknown, takesNull = false): string {
   for (const part of parts) encoded += (hasNullableParts ? encodeNullablePart(part) : encodePart(part)) + END;
   if (takesNull && 3 * encoded.length + NUMBER_LENGTH_MAX * parts.length < COLLECTION_LIMITS.indexKeyBytesMax)
     return encoded;
-  const json = jsonText(key);
-  if (!exceedsBytes(json, COLLECTION_LIMITS.indexKeyBytesMax)) return encoded;
-  const { length } = encodeUtf8(json);
+  const length = measureData(key);
+  if (length <= COLLECTION_LIMITS.indexKeyBytesMax) return encoded;
   throw new Error(`a key has ${length} bytes of JSON, and may have ${COLLECTION_LIMITS.indexKeyBytesMax}`);
 }
 
@@ -70,10 +71,14 @@ export function isRow(text: string, takesNull = false): boolean {
 
 function encodeNullablePart(part: unknown): string {
   if (part === undefined) throw new Error("a part of a key is undefined: give null for a missing part");
-  return part === null ? NULL : encodePart(part);
+  if (part !== null) return encodePart(part);
+  countSize(SIZE_STEPS.keyPart);
+  return NULL;
 }
 
 function encodePart(part: unknown): string {
+  const length = typeof part === "string" ? part.length : NUMBER_LENGTH_MAX;
+  countSize(SIZE_STEPS.keyPart + SIZE_STEPS.keyCharacter * length);
   if (typeof part === "boolean") return `b${Number(part)}`;
   if (typeof part === "number") return `n${encodeNumber(checkScalar(part) as number)}`;
   if (typeof part === "string") return `s${escaped(checkScalar(part) as string)}`;
@@ -97,6 +102,7 @@ function escaped(text: string): string {
   for (let at = 0; at < length; at += 1) {
     const unit = String.prototype.charCodeAt.call(text, at);
     if (unit > 0x21) continue;
+    countSize(SIZE_STEPS.keyPart);
     result += `${text.slice(from, at)}!${String.fromCharCode(unit + 0x5d)}`;
     from = at + 1;
   }

@@ -1,7 +1,11 @@
-import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
+import type { OptionNames } from "../../kernel/options.ts";
 import { utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
-import { type Json, jsonText } from "../values/canonical-json.ts";
+import type { Json } from "../values/canonical-json.ts";
+import { checkOptions } from "../values/counted-options.ts";
+import { countSize } from "../values/function-guard.ts";
+import { measureData } from "../values/plain-data.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import { causeOf } from "./errors.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
 import type { KeySet } from "./key-set.ts";
@@ -22,7 +26,7 @@ export interface SizedEntry {
 
 /** Throws unless the range of a collection has known members of the right types. */
 export function checkRange(range: Range, errorOf: ErrorOf): void {
-  checkOptionNames(range, RANGE_NAMES, errorOf);
+  checkOptions(range, RANGE_NAMES, errorOf);
   for (const name of ["prefix", "from", "to"] as const)
     if (range[name] !== undefined && typeof range[name] !== "string")
       throw errorOf(`${name} must be a string`);
@@ -36,7 +40,7 @@ export function rangeOfRows(
   isOrdered: boolean,
   errorOf: ErrorOf,
 ): Range {
-  checkOptionNames(range, INDEX_RANGE_NAMES, errorOf);
+  checkOptions(range, INDEX_RANGE_NAMES, errorOf);
   checkPaging(range, errorOf);
   const { equals, prefix, from, to, limit, reverse = false } = range;
   const after = rowAfter(range, cursors, isOrdered, errorOf);
@@ -88,6 +92,7 @@ export function boundsOf({
   reverse,
   after,
 }: Range): [string, string | undefined] {
+  countSize(SIZE_STEPS.keyCharacter * (prefix.length + from.length + (to?.length ?? 0)));
   let start = from < prefix ? prefix : from;
   let end = lower(to, afterPrefix(prefix));
   if (typeof after === "string" && reverse) end = lower(end, after);
@@ -121,7 +126,7 @@ export function pageOf(
   for (const position of positions) {
     if (entries.length === limit) return { entries, more: true, next };
     const { key, value, storedBytes } = entryAt(position);
-    bytes += utf8Length(key) + (storedBytes ?? utf8Length(jsonText(value, true)));
+    bytes += utf8Length(key) + (storedBytes ?? measureData(value));
     if (bytes > pageBytesMax && entries.length > 0) return { entries, more: true, next };
     entries.push([key, value]);
     next = position;
@@ -132,6 +137,7 @@ export function pageOf(
 function checkPaging({ reverse, after, limit }: Range | IndexRange, errorOf: ErrorOf): void {
   if (reverse !== undefined && typeof reverse !== "boolean") throw errorOf("reverse must be a boolean");
   if (typeof (after ?? "") !== "string") throw errorOf("after must be a string");
+  countSize(SIZE_STEPS.keyCharacter * (after?.length ?? 0));
   if (limit !== undefined && !(Number.isInteger(limit) && limit >= 1))
     throw errorOf("limit must be a whole number from 1 on");
 }

@@ -1,4 +1,6 @@
 import { type Json, PlainDataError } from "../values/canonical-json.ts";
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 
 const REFUSING_CHANGES: ProxyHandler<object> = { set: refuse, deleteProperty: refuse };
 
@@ -8,6 +10,7 @@ const REFUSING_CHANGES: ProxyHandler<object> = { set: refuse, deleteProperty: re
  */
 export function readOnly(value: Json): Json {
   if (typeof value !== "object" || value === null) return value;
+  countSize(SIZE_STEPS.container);
   if (Array.isArray(value)) return new Proxy(Object.freeze(value.map(readOnly)), REFUSING_CHANGES) as Json;
   const members = value as Record<string, Json>;
   for (const key in members) {

@@ -1,11 +1,11 @@
 import { present } from "../../kernel/invariant.ts";
-import { checkOptionNames } from "../../kernel/options.ts";
 import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, IndexKey, Range } from "../interface/collection-types.ts";
 import { KEY_BYTES_MAX, quoted } from "../storage/entries.ts";
 import type { LookedUp, OpenValue, ValueOwner } from "../storage/lookups.ts";
 import { type Json, PlainDataError, parseStored } from "../values/canonical-json.ts";
 import { type CheckedData, dataOfParsed, isSameData } from "../values/checked-data.ts";
+import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { countAccess } from "../values/function-guard.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
@@ -212,7 +212,7 @@ export class StoredCollection {
   }
 
   #select(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [KeySet, Range] {
-    checkOptionNames(range, BOUND_NAMES, errorOf);
+    checkOptions(range, BOUND_NAMES, errorOf);
     const stored = this.#storedRange(range ?? {});
     checkRange(stored, errorOf);
     return [this.#table.keys, stored];

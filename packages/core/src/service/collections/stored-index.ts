@@ -1,9 +1,9 @@
 import { present } from "../../kernel/invariant.ts";
-import { checkOptionNames } from "../../kernel/options.ts";
 import { numberOf, type Total } from "../../state-tree/ordered/totals.ts";
 import type { CollectionPage, IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
 import { quoted } from "../storage/entries.ts";
 import type { Json } from "../values/canonical-json.ts";
+import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { WORK } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
@@ -66,7 +66,7 @@ export class StoredIndex {
   }
 
   #select(range: IndexRange | undefined, errorOf: ErrorOf): [KeySet, Range] {
-    checkOptionNames(range, { equals: true, ...BOUND_NAMES }, errorOf);
+    checkOptions(range, { equals: true, ...BOUND_NAMES }, errorOf);
     const rows = this.#rangeOfRows(range ?? {}, errorOf);
     return [this.#rows(), rows];
   }

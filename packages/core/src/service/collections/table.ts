@@ -6,6 +6,8 @@ import type { CollectionRules } from "../storage/collection-rules.ts";
 import type { LookedUp } from "../storage/lookups.ts";
 import { jsonText } from "../values/canonical-json.ts";
 import type { CheckedData } from "../values/checked-data.ts";
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import { type Catalog, complete, type Layout } from "./catalog.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { amountsOf, checkValue, convertEntry, indexKeysOf, storedData } from "./entry-functions.ts";
@@ -252,6 +254,7 @@ export class Table {
   #replaceRow(id: number, { key, old, next }: EntryWrite, hasOtherAmounts: boolean): void {
     const [from, to] = [old?.indexKeys.get(id), next?.indexKeys.get(id)];
     if (from === to && !hasOtherAmounts) return;
+    countSize(SIZE_STEPS.keyCharacter * key.length);
     const [rows, amounts] = [this.rows(id), next?.amounts ?? ""];
     if (from === to && to !== undefined) return rows.setAmounts(rowOf(to, key), amounts);
     if (from !== undefined) rows.remove(rowOf(from, key));

@@ -4,6 +4,8 @@ import type { CollectionRules } from "../storage/collection-rules.ts";
 import { quoted } from "../storage/entries.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { PlainDataError } from "../values/data-errors.ts";
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import { causeOf } from "./errors.ts";
 import { decodeIndexKey, encodeIndexKey } from "./index-key.ts";
 
@@ -23,7 +25,9 @@ export function storedKey(collection: string, type: KeyType, key: unknown, isSta
 
 /** A stored key as a service's functions get it. */
 export function givenKey({ table }: CollectionRules, stored: string): IndexKey {
-  return table?.keyType === undefined ? stored : typedKey(table.keyType, stored);
+  if (table?.keyType === undefined) return stored;
+  countSize(2 * SIZE_STEPS.keyCharacter * stored.length);
+  return typedKey(table.keyType, stored);
 }
 
 /** A page whose entries have their keys as a service's functions get them. */

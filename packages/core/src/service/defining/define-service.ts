@@ -26,9 +26,11 @@ import {
 import { CustomState, PlainState } from "../plain-state/whole-states.ts";
 import { setupRulesAt } from "../storage/held-state.ts";
 import { decodeJson } from "../values/canonical-json.ts";
+import { countSize } from "../values/function-guard.ts";
 import { encodeWrapped } from "../values/plain-data.ts";
 import { checkRefusals } from "../values/refusal.ts";
 import { checkSchema, isSchema, type StandardSchema } from "../values/standard-schema.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import { type Contract, contractOf } from "../versions/contract.ts";
 import { PLAIN_SNAPSHOTS, rulesIn, type StoredForm } from "../versions/conversion.ts";
 import type { Signatures } from "../versions/from-previous.ts";
@@ -132,6 +134,7 @@ export function buildService(
   sameAs?: Contract,
   define: (definition: AnyDefinition) => ServiceVersion = buildService,
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
+  countSize(10 * SIZE_STEPS.definition);
   // The copy also makes a plain object of a module, as `import * as definition` gives it.
   checkOptionNames({ ...definition }, MEMBER_NAMES, (message) => new TypeError(`defineService: ${message}`));
   const inForce = serviceRulesOf(NEWEST_FEATURE_LEVEL, checkRulesName(definition.rules));
@@ -215,7 +218,9 @@ function encodeCall(name: string, args: readonly unknown[]): Uint8Array {
 }
 
 function functionsOf(functions: Readonly<Record<string, AnyFunction>>): Map<string, FunctionParts> {
-  return new Map(Object.entries(functions).map(([name, defined]) => [name, partsOf(defined)]));
+  const named = Object.entries(functions);
+  countSize(SIZE_STEPS.definition * named.length);
+  return new Map(named.map(([name, defined]) => [name, partsOf(defined)]));
 }
 
 function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSchema | undefined> {

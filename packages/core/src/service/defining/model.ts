@@ -10,6 +10,8 @@ import type {
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
 import type { RulesName } from "../interface/service-rules.ts";
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 
 /** Some of a service's commands and queries. */
 export interface ServicePart<Commands = object, Queries = object> {
@@ -110,6 +112,7 @@ export function defineModel<
   members: { readonly initial: (founding: Founding) => State } & CommonMembers<Events, Rules, Role>,
 ): ModelOf<{ readonly initial: (founding: Founding) => State }, State, Events, Rules, Role>;
 export function defineModel(members: object): object {
+  countSize(SIZE_STEPS.definition);
   checkOptionNames(members, MODEL_NAMES, (message) => new TypeError(`defineModel: ${message}`));
   return {
     part(functions: Partial<ServicePart>): ServicePart {

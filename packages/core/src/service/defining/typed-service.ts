@@ -21,7 +21,7 @@ import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
 import type { HeldState, StateRules } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import { functionGuard } from "../values/function-guard.ts";
-import { pooledJsonOf } from "../values/json-writer.ts";
+import { jsonWithin } from "../values/json-writer.ts";
 import { readData } from "../values/plain-data.ts";
 import { type DeclaredRefusal, Refusal } from "../values/refusal.ts";
 import { applySchema } from "../values/standard-schema.ts";
@@ -252,10 +252,13 @@ function encodeResult(
   { undefinedMembers }: StateRules,
   version: string | undefined,
 ): Uint8Array {
-  const result = pooledJsonOf(readData(value ?? null, ["result"], undefinedMembers), tagOfVersion(version));
   // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
-  if (result.length >= LIMITS.resultBytesMax) {
-    throw new Error(`the result has ${result.length} bytes, and may have ${LIMITS.resultBytesMax - 1}`);
-  }
+  const bytesMax = LIMITS.resultBytesMax - 1;
+  const result = jsonWithin(
+    bytesMax,
+    readData(value ?? null, ["result"], undefinedMembers),
+    tagOfVersion(version),
+  );
+  if (typeof result === "number") throw new Error(`the result has ${result} bytes, and may have ${bytesMax}`);
   return result;
 }

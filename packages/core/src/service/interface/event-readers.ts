@@ -1,5 +1,7 @@
-import { checkOptionNames } from "../../kernel/options.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
+import { checkOptions } from "../values/counted-options.ts";
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 
 /** The maximum number of readers of one event. */
 const READERS_MAX = 256;
@@ -20,7 +22,7 @@ export function withReadersAdvice(text: string): string {
 
 /** An event's readers, from `emit`. Options without readers throw, so no mistake publishes it. */
 export function readersOf(options: unknown): string[] {
-  checkOptionNames(options, { readers: true }, (message) => new Error(`emit: ${message}`));
+  checkOptions(options, { readers: true }, (message) => new Error(`emit: ${message}`));
   return checkReaders((options as { readonly readers?: unknown }).readers);
 }
 
@@ -32,6 +34,7 @@ export function checkReaders(readers: unknown): string[] {
   if (length === 0) throw new Error("emit: readers is empty, so no client could read the event");
   if (length > READERS_MAX)
     throw new Error(`emit: an event can have at most ${READERS_MAX} readers, not ${length}`);
+  countSize(SIZE_STEPS.reader * length);
   const checked = new Set<string>();
   for (let index = 0; index < length; index += 1) {
     const reader: unknown = readers[index];

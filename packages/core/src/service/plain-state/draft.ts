@@ -1,11 +1,18 @@
 import type { StateObserver } from "../interface/state-observer.ts";
 import { PlainDataError } from "../values/canonical-json.ts";
+import { countSize } from "../values/function-guard.ts";
 import { type InheritedMembers, takeMark } from "../values/inherited-members.ts";
+import { countJson } from "../values/json-writer.ts";
 import type { Path } from "../values/plain-data.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import type { Growth } from "./growth.ts";
 
 /** The name of the whole state for an observer. */
 export const ROOT_NAME = "";
+/** The cost of an access covers a name of this length. */
+const SHORT_NAME = 128;
+/** The cost of a change covers a text of this length. */
+const SHORT_TEXT = 32;
 
 /** The methods that a draft needs from the transaction to which it belongs. */
 export interface DraftOwner {
@@ -52,12 +59,16 @@ export abstract class Draft<Target extends object = object> {
   protected readonly owner: DraftOwner;
   /** The position at which the object was first reached; null for the root. */
   readonly #location: Location | null;
+  /** The length of {@link name}, which is made only for an observer. */
+  readonly #nameLength: number;
+  #name: string | undefined;
 
   constructor(owner: DraftOwner, target: Target, location: Location | null) {
     this.owner = owner;
     this.target = target;
     this.#location = location;
     this.depth = location === null ? 0 : location.parent.depth + 1;
+    this.#nameLength = location === null ? 0 : location.parent.#nameLength + 1 + location.key.length;
     this.proxy = new Proxy(target, this);
   }
 
@@ -84,6 +95,7 @@ export abstract class Draft<Target extends object = object> {
     if (this.#location === null) return ["state"];
     const { parent, key } = this.#location;
     if (!Array.isArray(parent.target)) return [...parent.path, key];
+    countSize(parent.target.length);
     const index = parent.target.indexOf(this.target);
     return [...parent.path, index === -1 ? Number(key) : index];
   }
@@ -93,11 +105,28 @@ export abstract class Draft<Target extends object = object> {
    * its way, so it also notices that an ancestor is replaced.
    */
   get name(): string {
-    return this.#location === null ? ROOT_NAME : this.#location.parent.nameOf(this.#location.key);
+    this.#name ??= this.#location === null ? ROOT_NAME : this.#location.parent.nameOf(this.#location.key);
+    return this.#name;
   }
 
   nameOf(key: string | symbol): string {
     return `${this.name}.${String(key)}`;
+  }
+
+  /** Counts the name of a member. The count is the same without an observer, which only some replicas have. */
+  protected countName(key: string | symbol): void {
+    const excess = this.#nameLength + (typeof key === "string" ? key.length : 0) - SHORT_NAME;
+    if (excess > 0) countSize(SIZE_STEPS.character * excess);
+  }
+
+  protected reportRead(key: string | symbol): void {
+    this.countName(key);
+    this.owner.observer?.read(this.nameOf(key));
+  }
+
+  /** Counts a key or value before it is stored. An object is counted when the command ends. */
+  protected countStored(value: unknown): void {
+    if (typeof value === "string" && value.length > SHORT_TEXT) countJson(value);
   }
 
   /** The existing keys that may hold a value that the command assigned. */
@@ -110,7 +139,7 @@ export abstract class Draft<Target extends object = object> {
     const isMarked = takeMark(this.proxy);
     this.owner.checkReadable();
     if (Array.isArray(target)) return key in target;
-    this.owner.observer?.read(this.nameOf(key));
+    this.reportRead(key);
     return (
       Object.hasOwn(target, key) ||
       (typeof key === "string" && this.owner.inherited?.has(key, this.has, isMarked) === true)

@@ -1,4 +1,5 @@
-import { encodeUtf8 } from "../../wire/utf8.ts";
+import { utf8Length } from "../../wire/utf8.ts";
+import { quote } from "../values/canonical-json.ts";
 
 /** A stored object or list, and the one that contained it before the command. */
 interface Nested {
@@ -75,11 +76,16 @@ export class Growth {
     return (this.#changes.get(parent.target)?.children.get(target) ?? 0) >= 0 && this.#isKept(parent);
   }
 
-  #sizeOf(target: object, when: "before" | "after"): number {
+  #contentOf(target: object): Content {
     const content = new Content();
-    const isList = Array.isArray(target);
-    for (const [key, value] of Object.entries(target))
-      content.add(this.#unwrap(value), isList ? undefined : key, 1);
+    if (Array.isArray(target))
+      for (const item of Object.values(target)) content.add(this.#unwrap(item), undefined, 1);
+    else for (const [key, value] of Object.entries(target)) content.add(this.#unwrap(value), key, 1);
+    return content;
+  }
+
+  #sizeOf(target: object, when: "before" | "after"): number {
+    const content = this.#contentOf(target);
     const undone = when === "before" ? this.#changes.get(target) : undefined;
     for (const [child, times] of undone?.children ?? []) content.addChild(child, -times);
     let bytes = 1 + content.bytes - (undone?.bytes ?? 0);
@@ -90,6 +96,6 @@ export class Growth {
 
 /** A value that is not plain data counts as nothing, because it cannot stay in the state. */
 function scalarBytes(value: unknown): number {
-  if (typeof value === "string") return encodeUtf8(JSON.stringify(value)).length;
+  if (typeof value === "string") return utf8Length(quote(value));
   return value === null || typeof value === "number" || typeof value === "boolean" ? String(value).length : 0;
 }

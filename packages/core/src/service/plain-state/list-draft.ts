@@ -1,9 +1,13 @@
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
 import { Draft, isIndex } from "./draft.ts";
 
 /**
  * The maximum number of items that are spread into one call of `splice`, to stay within the engine's stack.
  */
 const ARGUMENTS_MAX = 4_096;
+/** With this many holes in a row, V8 may store a list as a hash table, in which items move slowly. */
+const SPARSE_GAP = 1_024;
 
 /**
  * The proxy handler for a stored list during one transaction. The built-in methods of arrays work through the
@@ -15,16 +19,21 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
   #changedFrom = 0;
   #changedTo = 0;
   #hasMovedItems = false;
+  #isSparse = false;
   #items: Set<unknown> | undefined;
 
   *changedKeys(): Generator<number> {
     const end = Math.min(this.#changedTo, this.target.length);
-    for (let index = this.#changedFrom; index < end; index += 1) yield index;
+    for (let index = this.#changedFrom; index < end; index += 1) {
+      countSize(SIZE_STEPS.item);
+      yield index;
+    }
   }
 
   protected contains(child: object, key: string): boolean {
     if (this.target[Number(key)] === child) return true;
     if (!this.#hasMovedItems) return false;
+    if (this.#items === undefined) countSize(2 * SIZE_STEPS.item * this.target.length);
     this.#items ??= new Set(this.target);
     return this.#items.has(child);
   }
@@ -41,6 +50,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
 
   ownKeys(target: unknown[]): (string | symbol)[] {
     this.owner.checkReadable();
+    countSize(SIZE_STEPS.listedKey * target.length);
     return Reflect.ownKeys(target);
   }
 
@@ -57,6 +67,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
       this.refuse(`a list in the state has only indexes, and ${String(key)} is not an index`);
     const index = Number(key);
     const next = this.owner.unwrap(value);
+    this.countStored(next);
     if (index in target && Object.is(target[index], next)) return true;
     this.#recordItem(index, [next]);
     target[index] = next;
@@ -75,6 +86,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const { target } = this;
     const { length } = target;
     const old = target[index];
+    this.#isSparse ||= index - length >= SPARSE_GAP;
     this.owner.growth?.note(target, [old], values);
     this.#markChanged(Math.min(index, length), index + 1);
     this.owner.record(this, values, () => {
@@ -87,6 +99,8 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const { target } = this;
     const before = target.length;
     if (length === before) return true;
+    this.#isSparse ||= length - before >= SPARSE_GAP;
+    countSize(SIZE_STEPS.item * (length >= 0 ? Math.abs(length - before) : before));
     const removed = target.slice(length);
     target.length = length;
     this.owner.growth?.note(target, removed, []);
@@ -116,6 +130,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const { owner, target } = this;
     owner.checkWritable();
     const inserted = items.map((item) => owner.unwrap(item));
+    this.#countSplice(start, count, inserted);
     // `shift` is used where possible, because the JavaScript engine then need not move the other items of a
     // long queue.
     const isShift = start === 0 && count === 1 && inserted.length === 0 && 0 in target;
@@ -128,11 +143,25 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     }
     if (inserted.length > 0) this.#markChanged(start, start + inserted.length);
     owner.record(this, inserted, () => {
+      if (removed.length === inserted.length) {
+        for (let at = 0; at < removed.length; at += 1) target[start + at] = removed[at];
+        return;
+      }
       target.splice(start, inserted.length);
       for (let at = 0; at < removed.length; at += ARGUMENTS_MAX)
         target.splice(start + at, 0, ...removed.slice(at, at + ARGUMENTS_MAX));
     });
     return removed.map((item, index) => owner.expose(item, this, String(start + index)));
+  }
+
+  /** The costs include the undoing. */
+  #countSplice(start: number, count: number, inserted: readonly unknown[]): void {
+    const rest = this.target.length - start;
+    const removed = Math.min(count, rest);
+    const stepsToMove = this.#isSparse ? 2 * SIZE_STEPS.item : SIZE_STEPS.movedItem;
+    const moved = removed === inserted.length ? 0 : rest - removed;
+    countSize(2 * SIZE_STEPS.item * (removed + inserted.length) + stepsToMove * moved);
+    for (const item of inserted) this.countStored(item);
   }
 
   #markChanged(from: number, to: number): void {

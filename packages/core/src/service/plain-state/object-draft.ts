@@ -1,4 +1,5 @@
 import { checkKey } from "../values/canonical-json.ts";
+import { countKeys } from "../values/checked-data.ts";
 import { countAccess } from "../values/function-guard.ts";
 import { takeMark } from "../values/inherited-members.ts";
 import { ACCESS_STEPS } from "../values/work.ts";
@@ -29,7 +30,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const isMarked = takeMark(this.proxy);
     this.owner.checkReadable();
     if (typeof key !== "string") return key === Symbol.toPrimitive ? toPrimitive : undefined;
-    this.owner.observer?.read(this.nameOf(key));
+    this.reportRead(key);
     if (Object.hasOwn(target, key)) return this.owner.expose(target[key], this, key);
     return this.owner.inherited?.has(key, this.get, isMarked) === true ? target[key] : undefined;
   }
@@ -41,9 +42,10 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
    */
   ownKeys(target: Members): string[] {
     this.owner.checkReadable();
-    this.owner.observer?.read(this.nameOf(KEYS));
+    this.reportRead(KEYS);
     const keys = Object.keys(target);
     countAccess(keys.length * ACCESS_STEPS.key);
+    countKeys(keys);
     const firstName = keys.findIndex((key) => !isIndex(key));
     if (firstName === -1) return keys;
     const names = keys.splice(firstName);
@@ -54,7 +56,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
 
   getOwnPropertyDescriptor(target: Members, key: string | symbol): PropertyDescriptor | undefined {
     this.owner.checkReadable();
-    this.owner.observer?.read(this.nameOf(key));
+    this.reportRead(key);
     if (!Object.hasOwn(target, key)) return undefined;
     return { value: this.get(target, key), writable: true, enumerable: true, configurable: true };
   }
@@ -69,6 +71,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
       return Reflect.set({}, key, value, receiver);
     this.owner.checkWritable();
     if (typeof key !== "string") this.refuse("a symbol as a key is not plain data");
+    this.countStored(key);
     try {
       checkKey(key);
     } catch (error) {
@@ -77,6 +80,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const existed = Object.hasOwn(target, key);
     const old = target[key];
     const next = this.owner.unwrap(value);
+    this.countStored(next);
     if (existed && Object.is(old, next)) return true;
     this.#reportWrite(key, !existed || next === undefined);
     target[key] = next;
@@ -105,6 +109,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
   }
 
   #reportWrite(key: string, changesKeys: boolean): void {
+    this.countName(key);
     const { observer } = this.owner;
     observer?.wrote(this.nameOf(key));
     if (changesKeys) observer?.wrote(this.nameOf(KEYS));

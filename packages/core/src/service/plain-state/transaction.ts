@@ -3,10 +3,11 @@ import { type Json, PlainDataError, type Step } from "../values/canonical-json.t
 import { checkData, copyOf } from "../values/checked-data.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeData } from "../values/freeze-data.ts";
-import { countAccess } from "../values/function-guard.ts";
+import { countAccess, countSize } from "../values/function-guard.ts";
 import type { InheritedMembers } from "../values/inherited-members.ts";
+import { countJson } from "../values/json-writer.ts";
 import { withPath } from "../values/plain-data.ts";
-import { ACCESS_STEPS } from "../values/work.ts";
+import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
 import { type Draft, type DraftOwner, type Location, ROOT_NAME } from "./draft.ts";
 import { Growth } from "./growth.ts";
 import { ListDraft } from "./list-draft.ts";
@@ -160,8 +161,13 @@ export class Transaction implements DraftOwner {
       } else if (typeof value !== "object") {
         checkData(value, reading);
       } else if (this.#assignedObjects.has(value)) {
-        const reveal = (each: object): object => this.unwrap(each) as object;
-        replacements.push([target, key, copyOf(checkData(value, { ...reading, reveal }, draft.depth + 1))]);
+        const reveal = (each: object): object => {
+          countSize(SIZE_STEPS.container);
+          return this.unwrap(each) as object;
+        };
+        const data = checkData(value, { ...reading, reveal }, draft.depth + 1);
+        countJson(data);
+        replacements.push([target, key, copyOf(data)]);
       }
     } catch (error) {
       throw this.located(PlainDataError.within(key, error), draft);

@@ -20,7 +20,7 @@ const SHOWN_MAX = 60;
 
 /** A key in quotes for a message: shortened, and with control characters escaped. */
 export function quoted(key: string): string {
-  const characters = [...key];
+  const characters = [...key.slice(0, 2 * SHOWN_MAX + 1)];
   const shown = characters.length > SHOWN_MAX ? `${characters.slice(0, SHOWN_MAX).join("")}…` : key;
   return JSON.stringify(shown).replaceAll(
     /[\x7f-\x9f]/g,

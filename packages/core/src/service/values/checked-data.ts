@@ -1,10 +1,10 @@
 // The one walk that reads and checks a user's value. Encoding, copying and comparing use its result, and so run none
 // of the user's getters or proxies.
 import { isWellFormed } from "../../wire/utf8.ts";
-import { PLAIN_PROTOTYPES, PlainDataError } from "./data-errors.ts";
-import { countAccess } from "./function-guard.ts";
+import { PLAIN_PROTOTYPES, PlainDataError, type Step } from "./data-errors.ts";
+import { countAccess, countSize } from "./function-guard.ts";
 import { areSameKeys, KEPT_KEYS_MAX, objectKeysOf } from "./object-keys.ts";
-import { ACCESS_STEPS } from "./work.ts";
+import { ACCESS_STEPS, SIZE_STEPS } from "./work.ts";
 
 type Scalar = null | boolean | number | string;
 
@@ -29,6 +29,8 @@ export interface Reading {
   readonly dropsUndefined: boolean;
   /** Whether the walk is work of the running call. A value can contain one part many times. */
   readonly isCounted: boolean;
+  /** Whether a counted walk counts only size steps, because feature level 7 does not count it. */
+  readonly isOnlySize?: boolean;
   /** Maps each object to the object that is read instead, such as the target of a proxy. */
   readonly reveal?: ((object: object) => object) | undefined;
 }
@@ -37,6 +39,8 @@ export interface Reading {
 export const DEPTH_MAX = 64;
 /** A shorter text is counted only as a member. */
 const LONG_TEXT = 128;
+/** A shorter text adds no size steps. */
+const SHORT_TEXT = 32;
 
 /**
  * Reads a value that lies `depth` levels below the root. Throws a {@link PlainDataError} for any value that is
@@ -49,8 +53,7 @@ export function checkData(value: unknown, reading: Reading, depth = 0): CheckedD
     checkContainer(source, depth);
     return Array.isArray(source) ? checkList(source, reading, depth) : checkObject(source, reading, depth);
   }
-  if (typeof value === "string" && value.length > LONG_TEXT && reading.isCounted)
-    countAccess(value.length * ACCESS_STEPS.character);
+  if (typeof value === "string" && value.length > SHORT_TEXT) countText(value.length, reading);
   return checkScalar(value);
 }
 
@@ -85,13 +88,13 @@ function checkContainer(value: object, depth: number): void {
 }
 
 function checkList(source: readonly unknown[], reading: Reading, depth: number): CheckedContainer {
-  if (reading.isCounted) countAccess(ACCESS_STEPS.container + ACCESS_STEPS.item * source.length);
+  count(reading, ACCESS_STEPS.container + ACCESS_STEPS.item * source.length);
   const members: CheckedData[] = [];
   for (let at = 0; at < source.length; at += 1) {
     try {
       members.push(checkData(source[at], reading, depth + 1));
     } catch (error) {
-      throw PlainDataError.within(at, error);
+      throw passedOn(at, error, reading);
     }
   }
   return containerOf(source, null, members);
@@ -100,7 +103,8 @@ function checkList(source: readonly unknown[], reading: Reading, depth: number):
 function checkObject(source: object, reading: Reading, depth: number): CheckedContainer {
   const listed = Object.keys(source);
   const steps = listed.length > KEPT_KEYS_MAX ? ACCESS_STEPS.key : ACCESS_STEPS.item;
-  if (reading.isCounted) countAccess(ACCESS_STEPS.container + steps * listed.length);
+  count(reading, ACCESS_STEPS.container + steps * listed.length);
+  if (reading.isCounted) countKeys(listed);
   const { sorted } = objectKeysOf(listed);
   const members: CheckedData[] = [];
   let defined: string[] | undefined;
@@ -115,10 +119,34 @@ function checkObject(source: object, reading: Reading, depth: number): CheckedCo
     try {
       members.push(checkData(member, reading, depth + 1));
     } catch (error) {
-      throw PlainDataError.within(key, error);
+      throw passedOn(key, error, reading);
     }
   }
   return containerOf(source, defined ?? sorted, members);
+}
+
+function count({ isCounted, isOnlySize }: Reading, steps: number): void {
+  if (!isCounted) return;
+  if (isOnlySize === true) countSize(2 * steps);
+  else countAccess(steps);
+}
+
+function countText(length: number, reading: Reading): void {
+  if (length > LONG_TEXT) count(reading, length * ACCESS_STEPS.character);
+  else if (reading.isCounted) countSize(length * SIZE_STEPS.character);
+}
+
+/** Counts the listing, checking and sorting of an object's keys. */
+export function countKeys(keys: readonly string[]): void {
+  let characters = 0;
+  for (const key of keys) characters += key.length;
+  const steps = keys.length > KEPT_KEYS_MAX ? SIZE_STEPS.listedKey : SIZE_STEPS.member;
+  countSize(steps * keys.length + SIZE_STEPS.character * characters);
+}
+
+function passedOn(step: Step, error: unknown, { isCounted }: Reading): unknown {
+  if (isCounted && error instanceof PlainDataError) countSize(SIZE_STEPS.rethrow);
+  return PlainDataError.within(step, error);
 }
 
 function containerOf(
@@ -133,6 +161,7 @@ function containerOf(
 /** As {@link checkData}, for a value that was just parsed from canonical JSON and so needs no checks. */
 export function dataOfParsed(source: Json): CheckedData {
   if (typeof source !== "object" || source === null) return source;
+  countSize(SIZE_STEPS.container);
   const keys = Array.isArray(source) ? null : objectKeysOf(Object.keys(source)).sorted;
   const members: CheckedData[] = [];
   if (keys === null) for (const item of source as Json[]) members.push(dataOfParsed(item));

@@ -16,7 +16,9 @@ export const CALLER_TEXT: symbol = Symbol.for("destiny.caller-text");
  */
 export function failureText(error: unknown): string {
   try {
-    return wellFormed(textOf(error).slice(0, TEXT_MAX));
+    const text = textOf(error);
+    // A slice would keep the whole text in memory.
+    return wellFormed(text.length > TEXT_MAX ? text.split("", TEXT_MAX).join("") : text);
   } catch {
     // Inspecting the thrown value can itself throw, for example in a getter.
     return "";

@@ -21,6 +21,8 @@ export interface FunctionGuard {
   readonly count?: (steps: number) => void;
   /** As `count`, for steps that grow with the size of a value. They count from feature level 8. */
   readonly countSize?: (steps: number) => void;
+  /** Whether `countSize` counts at present. */
+  readonly countsSizes?: () => boolean;
   /** Whether the functions of the running background step have done as much work as one call may do. */
   readonly isStepFull?: () => boolean;
   /** Where the caller of `callee` is executing. Undefined for a built-in function and for code that `eval` has made. */
@@ -48,4 +50,9 @@ export function countAccess(steps: number): void {
 /** As `countSize` of this process's guard. To be called only where an error leaves the state consistent. */
 export function countSize(steps: number): void {
   functionGuard().countSize?.(steps);
+}
+
+/** Whether {@link countSize} counts at present. For sizes that take work to find. */
+export function countsSizes(): boolean {
+  return functionGuard().countsSizes?.() === true;
 }

@@ -3,8 +3,13 @@
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
 import { utf8Length, writeUtf8 } from "../../wire/utf8.ts";
 import type { CheckedContainer, CheckedData } from "./checked-data.ts";
+import { countSize, countsSizes } from "./function-guard.ts";
+import { SIZE_STEPS } from "./work.ts";
 
-const KEPT = new Uint8Array(65_536);
+const KEPT_BYTES = 65_536;
+const KEPT = new Uint8Array(KEPT_BYTES);
+/** The work is counted after this many bytes, or characters of one text. */
+const PIECE = 8_192;
 /** The length of V8's longest text. Longer JSON could not be parsed. */
 const BYTES_MAX = 536_870_888;
 const INTEGER_BYTES_MAX = 17;
@@ -15,30 +20,81 @@ const [LIST_START, LIST_END, OBJECT_START, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d
 const BILLION = 1_000_000_000;
 const { charCodeAt } = String.prototype;
 
-/** In a realm, reading the length of the process's `Uint8Array` is a call. */
-const output = { bytes: KEPT, length: KEPT.length };
+const output = {
+  bytes: KEPT,
+  /** The room in `bytes`. In a realm, reading the length of the process's `Uint8Array` is a call. */
+  length: KEPT_BYTES,
+  /** Longer JSON is only measured: its pieces overwrite each other. */
+  keptMax: BYTES_MAX,
+  /** The size of the overwritten pieces. */
+  dropped: 0,
+  stepsPerByte: 0,
+  /** The position up to which the bytes are counted. */
+  counted: 0,
+};
 
-/** The canonical JSON of checked data, and a `suffix` of ASCII, as a view that is valid until the next call. */
-export function briefJsonOf(data: CheckedData, suffix = ""): Uint8Array {
-  try {
-    const length = writeAscii(suffix, writeData(data, 0));
-    return output.bytes.subarray(0, length);
-  } finally {
-    if (output.bytes !== KEPT) use(KEPT);
-  }
+/** The canonical JSON of checked data, as a view that is valid until the next call. Counts no work. */
+export function briefJsonOf(data: CheckedData): Uint8Array {
+  return write(data, "", BYTES_MAX, 0) as Uint8Array;
 }
 
-/** As {@link briefJsonOf}, in {@link pooledBytes}. */
+/** As {@link briefJsonOf}, as work of the running call and in memory of its own. */
+export function ownedJsonOf(data: CheckedData): Uint8Array {
+  return (write(data, "", BYTES_MAX, SIZE_STEPS.writtenByte) as Uint8Array).slice();
+}
+
+/** As {@link ownedJsonOf}, with a `suffix` of ASCII and in {@link pooledBytes}. */
 export function pooledJsonOf(data: CheckedData, suffix?: string): Uint8Array {
-  const json = briefJsonOf(data, suffix);
+  return jsonWithin(BYTES_MAX, data, suffix) as Uint8Array;
+}
+
+/** As {@link pooledJsonOf}. Of JSON above `bytesMax`, only the size is returned, and little is held in memory. */
+export function jsonWithin(bytesMax: number, data: CheckedData, suffix = ""): Uint8Array | number {
+  const json = write(data, suffix, bytesMax, SIZE_STEPS.writtenByte);
+  if (typeof json === "number") return json;
   const bytes = pooledBytes(json.length);
   bytes.set(json);
   return bytes;
 }
 
-function use(bytes: Uint8Array<ArrayBuffer>): void {
-  output.bytes = bytes;
-  output.length = bytes.length;
+/** The size of the JSON, as work of the running call. */
+export function jsonSizeOf(data: CheckedData): number {
+  return write(data, "", 0, SIZE_STEPS.measuredByte) as number;
+}
+
+/** Counts the JSON of data that is written later, such as for a quota or a checkpoint. */
+export function countJson(data: CheckedData): void {
+  if (countsSizes()) jsonSizeOf(data);
+}
+
+function write(
+  data: CheckedData,
+  suffix: string,
+  keptMax: number,
+  stepsPerByte: number,
+): Uint8Array | number {
+  output.keptMax = keptMax;
+  output.stepsPerByte = stepsPerByte;
+  output.counted = 0;
+  output.dropped = 0;
+  try {
+    const end = endPiece(writeAscii(suffix, writeData(data, 0)));
+    return output.dropped > 0 ? output.dropped : output.bytes.subarray(0, end);
+  } finally {
+    output.bytes = KEPT;
+    output.length = KEPT_BYTES;
+  }
+}
+
+/** Counts the bytes since the last piece, and returns the position of the next piece. */
+function endPiece(end: number): number {
+  if (output.stepsPerByte > 0) countSize(output.stepsPerByte * (end - output.counted));
+  output.counted = end;
+  if (output.dropped + end <= output.keptMax) return end;
+  output.dropped += end;
+  output.counted = 0;
+  output.length = Math.min(output.length, BYTES_MAX - output.dropped);
+  return 0;
 }
 
 function bytesUpTo(end: number): Uint8Array {
@@ -47,10 +103,12 @@ function bytesUpTo(end: number): Uint8Array {
 }
 
 function grow(end: number): void {
-  if (end > BYTES_MAX) throw new RangeError("Invalid string length");
-  const larger = new Uint8Array(Math.min(2 * end, BYTES_MAX));
+  const room = BYTES_MAX - output.dropped;
+  if (end > room) throw new RangeError("Invalid string length");
+  const larger = new Uint8Array(Math.min(2 * end, room));
   larger.set(output.bytes);
-  use(larger);
+  output.bytes = larger;
+  output.length = larger.length;
 }
 
 function writeData(data: CheckedData, at: number): number {
@@ -70,6 +128,7 @@ function writeContainer({ keys, members }: CheckedContainer, start: number): num
       bytesUpTo(at + 1)[at++] = COLON;
     }
     at = writeData(members[index] as CheckedData, at);
+    if (at > output.counted + PIECE) at = endPiece(at);
   }
   bytesUpTo(at + 1)[at++] = keys === null ? LIST_END : OBJECT_END;
   return at;
@@ -77,6 +136,7 @@ function writeContainer({ keys, members }: CheckedContainer, start: number): num
 
 function writeText(text: string, start: number): number {
   const { length } = text;
+  if (length > PIECE) return writeInPieces(text, start);
   if (length >= LONG_TEXT) return writeVerbatim(JSON.stringify(text), start);
   const bytes = bytesUpTo(start + 3 * length + 2);
   let at = start;
@@ -92,6 +152,17 @@ function writeText(text: string, start: number): number {
   return at;
 }
 
+function writeInPieces(text: string, start: number): number {
+  let at = writeAscii('"', start);
+  for (let from = 0, to = 0; from < text.length; from = to) {
+    to = from + PIECE;
+    // A surrogate pair stays in one piece.
+    if ((charCodeAt.call(text, to) & 0xfc00) === 0xdc00) to += 1;
+    at = endPiece(writeVerbatim(JSON.stringify(text.slice(from, to)).slice(1, -1), at));
+  }
+  return writeAscii('"', at);
+}
+
 /** For a character of two or three bytes, for which there is room. */
 function writeWideUnit(unit: number, start: number): number {
   const { bytes } = output;
@@ -103,7 +174,10 @@ function writeWideUnit(unit: number, start: number): number {
 }
 
 function writeNumber(value: number, start: number): number {
-  if (!Number.isSafeInteger(value)) return writeAscii(`${value}`, start);
+  if (!Number.isSafeInteger(value)) {
+    if (output.stepsPerByte > 0) countSize(SIZE_STEPS.fraction);
+    return writeAscii(`${value}`, start);
+  }
   const bytes = bytesUpTo(start + INTEGER_BYTES_MAX);
   let at = start;
   if (value < 0 || Object.is(value, -0)) bytes[at++] = MINUS;
@@ -132,7 +206,7 @@ function writeAscii(text: string, start: number): number {
 }
 
 function writeVerbatim(text: string, start: number): number {
-  const length = writeUtf8(text, bytesUpTo(start + text.length).subarray(start));
+  const length = writeUtf8(text, bytesUpTo(start + text.length).subarray(start, output.length));
   return (
     start + (length >= 0 ? length : writeUtf8(text, bytesUpTo(start + utf8Length(text)).subarray(start)))
   );

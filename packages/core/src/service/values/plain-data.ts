@@ -6,7 +6,7 @@
 
 import { type CheckedData, checkData, copyOf, type Json } from "./checked-data.ts";
 import { PlainDataError, type Step } from "./data-errors.ts";
-import { briefJsonOf } from "./json-writer.ts";
+import { jsonSizeOf, ownedJsonOf } from "./json-writer.ts";
 
 /**
  * The name of a value in errors, and the steps below that name: `["state", "items", 3]` is `state.items[3]`.
@@ -22,7 +22,7 @@ const STEPS_SHOWN_AT_EACH_END = 6;
 
 /** Encodes a user's value as canonical JSON. `dropsUndefined` is the rule `undefinedMembers`. */
 export function encodeData(value: unknown, path: Path, dropsUndefined = true): Uint8Array {
-  return briefJsonOf(readData(value, path, dropsUndefined)).slice();
+  return ownedJsonOf(readData(value, path, dropsUndefined));
 }
 
 /** Reads and checks a user's value, as work of the running call. */
@@ -40,10 +40,15 @@ export function readData(value: unknown, path: Path, dropsUndefined = true): Che
  */
 export function encodeWrapped(list: readonly unknown[], path: Path, dropsUndefined = true): Uint8Array {
   try {
-    return briefJsonOf(checkData(list, { dropsUndefined, isCounted: true })).slice();
+    return ownedJsonOf(checkData(list, { dropsUndefined, isCounted: true }));
   } catch (error) {
     throw dropsUndefined ? withPath(error, path, 1) : error;
   }
+}
+
+/** The size of a user's value as JSON. Counts only size steps, and its errors name no path. */
+export function measureData(value: unknown): number {
+  return jsonSizeOf(checkData(value, { dropsUndefined: true, isCounted: true, isOnlySize: true }));
 }
 
 /** Like {@link encodeData}, but makes a deep copy. */

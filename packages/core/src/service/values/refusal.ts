@@ -1,8 +1,10 @@
 import { decodeJson, type Json } from "./canonical-json.ts";
 import { DetailedError, type RefusalDetails } from "./failure-details.ts";
 import { freezeClass } from "./freeze-class.ts";
+import { countSize } from "./function-guard.ts";
 import { encodeData } from "./plain-data.ts";
 import { applySchema, checkSchema, type StandardSchema } from "./standard-schema.ts";
+import { SIZE_STEPS } from "./work.ts";
 
 /** Limits on a refusal. The replicas keep it in the client's reply. */
 const REFUSAL_LIMITS = {
@@ -77,9 +79,12 @@ export function refusal(code: string, schema?: StandardSchema): RefusalKind<unkn
 
 /** A copy of the data, which may be a part of the state that the refusal is about to undo. */
 function checkedData(subject: string, schema: StandardSchema | undefined, data: unknown): Json {
+  countSize(SIZE_STEPS.refusal);
   const encode = (value: unknown): Uint8Array => encodeData(value, ["refusal", "data"]);
   const copy = data === undefined ? data : decodeJson(encode(data));
   const bytes = encode((schema === undefined ? copy : applySchema(schema, copy, subject)) ?? null);
+  // The data is decoded twice, and encoded once more.
+  countSize(4 * SIZE_STEPS.writtenByte * bytes.length);
   const { dataBytesMax } = REFUSAL_LIMITS;
   if (bytes.length <= dataBytesMax) return decodeJson(bytes);
   throw new Error(`${subject}: the data has ${bytes.length} bytes, and may have ${dataBytesMax}`);

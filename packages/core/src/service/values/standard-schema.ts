@@ -1,4 +1,5 @@
-import { functionGuard } from "./function-guard.ts";
+import { countSize, functionGuard } from "./function-guard.ts";
+import { SIZE_STEPS } from "./work.ts";
 
 /**
  * The part of Standard Schema (https://standardschema.dev) that Destiny uses. Zod, Valibot and ArkType
@@ -82,6 +83,7 @@ export function applySchema(
   if (verdict.issues === undefined) return verdict.value;
   if (!verdict.issues && functionGuard().takesFalsyIssues?.() === true) return Reflect.get(verdict, "value");
   const [{ message, path = [] } = { message: "is invalid" }] = verdict.issues;
+  if (typeof message === "string") countSize(SIZE_STEPS.measuredByte * message.length);
   throw new Failure([textOf(subject), ...(path.length === 0 ? [] : [memberAt(path)]), message].join(": "));
 }
 
@@ -92,6 +94,7 @@ function textOf(subject: Subject): string {
 function memberAt(path: NonNullable<Issue["path"]>): string {
   let member = "";
   for (const step of path) {
+    countSize(SIZE_STEPS.listedKey);
     const key = typeof step === "object" ? step.key : step;
     if (typeof key === "number") member += `[${key}]`;
     else member += `${member === "" ? "" : "."}${String(key).slice(0, KEY_SHOWN_MAX)}`;

@@ -60,3 +60,37 @@ export const ACCESS_STEPS = {
   /** A key of such an object that is listed, and therefore sorted. */
   key: 40,
 } as const;
+
+/** The costs that count in addition from feature level 8. A step is at most 10 ns and 2.7 bytes of memory. */
+export const SIZE_STEPS = {
+  /** A member of a checked object, and a key in a list of keys that is made or sorted each time. */
+  member: 12,
+  listedKey: 120,
+  /** A character of a text that is only checked, compared or hashed. */
+  character: 0.25,
+  /** Printing a number that is no safe integer. */
+  fraction: 30,
+  /** A byte of JSON that is written, and one that is only measured. */
+  writtenByte: 3,
+  measuredByte: 1,
+  /** An object or list of a value that is read from a collection or copied into a plain state. */
+  container: 80,
+  /** A character of a key, a bound or a cursor. */
+  keyCharacter: 2,
+  /** A part of a key, or a character that a key escapes. */
+  keyPart: 25,
+  /** An item of a plain state's list that is visited, and one that is only moved. */
+  item: 8,
+  movedItem: 0.0625,
+  /** A use of the context, and each role that it compares. */
+  context: 8,
+  /** A reader of an event. */
+  reader: 60,
+  /** The lookup of a scheduled command. */
+  cancellation: 400,
+  /** A refusal with its stack trace, and a function or collection that is defined during a call. */
+  refusal: 4_000,
+  definition: 2_000,
+  /** Passing an error on through one level of a value. */
+  rethrow: 400,
+} as const;

@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import { originalOf } from "@destiny/core/service/values/original-error";
 import { withOriginalColumn } from "../instrumentation/insertions.ts";
 import { HIDDEN_CAUSES, wholeStackOf } from "./hidden-stacks.ts";
@@ -11,9 +11,11 @@ const OWN_FILE = /^(core|gateway|node|destiny)\/(?!.*\.test\.ts)/;
 const FRAME = /^\s+at /;
 /** What `importCopy` appends to the URL of a module. */
 const COPY_MARK = /#copy-[\da-f-]{36}/g;
-const CAUSES_MAX = 3;
+/** How many causes of an error are described. */
+export const CAUSES_MAX = 3;
 /** A message may quote a client's long argument, and must leave room for the stack. */
 const MESSAGE_LENGTH_MAX = 1_000;
+const INSPECTED_SIZE_MAX = 10_000;
 
 /**
  * What a service has thrown, with its causes, and with the stack frames outside Destiny and Node. Never
@@ -42,9 +44,23 @@ export function framesOf(error: unknown): string[] {
 }
 
 function headOf(error: unknown): string {
-  return error instanceof Error
-    ? `${error.name}: ${error.message}`
-    : inspect(error, { customInspect: false });
+  if (error instanceof Error) return `${error.name}: ${`${error.message}`.slice(0, MESSAGE_LENGTH_MAX)}`;
+  if (roomAfter(error, INSPECTED_SIZE_MAX, 0) < 0) return "a value that is too large to show";
+  return inspect(error, { customInspect: false, maxStringLength: MESSAGE_LENGTH_MAX });
+}
+
+/** What is left of `room` after the members and keys that `inspect` visits. Runs none of the service's code. */
+function roomAfter(value: unknown, room: number, depth: number): number {
+  if (typeof value !== "object" || value === null || types.isProxy(value) || ArrayBuffer.isView(value))
+    return room;
+  if (depth > 2) return room;
+  if (Array.isArray(value) && value.length > room) return -1;
+  let left = room;
+  for (const key of Object.keys(value)) {
+    if (left < 0) break;
+    left = roomAfter(Object.getOwnPropertyDescriptor(value, key)?.value, left - 1 - key.length, depth + 1);
+  }
+  return left;
 }
 
 function isOwnFrame(line: string): boolean {

@@ -1,5 +1,8 @@
 // The frames of a stack show the machine's paths and the version of Node. The log gets them, and a service does not.
 
+/** Of a longer name and message, a stack shows only the beginning of the first line. */
+const HEAD_LENGTH_MAX = 8_192;
+
 const frames = new WeakMap<object, readonly object[]>();
 
 /** For the errors that a service gets in place of Node's own: what Node has thrown. */
@@ -10,7 +13,9 @@ export function hideFrames(error: object, sites: readonly object[]): string {
   frames.set(error, sites);
   const type =
     [TypeError, RangeError, SyntaxError, ReferenceError].find((each) => error instanceof each) ?? Error;
-  return [textAt(error, "name") ?? type.name, textAt(error, "message")].filter(Boolean).join(": ");
+  const [name, message] = [textAt(error, "name") ?? type.name, textAt(error, "message") ?? ""];
+  // Unlike `join`, this does not copy a long message.
+  return name === "" || message === "" ? name + message : `${name}: ${message}`;
 }
 
 /** Runs no getter, because V8 decides when a stack is formatted. */
@@ -21,7 +26,10 @@ function textAt(error: object, key: string): string | undefined {
 
 /** An error's stack, with the frames that {@link hideFrames} has left out. */
 export function wholeStackOf(error: Error): string {
-  return [String(error.stack), ...(frames.get(error) ?? [])].join("\n    at ");
+  const stack = String(error.stack);
+  const isCut = stack.length > HEAD_LENGTH_MAX && frames.has(error);
+  const [head] = isCut ? stack.slice(0, HEAD_LENGTH_MAX).split("\n", 1) : [stack];
+  return [head, ...(frames.get(error) ?? [])].join("\n    at ");
 }
 
 /** Runs a service's code, which may catch an error of the replica and read its stack. */

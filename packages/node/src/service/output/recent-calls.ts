@@ -1,5 +1,8 @@
 import type { ObservedCall } from "@destiny/core/replica/execution/operation-runner";
 import type { Outcome } from "@destiny/core/wire/reply";
+import { describeError } from "./error-description.ts";
+import { reportText } from "./service-report.ts";
+import { isHeavy } from "./thrown-values.ts";
 
 /** Limits on the calls that a replica keeps in memory for its operator. */
 export const CALL_LIMITS = {
@@ -14,6 +17,8 @@ export interface RecentCall extends ObservedCall {
   /** Counts the calls of this process. */
   readonly number: number;
   readonly outcome: Outcome;
+  /** Stands in for an `error` that may hold much memory. */
+  readonly errorText: string | undefined;
   readonly output: Uint8Array;
   /** By this machine's clock; null for a call that was replayed after a restart. */
   readonly at: number | null;
@@ -21,7 +26,7 @@ export interface RecentCall extends ObservedCall {
 
 const ROOM = CALL_LIMITS.bytesMax + 1;
 
-/** The latest calls. Adding one only copies bytes: JSON and stacks are decoded when somebody looks. */
+/** The latest calls. Adding one mostly copies bytes: JSON and stacks are decoded when somebody looks. */
 export class RecentCalls {
   readonly #bytes = Buffer.alloc(2 * CALL_LIMITS.kept * 3 * ROOM);
   /** Two rings: even places for calls that have returned, and odd ones for failed calls. */
@@ -36,13 +41,17 @@ export class RecentCalls {
     else this.#failed += 1;
     const place = (outcome.ok ? 2 * this.#returned : 2 * this.#failed + 1) % this.#calls.length;
     const start = place * 3 * ROOM;
+    // The text is copied, because its parts would keep a long message in memory.
+    const errorText =
+      !outcome.ok && isHeavy(error) ? Buffer.from(reportText(describeError(error))).toString() : undefined;
     this.#calls[place] = {
       number: this.#returned + this.#failed,
       output: this.#bytes.subarray(start, start + this.#bytes.write(output, start, ROOM)),
       operation: this.#copy(operation, start + ROOM),
       outcome: outcome.ok ? { ok: true, result: this.#copy(outcome.result, start + 2 * ROOM) } : outcome,
       occasion,
-      error,
+      error: errorText === undefined ? error : null,
+      errorText,
       at,
     };
   }

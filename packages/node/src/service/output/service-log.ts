@@ -45,7 +45,8 @@ export class ServiceLog {
     this.#log = log;
     this.#onReport = onReport;
     this.#endCapture = captureOutput((text) => {
-      if (this.#output.length <= REPORT_LIMITS.textLengthMax) this.#output += text;
+      if (this.#output.length <= REPORT_LIMITS.textLengthMax)
+        this.#output += text.slice(0, REPORT_LIMITS.textLengthMax + 2);
       if (currentScope() === "replica") this.#onFunction("a callback", undefined);
     });
     setFunctionObserver((subject, error) => this.#onFunction(subject, error));

@@ -22,7 +22,7 @@ beforeAll(() => hostingOf({}).load?.());
 /** A service whose command evaluates one of the expressions. Throws if the program cannot run. */
 function serviceOf(
   expressions: string[],
-  { rules = "0.7" as RulesName, top = "", library = "", allow = [] as "environment"[] } = {},
+  { rules = "0.7" as RulesName, top = "", library = "", allow = [] as "environment"[], counts = {} } = {},
 ) {
   const content = `import { defineService } from "destiny"; import library from "library"; ${top}
     ${MODULES.map((name) => `import ${name} from "node:${name}";`).join("")}
@@ -43,7 +43,7 @@ function serviceOf(
       .guardOf(ENTERED, { rules, allow }, () => undefined)
       .install(),
   );
-  const service = new placed.Service(placed);
+  const service = new placed.Service({ ...placed, rules: { ...placed.rules, ...counts } });
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const run = (at: number, work = { units: 0 }) =>
     runGuarded(undefined, () =>
@@ -186,9 +186,9 @@ test("a costly function fails at the call's limit", () => {
   expect(outcomes()).toEqual([20_000, ...uses.map(() => expect.stringContaining("units of work"))]);
 });
 
-test("the listed functions count the recorded steps", () => {
+test("the listed functions count the recorded steps of level 7", () => {
   const uses = ORDINARY.map((each) => `void (${each})`).filter((each) => !/KEY|gunzip/.test(each));
-  const { run } = serviceOf(uses);
+  const { run } = serviceOf(uses, { counts: { countsSizes: false } });
   const steps = uses.map((_, at) => {
     const work = { units: 0 };
     run(at, work);

@@ -11,6 +11,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import type { QueryReport } from "../../observability/query-report.ts";
 import { describeError } from "../output/error-description.ts";
+import { countingThrown } from "../output/thrown-values.ts";
 import { runCall, runStep } from "./metering/budgets.ts";
 import type { Evaluation, RealmVersion } from "./realm-program.ts";
 import { StaleQueries } from "./stale-queries.ts";
@@ -125,7 +126,7 @@ export class RealmService implements Service {
 
   /** Runs a command or query of an evaluation that has been entered, within the version's limits. */
   runLimited<Result>(evaluation: Evaluation, call: Partial<Invocation>, run: () => Result): Result {
-    const whole = (): Result => this.version.program.realm.runWithCallbacks(run);
+    const whole = (): Result => this.version.program.realm.runWithCallbacks(() => countingThrown(run));
     return this.#limits ? runCall(this.#limits, call, whole, () => this.#onLimit(evaluation)) : whole();
   }
 

@@ -74,6 +74,7 @@ export function countingGuard(inner: FunctionGuard): FunctionGuard {
       step === undefined || meter.call !== undefined ? checked(inner.pure, code) : inStep(step, inner, code),
     count: countSteps,
     countSize: countSizeSteps,
+    countsSizes: () => meter.countsSizes && meter.call !== undefined,
     isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
   } satisfies FunctionGuard);
 }

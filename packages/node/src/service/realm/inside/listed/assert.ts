@@ -1,17 +1,21 @@
 // `node:assert` with fixed messages. Node's quote the source file, and differ between its versions.
-import { countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { textOf } from "./conversions.ts";
 import { isDeepEqual, isLooselyEqual } from "./deep-equal.ts";
 import { sizeOf } from "./node-calls.ts";
 import { type Members, withUnlisted } from "./unlisted.ts";
 
 type Test = (actual: unknown, expected: unknown) => boolean;
 
+const ERROR_STEPS = 1_500;
+
 class AssertionError extends Error {
   override name = "AssertionError";
   code = "ERR_ASSERTION";
 
   constructor({ message, actual, expected, operator }: Members = {}) {
-    super(`${message ?? `assert.${operator}() has failed`}`);
+    countSizeSteps(ERROR_STEPS);
+    super(textOf(message ?? `assert.${textOf(operator)}() has failed`));
     Object.assign(this, { actual, expected, operator, generatedMessage: message === undefined });
   }
 }

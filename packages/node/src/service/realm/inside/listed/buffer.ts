@@ -1,11 +1,13 @@
 // A `Buffer` of the realm. Each has memory of its own, which begins as zeros.
 import nodeModule, { Buffer as NodeBuffer } from "node:buffer";
 import { types } from "node:util";
-import { countSteps } from "../../metering/meter.ts";
-import { callMethod, callNode, forNode, sizeOf } from "./node-calls.ts";
+import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
+import { converted, textOf } from "./conversions.ts";
+import { callMethod, callNode, forNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { type Members, membersNamed } from "./unlisted.ts";
 
 const LENGTH_MAX = 2 ** 31 - 1;
+const ENCODING_LENGTH_MAX = "base64url".length;
 const BYTES_PER_STEP = 8;
 /** A search for a longer pattern can take a multiple of the time that reading the bytes takes. */
 const SHORT_PATTERN = 16;
@@ -28,6 +30,7 @@ function alloc(size: unknown, filler?: unknown, encoding?: unknown): Bytes {
   if (typeof size !== "number") throw new TypeError("the size of a Buffer must be a number");
   if (!(size >= 0 && size <= LENGTH_MAX)) throw new RangeError("the size of a Buffer is out of range");
   countSteps(30 + Math.ceil(size / BYTES_PER_STEP));
+  countSizeSteps(KEPT_STEPS.object + KEPT_STEPS.byte * size);
   const bytes = new Bytes(size);
   return filler === undefined
     ? bytes
@@ -37,16 +40,27 @@ function alloc(size: unknown, filler?: unknown, encoding?: unknown): Bytes {
 function from(value: unknown, second?: unknown, length?: number): Bytes {
   if (typeof value === "string" || value instanceof String)
     return fromNode(callMethod(NodeBuffer, "from", [String(value), second], 0.5)) as Bytes;
-  if (types.isArrayBuffer(value)) return new Bytes(value, second as number, length);
+  countSizeSteps(KEPT_STEPS.object);
+  if (types.isArrayBuffer(value)) return new Bytes(value, converted(second) as number, converted(length));
   const items = Object(value).type === "Buffer" ? Object(value).data : value;
   if (typeof items?.length !== "number") throw new TypeError("Buffer.from() needs a text, a list or bytes");
-  if (!ArrayBuffer.isView(items)) countSteps(2 * (items.length >>> 0));
+  if (!ArrayBuffer.isView(items)) countItems(items);
   const bytes = alloc(Object(items).length);
-  bytes.set(Object(items));
+  if (meter.countsSizes && !ArrayBuffer.isView(items)) {
+    const { length: count } = bytes;
+    for (let at = 0; at < count; at += 1) bytes[at] = converted(items[at]);
+  } else bytes.set(Object(items));
   return bytes;
 }
 
+function countItems(items: ArrayLike<unknown>): void {
+  const length = items.length >>> 0;
+  countSteps(2 * length);
+  countSizeSteps(4 * length);
+}
+
 function concat(parts: readonly Uint8Array[], length?: number): Bytes {
+  if (Array.isArray(parts) && !types.isProxy(parts)) countSizeSteps(20 * parts.length);
   if (!Array.isArray(parts) || !parts.every((part) => types.isUint8Array(part)))
     throw new TypeError("Buffer.concat() needs a list of bytes");
   countSteps(10 * parts.length);
@@ -81,7 +95,9 @@ function search(bytes: Bytes, name: string, args: readonly unknown[]): number {
   if (pattern > SHORT_PATTERN || name !== "indexOf")
     return forward(bytes, name, args, bytes.length * pattern) as number;
   const at = forward(bytes, name, args, 0) as number;
-  countSteps(Math.ceil((pattern * span(bytes, args[1], at < 0 ? undefined : at)) / BYTES_PER_STEP));
+  const searched = span(bytes, args[1], at < 0 ? undefined : at);
+  countSteps(Math.ceil((pattern * searched) / BYTES_PER_STEP));
+  countSizeSteps((2 * pattern * searched) / BYTES_PER_STEP);
   return at;
 }
 
@@ -101,9 +117,13 @@ function methods(): Members {
     indexOf: (bytes, args) => search(bytes, "indexOf", args),
     lastIndexOf: (bytes, args) => search(bytes, "lastIndexOf", args),
     includes: (bytes, args) => search(bytes, "indexOf", args) >= 0,
-    slice: (bytes, args) => bytes.subarray(...(args as number[])),
+    slice(bytes, args) {
+      countSizeSteps(KEPT_STEPS.object);
+      return bytes.subarray(...(args.map(converted) as number[]));
+    },
     toJSON(bytes) {
       countSteps(4 * bytes.length);
+      countSizeSteps(8 * bytes.length);
       return { type: "Buffer", data: Array.from(bytes) };
     },
   };
@@ -137,14 +157,18 @@ export function bufferModule(): Members {
     ...{ alloc, from, concat, of: (...items: number[]) => from(items) },
     ...membersNamed("allocUnsafe allocUnsafeSlow", () => (size: number) => alloc(size)),
     ...linear(NodeBuffer, "byteLength compare", 1 / BYTES_PER_STEP),
-    isEncoding: (name: unknown) => typeof name === "string" && NodeBuffer.isEncoding(name),
+    isEncoding: (name: unknown) =>
+      typeof name === "string" && name.length <= ENCODING_LENGTH_MAX && NodeBuffer.isEncoding(name),
     isBuffer: (value: unknown) => value instanceof Bytes,
     prototype: Object.assign(Bytes.prototype, methods(), { constructor: Buffer }),
   });
   return {
     Buffer: Object.setPrototypeOf(Buffer, globalThis.Uint8Array),
     ...linear(nodeModule, "isAscii isUtf8", 1 / BYTES_PER_STEP),
-    ...membersNamed("atob btoa", (name) => (text: unknown) => callMethod(nodeModule, name, [`${text}`], 2)),
+    ...membersNamed(
+      "atob btoa",
+      (name) => (text: unknown) => callMethod(nodeModule, name, [textOf(text)], 2),
+    ),
     kMaxLength: LENGTH_MAX,
     constants: { MAX_LENGTH: LENGTH_MAX, MAX_STRING_LENGTH: 2 ** 29 - 24 },
   };

@@ -1,7 +1,8 @@
 // Node's comparison recurses without a limit, and its rules change between versions.
 import { types } from "node:util";
-import { countSteps } from "../../metering/meter.ts";
-import { sizeOf } from "./node-calls.ts";
+import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { converted } from "./conversions.ts";
+import { KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { refuseUnlisted } from "./unlisted.ts";
 
 type Pair = [unknown, unknown];
@@ -10,9 +11,14 @@ const isObject = (value: unknown): value is object => typeof value === "object" 
 const tagOf = (value: object): string => Object.prototype.toString.call(value);
 
 /** As `==`, but `NaN` equals itself. */
-export const isLooselyEqual = (one: unknown, other: unknown): boolean =>
+export function isLooselyEqual(one: unknown, other: unknown): boolean {
+  if (typeof one !== typeof other && (one ?? null) !== null && (other ?? null) !== null) {
+    converted(one);
+    converted(other);
+  }
   // biome-ignore lint/suspicious/noDoubleEquals: assert.equal is defined by this operator.
-  one == other || Object.is(one, other);
+  return one == other || Object.is(one, other);
+}
 
 /** Compares as `assert.deepStrictEqual` does, or without `isStrict` as `assert.deepEqual`. */
 export function isDeepEqual(first: unknown, second: unknown, isStrict: boolean): boolean {
@@ -22,6 +28,7 @@ export function isDeepEqual(first: unknown, second: unknown, isStrict: boolean):
   const isEqual = ([one, other]: Pair): boolean => {
     countSteps(20 + (sizeOf(one) >> 3));
     if (!(isObject(one) && isObject(other))) return isObject(one) === isObject(other) && isSame(one, other);
+    countSizeSteps(3 * KEPT_STEPS.object);
     const partners = compared.get(one) ?? new Set([one]);
     if (partners.has(other)) return true;
     compared.set(one, partners.add(other));
@@ -37,6 +44,7 @@ function addParts(one: object, other: object, pairs: Pair[]): boolean {
   countSteps(10 * sizeOf(one, other));
   const [keys, otherKeys] = [Object.keys(one), Object.keys(other)];
   countSteps(10 * (keys.length + otherKeys.length));
+  countSizeSteps(30 * (keys.length + otherKeys.length));
   if (keys.length !== otherKeys.length || !keys.every((key) => Object.hasOwn(other, key))) return false;
   for (const key of keys) pairs.push([Reflect.get(one, key), Reflect.get(other, key)]);
   pairs.push([contentOf(one), contentOf(other)]);
@@ -47,6 +55,7 @@ function addEntries(one: Map<unknown, unknown>, other: Map<unknown, unknown>, pa
   if (one.size !== other.size) return false;
   for (const key of one.keys()) {
     countSteps(10);
+    countSizeSteps(20 + sizeOf(key) / 8);
     if (!other.has(key))
       return isObject(key) && refuseUnlisted("a deep comparison of objects that are keys of a Map or Set");
     if (types.isMap(one)) pairs.push([one.get(key), other.get(key)]);

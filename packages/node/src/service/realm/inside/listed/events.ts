@@ -1,5 +1,6 @@
 // `node:events`. Node's own class has settings for the whole process, and prints warnings from its event loop.
-import { countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { withUnlisted } from "./unlisted.ts";
 
 type Listener = (...args: unknown[]) => unknown;
@@ -10,10 +11,12 @@ const tables = new WeakMap<object, Map<unknown, readonly Entry[]>>();
 function entriesOf(emitter: object, name: unknown): readonly Entry[] {
   const entries = tables.get(emitter)?.get(name) ?? [];
   countSteps(5 + entries.length);
+  countSizeSteps(2 * entries.length + sizeOf(name) / 8);
   return entries;
 }
 
 function setEntries(emitter: object, name: unknown, entries: readonly Entry[]): object {
+  countSizeSteps(3 * KEPT_STEPS.object);
   const table = tables.get(emitter) ?? new Map();
   tables.set(emitter, table.set(name, entries));
   if (entries.length === 0) table.delete(name);
@@ -38,6 +41,7 @@ function emit(this: object, name: unknown, ...args: unknown[]): boolean {
     if (entry.hasRun) continue;
     entry.hasRun = entry.isOnce;
     if (entry.isOnce) remove(this, name, entry);
+    countSizeSteps(args.length);
     entry.listener.apply(this, args);
   }
   return entries.length > 0;
@@ -67,6 +71,7 @@ const METHODS = {
     prependOnceListener: adding(true, true),
   },
   eventNames(): unknown[] {
+    countSizeSteps(4 * (tables.get(this)?.size ?? 0));
     return Array.from(tables.get(this)?.keys() ?? []);
   },
   listeners(name: unknown): Listener[] {

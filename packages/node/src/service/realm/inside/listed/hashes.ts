@@ -1,7 +1,17 @@
 // The part of `node:crypto` that needs no key pair. The algorithms are listed, because each build of Node has others.
 import nodeCrypto from "node:crypto";
+import { countSizeSteps } from "../../metering/meter.ts";
 import { fromNode } from "./buffer.ts";
-import { callMethod, callNode, forNode, optionsForNode, sizeOf } from "./node-calls.ts";
+import { textOf } from "./conversions.ts";
+import {
+  callMethod,
+  callNode,
+  countPassed,
+  forNode,
+  KEPT_STEPS,
+  optionsForNode,
+  sizeOf,
+} from "./node-calls.ts";
 import { type Members, membersNamed, refuseUnlisted } from "./unlisted.ts";
 
 const HASH =
@@ -13,14 +23,19 @@ const SCRYPT_BLOCK_STEPS = 40;
 
 /** Returns the name of a hash function, or throws if that function is not listed. */
 export function listedHash(name: unknown): string {
-  return typeof name === "string" && HASH.test(name) ? name : refuseUnlisted(`the hash function ${name}`);
+  return typeof name === "string" && HASH.test(name)
+    ? name
+    : refuseUnlisted(`the hash function ${textOf(name)}`);
 }
 
 /** An object with only these methods of an object of Node. */
 function withMethods(inner: object, names: string): Members {
   const outer = membersNamed(names, (name) => (...args: unknown[]) => {
     const result = callMethod(inner, name, name === "setAAD" ? args.slice(0, 1) : args, 0.5);
-    if (name === "copy") return withMethods(result as object, names);
+    if (name === "copy") {
+      countSizeSteps(KEPT_STEPS.nativeObject);
+      return withMethods(result as object, names);
+    }
     return result === inner ? outer : fromNode(result);
   });
   return outer;
@@ -28,6 +43,7 @@ function withMethods(inner: object, names: string): Members {
 
 /** Calls a function of `node:crypto`, and counts `steps` besides the size of the arguments. */
 export function callCrypto(name: string, steps: number, ...args: unknown[]): object {
+  countPassed(args, 0.5);
   return callNode(`crypto.${name}()`, SETUP_STEPS + sizeOf(...args) + Math.max(steps || 0, 0), () =>
     Reflect.get(nodeCrypto, name)(...args),
   );
@@ -35,9 +51,11 @@ export function callCrypto(name: string, steps: number, ...args: unknown[]): obj
 
 function cipher(name: string, methods: string): unknown {
   return (algorithm: unknown, key: unknown, vector: unknown, given: unknown) => {
-    if (typeof algorithm !== "string" || !CIPHER.test(algorithm)) refuseUnlisted(`the cipher ${algorithm}`);
+    if (typeof algorithm !== "string" || !CIPHER.test(algorithm))
+      refuseUnlisted(`the cipher ${textOf(algorithm)}`);
     // Without a length, only some versions of Node take a short tag.
     const options = { authTagLength: 16, ...optionsForNode(given, "authTagLength") };
+    countSizeSteps(KEPT_STEPS.nativeObject);
     const inner = callCrypto(name, 0, algorithm, forNode(key), forNode(vector), options);
     return withMethods(inner, `update final setAAD setAutoPadding ${methods}`);
   };

@@ -2,11 +2,13 @@ import { inScope } from "../../../built-ins/command-scope.ts";
 import { INTL_TEXT } from "../../../guard/determinism-guard.ts";
 import { violation } from "../../../guard/violations.ts";
 import { currentLoading, isReadByOwnFile } from "../../loading.ts";
+import { countSizeSteps } from "../../metering/meter.ts";
 import { type Members, membersNamed } from "./unlisted.ts";
 
 const CLASSES =
   "Collator DateTimeFormat DisplayNames ListFormat NumberFormat PluralRules RelativeTimeFormat Segmenter";
 const METHODS = "formatToParts formatRange formatRangeToParts of resolvedOptions segment select selectRange";
+const VIOLATION_STEPS = 2_000;
 
 function refuse(): never {
   throw violation(INTL_TEXT);
@@ -18,6 +20,7 @@ export function intlObject(): Members {
     function Formatter(): object {
       // This fails a call. A thrown error would make libraries cache that a time zone is unknown.
       violation(INTL_TEXT);
+      countSizeSteps(VIOLATION_STEPS);
       return Object.create((new.target ?? Formatter).prototype);
     }
     Object.assign(

@@ -4,6 +4,7 @@ import { shadowableAccessor } from "../../../built-ins/freeze-built-ins.ts";
 import { assertModules } from "./assert.ts";
 import { bufferModule, fromNode } from "./buffer.ts";
 import { consoleObject } from "./console.ts";
+import { textOf } from "./conversions.ts";
 import { eventsModule } from "./events.ts";
 import { HASH_FUNCTIONS } from "./hashes.ts";
 import { callMethod, sizeOf } from "./node-calls.ts";
@@ -104,7 +105,7 @@ function pathModule(posix: Members): object {
     return structuredClone(callMethod(posix, name, args, steps));
   };
   const resolve = (...paths: unknown[]): unknown =>
-    paths.some((each) => `${each}`.startsWith("/"))
+    paths.some((each) => textOf(each).startsWith("/"))
       ? call("resolve", paths)
       : refuseUnlisted("a path from the working directory");
   const path = withUnlisted("path", {

@@ -2,10 +2,10 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import nodeCrypto, { type KeyObject as NodeKey } from "node:crypto";
 import { HIDDEN_CAUSES } from "../../../output/hidden-stacks.ts";
-import { countSteps, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps, noteThrown } from "../../metering/meter.ts";
 import { fromNode } from "./buffer.ts";
 import { callCrypto, listedHash } from "./hashes.ts";
-import { callMethod, callNode, forNode, optionsForNode, sizeOf } from "./node-calls.ts";
+import { callMethod, callNode, forNode, KEPT_STEPS, optionsForNode, sizeOf } from "./node-calls.ts";
 import { type Members, refuseUnlisted, withUnlisted } from "./unlisted.ts";
 
 /** The steps of one signature, by the kind of its key. */
@@ -39,6 +39,7 @@ class KeyObject {
 }
 
 function keyObjectOf(key: NodeKey): KeyObject {
+  countSizeSteps(3 * KEPT_STEPS.object);
   const { type, asymmetricKeyType, asymmetricKeyDetails } = key;
   const own = Object.assign(new KeyObject(), {
     type,
@@ -73,6 +74,7 @@ function parseKey(name: keyof typeof LISTED_KEYS, source: unknown, given: unknow
     : bytesOf(source, Object(given).encoding);
   const size = isJwk ? sizeOf(...Object.values(key)) : sizeOf(key);
   countSteps(PARSING_STEPS + size);
+  countSizeSteps(2 * (PARSING_STEPS + size));
   const mayBePrivate = name === "createPrivateKey" || (!isJwk && mayHoldPrivateKey(key as Buffer, options));
   let cause: unknown;
   try {
@@ -105,7 +107,9 @@ function mayHoldPrivateKey(bytes: Buffer, { format, type }: Members): boolean {
 
 function verifyingKey(given: unknown): object {
   const key = readKey("createPublicKey", given);
-  countSteps(stepsOf(key) ?? 0);
+  const steps = stepsOf(key) ?? 0;
+  countSteps(steps);
+  countSizeSteps(2 * steps);
   return { ...optionsForNode(given, "dsaEncoding padding saltLength"), key };
 }
 

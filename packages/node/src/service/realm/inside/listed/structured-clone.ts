@@ -2,9 +2,13 @@
 import { types } from "node:util";
 import { PlainDataError } from "@destiny/core/service/values/data-errors";
 import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
-import { countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { KEPT_STEPS } from "./node-calls.ts";
 
 type CopyOf = (value: unknown) => unknown;
+
+const MEMBER_STEPS = 60;
+const ERROR_STEPS = 1_000;
 
 const tagOf = (value: unknown): string => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
@@ -13,6 +17,7 @@ export function structuredClone(root: unknown): unknown {
   const copies = new Map<object, object>();
   const copyOf: CopyOf = (value) => {
     countSteps(10);
+    countSizeSteps(MEMBER_STEPS);
     if (Object(value) !== value && typeof value !== "symbol") return value;
     const copy = copies.get(value as object) ?? emptyCopy(Object(value), copyOf);
     copies.set(value as object, copy);
@@ -26,9 +31,12 @@ export function structuredClone(root: unknown): unknown {
 
 function emptyCopy(value: object, copyOf: CopyOf): object {
   countSteps(30 + (types.isArrayBuffer(value) ? value.byteLength / 8 : 0));
+  countSizeSteps(
+    2 * KEPT_STEPS.object + (types.isArrayBuffer(value) ? KEPT_STEPS.byte * value.byteLength : 0),
+  );
   const refusal: unknown = Reflect.get(value, WHY_NOT_CLONED);
   if (typeof refusal === "string") throw new PlainDataError(refusal);
-  if (Array.isArray(value)) return new Array(value.length);
+  if (Array.isArray(value)) return emptyList(value.length);
   const tag = tagOf(value);
   if (/^(Map|Set)$/.test(tag)) return new (Reflect.get(globalThis, tag))();
   if (/^(Date|RegExp)$/.test(tag)) return new (Reflect.get(globalThis, tag))(value);
@@ -45,7 +53,13 @@ function emptyCopy(value: object, copyOf: CopyOf): object {
   throw Object.assign(new Error(`structuredClone() cannot copy a ${tag}`), { name: "DataCloneError" });
 }
 
+function emptyList(length: number): unknown[] {
+  countSizeSteps(8 * KEPT_STEPS.byte * length);
+  return new Array(length);
+}
+
 function errorLike({ name, message }: Error): Error {
+  countSizeSteps(ERROR_STEPS);
   const isBuiltIn = /^(Eval|Range|Reference|Syntax|Type|URI)Error$/.test(name);
   return new (isBuiltIn ? Reflect.get(globalThis, name) : Error)(message);
 }

@@ -1,6 +1,8 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import { TextDecoder as NodeDecoder, TextEncoder as NodeEncoder } from "node:util";
-import { callMethod, callNode, forNode, sizeOf } from "./node-calls.ts";
+import { countSizeSteps } from "../../metering/meter.ts";
+import { textOf } from "./conversions.ts";
+import { callMethod, callNode, forNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { refuseUnlisted } from "./unlisted.ts";
 
 /** The realm's `TextEncoder`. */
@@ -10,7 +12,7 @@ export class TextEncoder {
   }
 
   encode(text: unknown = ""): Uint8Array {
-    return new globalThis.Uint8Array(callMethod(NodeBuffer, "from", [`${text}`], 0.5) as Uint8Array);
+    return new globalThis.Uint8Array(callMethod(NodeBuffer, "from", [textOf(text)], 0.5) as Uint8Array);
   }
 
   encodeInto(text: unknown, target: unknown): object {
@@ -26,9 +28,10 @@ export class TextDecoder {
   readonly #decoder: NodeDecoder;
 
   constructor(label: unknown = "utf-8", options?: { fatal?: unknown; ignoreBOM?: unknown }) {
-    const name = `${label}`;
+    const name = textOf(label);
     if (!/^utf-?8$|^utf-16(le)?$/i.test(name)) refuseUnlisted(`TextDecoder for ${name}`);
     const flags = { fatal: Boolean(options?.fatal), ignoreBOM: Boolean(options?.ignoreBOM) };
+    countSizeSteps(KEPT_STEPS.nativeObject / 3);
     this.#decoder = callNode("TextDecoder", 200, () => new NodeDecoder(name, flags));
     this.encoding = this.#decoder.encoding;
     this.fatal = flags.fatal;

@@ -1,11 +1,13 @@
 // What a service finds in place of the parts of Node that its rules do not list.
 import { violation } from "../../../guard/violations.ts";
+import { countSizeSteps } from "../../metering/meter.ts";
 
 /** The members of a module or another object, by their names. */
 export type Members = Record<string, unknown>;
 
 /** The language and module loaders ask any object for these. */
 const ASKED_OF_ALL = ["then", "toJSON", "__esModule"];
+const PLACEHOLDER_STEPS = 700;
 
 /** Fails the running call, even if that call catches the error. */
 export function refuseUnlisted(name: string): never {
@@ -19,6 +21,7 @@ export function membersNamed(names: string, make: (name: string) => unknown): Me
 
 /** A value that a package can import, extend and test with `instanceof`. Calling or converting it throws. */
 export function placeholder(name: string): object {
+  countSizeSteps(PLACEHOLDER_STEPS);
   function unlisted(): never {
     refuseUnlisted(name);
   }

@@ -1,21 +1,46 @@
 import nodeUrl from "node:url";
-import { countSteps } from "../../metering/meter.ts";
-import { callNode, sizeOf } from "./node-calls.ts";
+import { countSizeSteps, countSteps, meter, noteThrown } from "../../metering/meter.ts";
+import { converted, textOf } from "./conversions.ts";
+import { callNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { type Members, membersNamed } from "./unlisted.ts";
 
 type Pair = [string, string];
 
 const PARTS = "href origin protocol username password host hostname port pathname search hash";
 const STEPS_PER_CHARACTER = 4;
+const CAUGHT_ERROR_STEPS = 3_000;
 
 const textsOf = (given: readonly unknown[]): Pair =>
-  given.slice(0, given[1] === undefined ? 1 : 2).map((each) => `${each}`) as Pair;
+  given.slice(0, given[1] === undefined ? 1 : 2).map(textOf) as Pair;
 
 /** The time for an international host name grows with the square of its length. */
 function stepsToParse(texts: readonly string[]): number {
   const size = sizeOf(...texts);
   const mayBeInternational = texts.some((text) => /[^ -~]|%|xn--/i.test(text));
   return 100 + size * (STEPS_PER_CHARACTER + (mayBeInternational ? size / 8 : 0));
+}
+
+/** Counts the parsing of parameters. Node throws and catches an error for each name or value with a wrong escape. */
+function countQuery(text: string): void {
+  if (!meter.countsSizes) return;
+  countSizeSteps(KEPT_STEPS.object + 2 * STEPS_PER_CHARACTER * text.length);
+  try {
+    // The bundler drops this call unless its result is used.
+    countSizeSteps(decodeURIComponent(text).length);
+  } catch (error) {
+    noteThrown(error);
+    for (const pair of text.split("&")) if (pair.includes("%")) countSizeSteps(CAUGHT_ERROR_STEPS);
+  }
+}
+
+/** For a default parameter, which runs when a generator is made. Its body runs only when an item is asked for. */
+function countIterator(): void {
+  countSizeSteps(KEPT_STEPS.object);
+}
+
+function stringOf(value: unknown): string {
+  countSizeSteps(20);
+  return String(converted(value));
 }
 
 /** For the `searchParams` of a URL: Node's object for that URL. */
@@ -27,7 +52,8 @@ class URLSearchParams {
   static {
     for (const name of ["append", "delete", "get", "getAll", "has", "set", "sort", "toString"] as const) {
       Reflect.set(URLSearchParams.prototype, name, function (this: URLSearchParams, ...given: unknown[]) {
-        const args = /^(append|set)$/.test(name) ? (given.map(String) as Pair) : textsOf(given);
+        const args = /^(append|set)$/.test(name) ? (given.map(stringOf) as Pair) : textsOf(given);
+        if (name === "delete" || name === "set") this.#countRemoval(args[0]);
         const result = callNode(`${name}()`, this.#stepsWith(args), () => this.#inner[name](...args));
         return Array.isArray(result) ? [...result] : result;
       });
@@ -35,7 +61,8 @@ class URLSearchParams {
   }
 
   constructor(given?: unknown) {
-    const text = Object(given) === given ? "" : `${given ?? ""}`;
+    const text = Object(given) === given ? "" : textOf(given ?? "");
+    countQuery(text);
     this.#own = callNode(
       "URLSearchParams",
       STEPS_PER_CHARACTER * text.length,
@@ -43,7 +70,7 @@ class URLSearchParams {
     );
     if (Object(given) !== given) return;
     for (const pair of Symbol.iterator in Object(given) ? Object(given) : Object.entries(Object(given))) {
-      const texts = Array.from(pair, String) as Pair;
+      const texts = Array.from(pair, stringOf) as Pair;
       if (texts.length !== 2) throw new TypeError("each parameter needs a name and a value");
       callNode("URLSearchParams", sizeOf(...texts), () => this.#inner.append(...texts));
     }
@@ -57,22 +84,28 @@ class URLSearchParams {
     return STEPS_PER_CHARACTER * sizeOf(String(owners.get(this) ?? this.#inner), ...texts);
   }
 
+  /** Some versions of Node move all later parameters for each one that they remove. */
+  #countRemoval(name: string): void {
+    if (meter.countsSizes) countSizeSteps((this.#inner.getAll(name).length * this.#inner.size) / 16);
+  }
+
   get size(): number {
     return this.#inner.size;
   }
 
-  *entries(): Generator<Pair> {
+  *entries(_ = countIterator()): Generator<Pair> {
     for (const [name, value] of this.#inner) {
       countSteps(10);
+      countSizeSteps(20);
       yield [name, value];
     }
   }
 
-  *keys(): Generator<string> {
+  *keys(_ = countIterator()): Generator<string> {
     for (const [name] of this) yield name;
   }
 
-  *values(): Generator<string> {
+  *values(_ = countIterator()): Generator<string> {
     for (const [, value] of this) yield value;
   }
 
@@ -97,10 +130,15 @@ class URL {
     for (const name of PARTS.split(" ")) {
       Object.defineProperty(URL.prototype, name, {
         get(this: URL) {
+          // The origin of a blob is that of the URL in its path.
+          if (name === "origin" && meter.countsSizes && this.#inner.protocol === "blob:")
+            countSizeSteps(CAUGHT_ERROR_STEPS + stepsToParse([this.#inner.href]));
+          countSizeSteps(20);
           return Reflect.get(this.#inner, name);
         },
         set(this: URL, value: unknown) {
-          const text = `${value}`;
+          const text = textOf(value);
+          if (this.#parameters !== undefined) countQuery(this.#inner.search + text);
           const steps = stepsToParse([this.#inner.href, text]);
           callNode(`url.${name}`, steps, () => Reflect.set(this.#inner, name, text));
         },
@@ -127,6 +165,7 @@ class URL {
   }
 
   get searchParams(): URLSearchParams {
+    if (this.#parameters === undefined) countQuery(this.#inner.search);
     this.#parameters ??= new URLSearchParams();
     owners.set(this.#parameters, this.#inner);
     return this.#parameters;
@@ -150,7 +189,7 @@ export function urlModule(): Members {
   const converters = membersNamed(
     "domainToASCII domainToUnicode fileURLToPath",
     (name) => (given: unknown) => {
-      const text = `${given}`;
+      const text = textOf(given);
       return callNode(`url.${name}()`, stepsToParse([text]), () => Reflect.get(nodeUrl, name)(text));
     },
   );
