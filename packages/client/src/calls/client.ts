@@ -31,7 +31,7 @@ import { keepNearest, type Probe } from "./nearest.ts";
 import { Reachability } from "./reachability.ts";
 import { ReplyLineage } from "./reply-lineage.ts";
 import { SessionLinks } from "./session-links.ts";
-import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
+import { createSigner, expectedCallerOf, positionIn, sessionOptionsOf } from "./session-options.ts";
 import { SessionTimer } from "./session-timer.ts";
 
 const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };
@@ -101,6 +101,7 @@ export class Client {
       parts.sources,
     );
     this.#clientId = signer.client;
+    if (key.user) signer.expected = () => expectedCallerOf(this.#cluster, key);
     const session = sessionOptionsOf(this.#cluster, options, first);
     this.#session = new Session(session, signer, this.#createSessionPort(), this.calls.queue);
     this.window = this.#session.window;

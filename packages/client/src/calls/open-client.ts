@@ -3,7 +3,7 @@ import { openKey } from "../keys/open-key.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { OpenLocalLink } from "../links/local-links.ts";
 import { openProofVerifier } from "../proof-verifier.ts";
-import { openUser, submitAsUser } from "../users/open-user.ts";
+import { confirmCertificate, openUser, submitAsUser } from "../users/open-user.ts";
 import { Client } from "./client.ts";
 import { type ConnectOptions, withDefaults } from "./connect-options.ts";
 import { placeClient } from "./first-coordinator.ts";
@@ -47,7 +47,10 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
     client.start();
     // The session now holds the link, and must be able to close it at the end of the epoch.
     probe?.link?.close();
-    if (options.awaitReplicas !== false) await client.reached();
+    if (options.awaitReplicas !== false) {
+      await client.reached();
+      await confirmCertificate(client, connectMillis);
+    }
     if (!hasNewKey) client.seekNearest();
     return client;
   } catch (error) {

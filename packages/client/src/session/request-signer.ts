@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { type ClientId, clientIdOf, sessionOf } from "@destiny/core/wire/client-id";
+import type { ExpectedCaller } from "@destiny/core/wire/expected-caller";
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { toDigest } from "@destiny/core/wire/reader";
 import { PREDECESSOR_DISTANCE_MAX, Request } from "@destiny/core/wire/request";
@@ -40,6 +41,8 @@ export class RequestSigner {
   readonly #preamble: Preamble;
   readonly #key: Ed25519Key;
   readonly timestamps: Timestamps;
+  /** Set for a user's session. Is asked for each request, because certificates and feature levels change. */
+  expected: (() => ExpectedCaller | undefined) | undefined;
 
   constructor(preamble: Preamble, key: Ed25519Key, timestamps: Timestamps, separation: Separation = {}) {
     const { session, randomBytes } = separation;
@@ -57,6 +60,7 @@ export class RequestSigner {
       timestamp: (this.reservation ?? this.timestamps).next(),
       operations,
       budget,
+      expected: this.expected?.(),
     };
     return signRequest(fields, this.#key, this.#preamble);
   }
@@ -70,7 +74,7 @@ export class RequestSigner {
     const timestamp = (this.reservation ?? this.timestamps).next();
     if (timestamp - predecessor > PREDECESSOR_DISTANCE_MAX) return null;
     return signRequest(
-      { client: this.client, timestamp, predecessor, operations, budget },
+      { client: this.client, timestamp, predecessor, operations, budget, expected: this.expected?.() },
       this.#key,
       this.#preamble,
     );

@@ -3,6 +3,7 @@ import { encodeUserOperation, type UserOperation } from "@destiny/core/wire/user
 import type { Client } from "../calls/client.ts";
 import type { ConnectOptions, SubmitOptions } from "../calls/connect-options.ts";
 import { resultOf } from "../calls/operation-result.ts";
+import { ConnectError, DeadlineError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { ClientKey } from "../keys/client-key.ts";
 import type { LinkSource } from "../links/link-pool.ts";
@@ -49,6 +50,25 @@ export async function submitAsUser(
 ): Promise<void> {
   const [outcome] = (await client.submit(encodeUserOperation(operation), options)).outcomes;
   resultOf(outcome);
+}
+
+/**
+ * At feature level 7, requests do not name their certificate, and a welcome proves nothing. The client therefore
+ * gets a proof of its registration before its first call, which might otherwise run with earlier roles.
+ */
+export async function confirmCertificate(client: Client, deadlineMillis: number): Promise<void> {
+  const { user } = client.key;
+  if (user === undefined || rulesOf(client.cluster).expectedCallers) return;
+  try {
+    await submitAsUser(client, { type: "register", registration: user.registration }, { deadlineMillis });
+  } catch (error) {
+    if (error instanceof DeadlineError)
+      throw new ConnectError("the cluster has not confirmed the certificate in time");
+    // A key stays valid with such a certificate if it has registered a newer one, or if users were kept.
+    const isOutdated =
+      error instanceof UserRefusedError && ["expired", "replaced-issuer"].includes(error.reason);
+    if (!isOutdated || user.error !== undefined) throw error;
+  }
 }
 
 /** Ends the client's certified key in the cluster, and then the client. */

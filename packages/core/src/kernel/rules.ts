@@ -284,6 +284,10 @@ const FIRST_LEVEL = {
   versionFiles: 7,
   /** A range of etcd's API can ask where its further pages begin. */
   rangeCuts: 7,
+  /** Users' requests and all reads without a slot name their expected caller. Earlier versions cannot decode them. */
+  expectedCallers: 8,
+  /** A signed-out key stays refused after its record is deleted. */
+  lastingSignOuts: 8,
   /** Under the rules "0.7", an operation is charged by the sizes of its operands and its result, unless it takes constant time. */
   countedSizes: 8,
 } as const;

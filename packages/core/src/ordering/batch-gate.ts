@@ -25,7 +25,8 @@ export function judgeBatch(value: Value, { hash, parameters }: BatchRules): Verd
   const requests = requestsOf(value, hash);
   const rules = rulesOf(parameters);
   // At earlier feature levels such a batch executes as a no-op, so its other requests would only seem to be served.
-  if (!rules.resultBudgets && !requests.every((request) => isSupported(request, rules))) return Verdict.Fault;
+  if (!rules.expectedCallers && !requests.every((request) => isSupported(request, rules)))
+    return Verdict.Fault;
   return requests.every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
 }
 

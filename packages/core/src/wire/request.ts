@@ -2,8 +2,14 @@ import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { Rules } from "../kernel/rules.ts";
 import type { Authenticity } from "./check.ts";
-import { type ClientId, clientIdOf, SESSION_BYTES, sessionOf } from "./client-id.ts";
+import { type ClientId, clientIdOf, isUserSession, SESSION_BYTES, sessionOf } from "./client-id.ts";
 import { mayBeControl } from "./control-operations.ts";
+import {
+  EXPECTED_CALLER_BYTES,
+  type ExpectedCaller,
+  readExpectedCaller,
+  writeExpectedCaller,
+} from "./expected-caller.ts";
 import { LIMITS } from "./limits.ts";
 import { DecodeError, Reader } from "./reader.ts";
 import { budgetOfCode, codeOfBudget, type ResultBudget } from "./result-budget.ts";
@@ -23,16 +29,20 @@ const COUNT_BITS = 13;
  * its real count and its session.
  */
 const SESSION_HEADER_BYTES = HEADER_BYTES + 2 + SESSION_BYTES;
-/** The most bytes that a request has beside its operations and their lengths. */
+/** The most bytes that a request has beside its operations, their lengths and an expected caller. */
 export const REQUEST_OVERHEAD_BYTES: number = SESSION_HEADER_BYTES + SIGNATURE_BYTES;
 
-/** The maximum size of a request of several commands. The session takes no room from the operations. */
+/**
+ * The maximum size of a request of several commands, without an expected caller. The session takes no room from
+ * the operations.
+ */
 export const BUNDLE_BYTES_MAX: number = LIMITS.requestBytesMax + SESSION_HEADER_BYTES - HEADER_BYTES;
 /**
  * The maximum size of any request. Only a request with a session, which needs feature level 5, can have one
  * large operation.
  */
-export const REQUEST_BYTES_MAX: number = REQUEST_OVERHEAD_BYTES + 4 + LIMITS.largeBytesMax;
+export const REQUEST_BYTES_MAX: number =
+  REQUEST_OVERHEAD_BYTES + 4 + LIMITS.largeBytesMax + EXPECTED_CALLER_BYTES;
 /**
  * The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's
  * clock.
@@ -63,6 +73,8 @@ export class Request implements Authenticity {
   readonly predecessor: number;
   /** Only a request of a client session can have one. */
   readonly budget: ResultBudget | undefined;
+  /** Only a user's request can have one, after its operations. The request is skipped until it holds. */
+  readonly expected: ExpectedCaller | undefined;
   /** The number of commands. */
   readonly count: number;
   /** The operation of a request with one command; undefined for a bundle. */
@@ -94,6 +106,7 @@ export class Request implements Authenticity {
     timestamp: number;
     predecessor: number;
     budget: ResultBudget | undefined;
+    expected: ExpectedCaller | undefined;
     count: number;
     soleOperation: Uint8Array | undefined;
     signature: Uint8Array;
@@ -105,6 +118,7 @@ export class Request implements Authenticity {
     this.timestamp = fields.timestamp;
     this.predecessor = fields.predecessor;
     this.budget = fields.budget;
+    this.expected = fields.expected;
     this.count = fields.count;
     this.soleOperation = fields.soleOperation;
     this.mayBeControl = mayBeControl(fields.soleOperation);
@@ -153,12 +167,13 @@ export class Request implements Authenticity {
       timestamp: number;
       predecessor?: number;
       budget?: ResultBudget | undefined;
+      expected?: ExpectedCaller | undefined;
       operations: readonly Uint8Array[];
     },
     hash: Hash,
     sign: (digest: Digest) => Uint8Array,
   ): Request {
-    const { client, timestamp, predecessor = 0, budget, operations } = fields;
+    const { client, timestamp, predecessor = 0, budget, expected, operations } = fields;
     const distance = predecessor === 0 ? 0 : timestamp - predecessor;
     invariant(
       predecessor === 0 || (distance > 0 && distance <= PREDECESSOR_DISTANCE_MAX),
@@ -168,6 +183,7 @@ export class Request implements Authenticity {
     invariant(budget === undefined || client !== identity, "only a client session has budgets");
     let size = (client === identity ? HEADER_BYTES : SESSION_HEADER_BYTES) + SIGNATURE_BYTES;
     for (const operation of operations) size += 4 + operation.length;
+    if (expected !== undefined) size += EXPECTED_CALLER_BYTES;
     const out = new Writer(size).digest(identity).u48(timestamp);
     if (client === identity) out.u32(distance * 2 ** COUNT_BITS + operations.length);
     else
@@ -176,7 +192,7 @@ export class Request implements Authenticity {
         .u16(operations.length)
         .raw(sessionOf(client));
     for (const operation of operations) out.bytes(operation);
-    const digest = hash(out.finish());
+    const digest = hash(writeExpectedCaller(out, expected).finish());
     const signature = sign(digest);
     invariant(signature.length === SIGNATURE_BYTES, "a signature has 64 bytes");
     const bytes = out.raw(signature).finish();
@@ -188,6 +204,7 @@ export class Request implements Authenticity {
       timestamp,
       predecessor,
       budget,
+      expected,
       count,
       soleOperation,
       signature,
@@ -211,11 +228,12 @@ export class Request implements Authenticity {
     const count = hasSession ? body.u16() : code;
     if (count === 0) throw new DecodeError("a request without commands");
     const client = hasSession ? clientIdOf(identity, body.raw(SESSION_BYTES)) : identity;
-    if (bytes.length > LIMITS.operationBytesMax) checkSize(bytes.length, client, count);
     if (count > LIMITS.requestCommandsMax) throw new DecodeError("more items than allowed");
     const predecessor = predecessorOf(timestamp, word >>> COUNT_BITS);
     const soleOperation = count === 1 ? body.bytes(LIMITS.largeBytesMax) : undefined;
     if (count > 1) for (let i = 0; i < count; i += 1) body.skipBytes(LIMITS.operationBytesMax);
+    const expected = readExpectedOf(client, body);
+    if (bytes.length > LIMITS.operationBytesMax) checkSize(bytes.length, client, count, expected);
     const digest = hash(bytes.subarray(0, bytes.length - body.remaining));
     const signature = body.raw(SIGNATURE_BYTES);
     body.end();
@@ -225,6 +243,7 @@ export class Request implements Authenticity {
       timestamp,
       predecessor,
       budget,
+      expected,
       count,
       soleOperation,
       signature,
@@ -232,6 +251,10 @@ export class Request implements Authenticity {
       bytes,
     });
   }
+}
+
+function readExpectedOf(client: ClientId, body: Reader): ExpectedCaller | undefined {
+  return body.remaining > SIGNATURE_BYTES && isUserSession(client) ? readExpectedCaller(body) : undefined;
 }
 
 function predecessorOf(timestamp: number, distance: number): number {
@@ -244,20 +267,24 @@ function predecessorOf(timestamp: number, distance: number): number {
  * Replicas of every version must agree on whether a request without a session is well-formed, so its limits
  * never change.
  */
-function checkSize(bytes: number, client: ClientId, count: number): void {
+function checkSize(bytes: number, client: ClientId, count: number, expected?: ExpectedCaller): void {
   const [sole, bundle] =
     client.length === DIGEST_BYTES
       ? [HEADER_BYTES + 4 + LIMITS.operationBytesMax + SIGNATURE_BYTES, LIMITS.requestBytesMax]
       : [REQUEST_BYTES_MAX, BUNDLE_BYTES_MAX];
-  const limit = count === 1 ? sole : bundle;
+  const limit = count === 1 ? sole : bundle + (expected === undefined ? 0 : EXPECTED_CALLER_BYTES);
   if (bytes > limit) throw new DecodeError(`a request above its limit of ${limit}`);
 }
 
 /**
  * Whether all replicas of an epoch with these rules can decode the request. Earlier versions know no
- * predecessors, sessions or budgets.
+ * predecessors, sessions, budgets or expected callers.
  */
-export function isSupported({ client, identity, predecessor, budget }: Request, rules: Rules): boolean {
+export function isSupported(
+  { client, identity, predecessor, budget, expected }: Request,
+  rules: Rules,
+): boolean {
+  if (expected !== undefined) return rules.expectedCallers;
   if (budget !== undefined) return rules.resultBudgets;
   return (predecessor === 0 || rules.predecessors) && (client === identity || rules.clientSessions);
 }

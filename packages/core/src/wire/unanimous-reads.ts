@@ -1,4 +1,5 @@
 import { DIGEST_BYTES, type Digest, type ReplicaId, type SequenceNumber } from "../kernel/ids.ts";
+import { type ExpectedCaller, readExpectedCaller, writeExpectedCaller } from "./expected-caller.ts";
 import * as fields from "./fields.ts";
 import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageTable } from "./message-table.ts";
@@ -36,6 +37,8 @@ export interface QueryBundle {
   /** Whether the client needs a confirmed position, even if no result has a revision. */
   readonly needsPosition: boolean;
   readonly queries: readonly Uint8Array[];
+  /** Absent below feature level 8, and from libraries up to 0.7.0. */
+  readonly expected?: ExpectedCaller | undefined;
 }
 
 /** Names the state after an entry. It has the store's revisions only if a result leaves one out. */
@@ -71,7 +74,7 @@ const VOUCH = record<Vouch>({
   digests: list(digest, BUNDLE_QUERIES_MAX, DIGEST_BYTES),
   signature: bytes(SIGNATURE_BYTES),
 });
-const BUNDLE = record<QueryBundle>({
+const BUNDLE = record<Omit<QueryBundle, "expected">>({
   epoch: fields.u32,
   nonce: bytes(NONCE_BYTES),
   needsPosition: fields.flag,
@@ -84,12 +87,19 @@ const ANSWER = record<BundleAnswer>({
 });
 
 export function encodeBundle(bundle: QueryBundle): Uint8Array {
-  return fields.encoded(BUNDLE, bundle);
+  const out = new Writer(256);
+  BUNDLE.write(bundle, out);
+  return writeExpectedCaller(out, bundle.expected).finish();
 }
 
 /** The queries are views of `encoded`. Throws `DecodeError`. */
 export function decodeBundle(encoded: Uint8Array, hash: Hash): QueryBundle {
-  return decoded(BUNDLE, encoded, hash);
+  const input = new Reader(encoded);
+  const bundle = BUNDLE.read(input, hash);
+  if (input.remaining === 0) return bundle;
+  const expected = readExpectedCaller(input);
+  input.end();
+  return { ...bundle, expected };
 }
 
 export function encodeBundleAnswer(answer: BundleAnswer): Uint8Array {
@@ -100,14 +110,10 @@ export function encodeBundleAnswer(answer: BundleAnswer): Uint8Array {
 
 /** The results are views of `encoded`. Throws `DecodeError`. */
 export function decodeBundleAnswer(encoded: Uint8Array, hash: Hash): BundleAnswer {
-  return decoded(ANSWER, encoded, hash);
-}
-
-function decoded<T>(field: fields.Field<T>, encoded: Uint8Array, hash: Hash): T {
   const input = new Reader(encoded);
-  const value = field.read(input, hash);
+  const answer = ANSWER.read(input, hash);
   input.end();
-  return value;
+  return answer;
 }
 
 /** The digest that names a caller's encoded bundle. */

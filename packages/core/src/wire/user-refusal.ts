@@ -19,6 +19,9 @@ export const USER_LIMITS = {
   deviceAheadMillisMax: 86_400_000,
   /** How long the records of a key stay after its end and its last timestamp. */
   keptMillis: 600_000,
+  /** The groups into which an organisation's users fall, and the signed-out keys that each group remembers. */
+  signOutGroups: 4_096,
+  signedOutPerGroupMax: 32,
 } as const;
 
 /** The position of a reason is its number on the wire and in the state. Add reasons only at the end. */
@@ -44,6 +47,9 @@ export const USER_REFUSALS = [
 
 /** Why a certificate, a certified key or an issuer's operation is refused. */
 export type UserRefusal = (typeof USER_REFUSALS)[number];
+
+/** Null for a registered key. After "busy", the client says hello again. */
+export type UserVerdict = UserRefusal | "busy" | null;
 
 const SENTENCES: Record<UserRefusal, string> = {
   "not-registered": "the cluster has no valid certificate for this key",

@@ -22,12 +22,13 @@ import { encodeUserOperation } from "@destiny/core/wire/user-operations";
 import { userRefusalIn } from "@destiny/core/wire/user-refusal";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { REGISTRAR_LIMITS } from "@destiny/gateway/sign-in/timed-registrar";
 import { CLUSTER, FIRST_EPOCH } from "@destiny/testkit/client/numbered-clients";
 import { until } from "@destiny/testkit/node/mesh-test-bed";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createReplicaCertificate } from "../identity/certificates.ts";
 import { ClientServer } from "../transport/clients/client-server.ts";
-import { REGISTRAR_LIMITS, Registrar } from "./registrar.ts";
+import { Registrar } from "./registrar.ts";
 
 const { fingerprint, ...pems } = await createReplicaCertificate({ replica: 0, cluster: "test", hosts: [] });
 const keyOf = (name: string) => openEd25519().keyFromSeed(Buffer.from(name.padStart(32)));

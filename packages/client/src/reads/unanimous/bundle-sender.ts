@@ -10,7 +10,9 @@ import { decodeBundleAnswer, encodeBundle, NONCE_BYTES } from "@destiny/core/wir
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
+import { expectedCallerOf } from "../../calls/session-options.ts";
 import type { ClusterDescription } from "../../cluster-description.ts";
+import type { ClientKey } from "../../keys/client-key.ts";
 import type { LinkSource } from "../../links/link-pool.ts";
 import type { Ranking } from "../../ranking/ranking.ts";
 import type { ReadLinks } from "../read-links.ts";
@@ -26,6 +28,7 @@ const BYTES_PER_MILLI = 1_024;
 /** What reads without a slot use of their client. */
 export interface ReadingClient {
   readonly id: Digest;
+  readonly key: ClientKey;
   readonly cluster: ClusterDescription;
   readonly coordinator: ReplicaId | null;
   readonly ranking: Ranking;
@@ -70,7 +73,10 @@ export class BundleSender {
     this.#missingKeys = new MissingHostKeys(pool, client.timing);
   }
 
-  get knowsMembers(): boolean {
+  /** Whether the members' keys are known. A user also needs vouches that cover its certificate. */
+  get canVerify(): boolean {
+    const { cluster, key } = this.client;
+    if (key.user !== undefined && expectedCallerOf(cluster, key) === undefined) return false;
     return this.#hostKeys !== undefined;
   }
 
@@ -79,12 +85,19 @@ export class BundleSender {
     return cluster.hostKeys ?? this.#missingKeys.of(cluster);
   }
 
-  /** Needs {@link knowsMembers} and a linked client. Calls `done` once and later, unless {@link reset} comes first. */
+  /** Needs {@link canVerify} and a linked client. Calls `done` once and later, unless {@link reset} comes first. */
   send(queries: readonly Uint8Array[], needsPosition: boolean, done: OnAnswer): void {
     const { timing, coordinator, graceMillis = 0 } = this.client;
     const members = this.#epoch ?? this.#enterEpoch();
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
-    const request = encodeBundle({ epoch: members.cluster.epoch ?? 0, nonce, needsPosition, queries });
+    const expected = expectedCallerOf(members.cluster, this.client.key);
+    const request = encodeBundle({
+      epoch: members.cluster.epoch ?? 0,
+      nonce,
+      needsPosition,
+      queries,
+      expected,
+    });
     const began = timing.runningMillis();
     const replica = this.client.ranking.collector(coordinator ?? 0, began * 1000);
     const end = (answer: Vouched | ReadReason): void => {

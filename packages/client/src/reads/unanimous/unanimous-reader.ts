@@ -87,7 +87,7 @@ export class UnanimousReader {
   /** Takes a query. */
   add(call: OperationCall, lane: LaneName, mayBeUnanimous = true): void {
     const { way, reason } = planRead({
-      unsupported: !this.#sender.knowsMembers,
+      unsupported: !this.#sender.canVerify,
       query: !mayBeUnanimous || !fitsBundle(call.operation),
       "not-serving": !this.#sender.client.isLinked,
       busy: this.#reads.size >= READS_MAX,
@@ -138,7 +138,7 @@ export class UnanimousReader {
   #send(): void {
     const { small, large } = this.#unsent;
     const { way, reason } = planRead({
-      unsupported: !this.#sender.knowsMembers,
+      unsupported: !this.#sender.canVerify,
       "not-serving": !this.#sender.client.isLinked,
       "call-order": this.#queue.failures !== this.#passedFailures,
     });

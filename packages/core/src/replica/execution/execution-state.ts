@@ -197,6 +197,7 @@ function userPartsOf(
     hash,
     clients,
     isWaiting,
+    remembersSignOuts: rulesOf(parameters).lastingSignOuts,
     now: () => time.now,
     onChange: () => time.onChange(),
   };

@@ -279,14 +279,14 @@ export class Executor {
   }
 
   /**
-   * Earlier versions cannot decode a batch in which a request has a predecessor, a session or a budget. At
-   * their levels, that batch is a no-op.
+   * Earlier versions cannot decode a batch in which a request has a predecessor, a session, a budget or an
+   * expected caller. At their levels, that batch is a no-op.
    */
   #requestsOf({ value }: Delivery): readonly Request[] {
     const { hash, parameters = {} } = this.#options;
     const requests = requestsOf(value, hash);
     const rules = rulesOf(parameters);
-    return rules.resultBudgets || requests.every((request) => isSupported(request, rules)) ? requests : [];
+    return rules.expectedCallers || requests.every((request) => isSupported(request, rules)) ? requests : [];
   }
 
   /**

@@ -275,7 +275,7 @@ export class RequestRunner {
     const { request, results } = running;
     const { clients, quota, users } = this.#options;
     // A key can end while its request waits.
-    const refusal = users?.refusalOf(request.client);
+    const refusal = users?.refusalOf(request.client, request);
     if (refusal) {
       const outcome = encodeOutcome(outcomeOfUserRefusal(refusal));
       while (results.length < request.count) results.push(outcome);

@@ -96,6 +96,8 @@ export class RequestPolicy {
   refusalOf(client: Digest, request?: Request): RefusalCode | null {
     const { executor } = this.#options;
     if (executor.maySubmit(client, request)) return null;
-    return executor.admits(client) ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
+    if (!executor.admits(client)) return RefusalCode.NotAdmitted;
+    // This replica may not yet have executed the renewal that the request expects.
+    return request?.expected === undefined ? RefusalCode.TooManyClients : RefusalCode.Busy;
   }
 }

@@ -117,8 +117,11 @@ export class StateQueries {
         runId,
         lastEntry: () => (state.members.hasEnded ? null : this.#lastEntry),
         hasReached: (position) => this.hasReached(position),
-        serves: (caller, epoch) =>
-          epoch === state.members.number && this.hasReached(START) && this.admits(caller),
+        serves: (caller, { epoch, expected }) =>
+          epoch === state.members.number &&
+          this.hasReached(START) &&
+          this.admits(caller) &&
+          state.users?.actsAs(caller, expected) !== false,
       },
       vouches ? new BundleRunner(this.#runner, state.events, hash, () => this.#isOverdue) : undefined,
     );

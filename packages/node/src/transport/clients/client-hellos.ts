@@ -9,7 +9,7 @@ import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { type Hello, statementOfHello } from "@destiny/core/wire/signed-hello";
-import { refusalOfUser } from "@destiny/core/wire/user-refusal";
+import { refusalOfUser, type UserVerdict } from "@destiny/core/wire/user-refusal";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
 import { fingerprintOfPem } from "../../identity/fingerprint.ts";
@@ -17,7 +17,7 @@ import { type ClientAccess, Credential } from "./client-access.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import type { ClientRegistry } from "./client-registry.ts";
 import { type ClientSender, createRefusal } from "./client-sender.ts";
-import type { ClientFault, ClientLimits, ClientServerOptions, UserVerdict } from "./options.ts";
+import type { ClientFault, ClientLimits, ClientServerOptions } from "./options.ts";
 
 interface HelloParts {
   readonly options: ClientServerOptions;

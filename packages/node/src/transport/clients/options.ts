@@ -8,7 +8,7 @@ import type { ReadRequest } from "@destiny/core/wire/client-reads";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 import type { Registration } from "@destiny/core/wire/user-certificate";
-import type { UserRefusal } from "@destiny/core/wire/user-refusal";
+import type { UserRefusal, UserVerdict } from "@destiny/core/wire/user-refusal";
 import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 
 /** Resource limits and timeouts of the client server. */
@@ -143,9 +143,6 @@ export interface ReadHandler {
   open(read: ClientRead): void;
   cancel(read: ClientRead): void;
 }
-
-/** Null for a registered key. After "busy", the client says hello again. */
-export type UserVerdict = UserRefusal | "busy" | null;
 
 /** What the client server asks about certified keys and issuing keys. */
 export interface UserGate {

@@ -27,8 +27,8 @@ export interface VoucherOptions extends Callers {
   readonly runId: number;
   readonly runs: RunBarriers;
   readonly runner: BundleRunner;
-  /** Whether this caller's queries may run on the present state as queries of this epoch. */
-  readonly serves: (caller: Digest, epoch: number) => boolean;
+  /** Whether the present state is of the bundle's epoch, and admits the key as the caller that it expects. */
+  readonly serves: (caller: Digest, bundle: QueryBundle) => boolean;
 }
 
 /** A bundle, as a member is asked about it. */
@@ -157,7 +157,7 @@ export class Voucher {
   #continue(open: OpenBundle): readonly Uint8Array[] | undefined {
     const { runner, serves, runs, self, runId } = this.#options;
     const { way, reason } = planRead({
-      "not-serving": !serves(open.caller, open.bundle.epoch),
+      "not-serving": !serves(open.caller, open.bundle),
       busy: !this.#hasBudget(open),
       restart: !runs.check(self, runId),
     });

@@ -71,6 +71,11 @@ export class Organisations {
     return this.#names.get(id);
   }
 
+  /** Whether no organisation has an issuer, or has ever registered a key. */
+  get isEmpty(): boolean {
+    return this.#byName.size === 0;
+  }
+
   /** In no particular order. */
   all(): Organisation[] {
     return [...this.#byName.values()];

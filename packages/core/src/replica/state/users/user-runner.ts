@@ -73,7 +73,11 @@ export class UserRunner {
     const caller = userIdOf(certificate.organisation, certificate.user, this.#options.hash);
     const since = this.#table.organisations.validSince(caller) ?? 0;
     if (certificate.issuedAt < since) return since === REVOKED ? "revoked" : "before-reinstatement";
-    return refusalOfTimes(certificate, now) ?? this.#refusalOfKey(certificate, caller, organisation);
+    return (
+      refusalOfTimes(certificate, now) ??
+      this.#refusalOfDeleted(certificate, caller) ??
+      this.#refusalOfKey(certificate, caller, organisation)
+    );
   }
 
   /** Why the two keys that a registration names have not signed it for this cluster; null if they have. */
@@ -91,7 +95,7 @@ export class UserRunner {
     const { keys } = this.#table;
     const record = keys.get(key);
     if (mentions(this.#options.clientPolicy, key) || owner.keys.includes(key)) return "key-in-use";
-    if (record === undefined ? this.#hasCalled(key) : record.caller !== caller) return "key-in-use";
+    if (record === undefined ? this.#table.hasCalled(key) : record.caller !== caller) return "key-in-use";
     if (record?.ending === "signed-out") return "signed-out";
     // Anybody can submit an old registration again, and that must not bring back the roles that a renewal took.
     if (record && issuedAt < record.issuedAt && this.#table.refusalOfKey(key) === "expired") return "expired";
@@ -100,10 +104,9 @@ export class UserRunner {
     return keys.countOf(id, approval) >= USER_LIMITS.keysMax ? "too-many-keys" : null;
   }
 
-  /** Whether the key has called without a certificate. */
-  #hasCalled(key: Digest): boolean {
-    const { clients, isWaiting } = this.#options;
-    return clients.has(key) || clients.groups.highestOf(key) > 0 || isWaiting(key);
+  #refusalOfDeleted({ key, issuedAt }: UserCertificate, caller: Digest): UserRefusal | null | undefined {
+    const { keys, signedOut } = this.#table;
+    return keys.get(key) === undefined ? signedOut?.refusalOf(key, caller, issuedAt) : null;
   }
 
   #register(registration: Registration, { time, work }: UserCall): Outcome | null {

@@ -1,6 +1,7 @@
 import { type Digest, TICKS_PER_MILLI } from "../../../kernel/ids.ts";
 import type { Entries } from "../../../state-tree/entries.ts";
 import { type ClientId, hasSession, identityOf, isUserSession } from "../../../wire/client-id.ts";
+import type { ExpectedCaller } from "../../../wire/expected-caller.ts";
 import { Reader } from "../../../wire/reader.ts";
 import type { Request } from "../../../wire/request.ts";
 import { USERS_KIND } from "../../../wire/user-operations.ts";
@@ -14,6 +15,7 @@ import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { type CertifiedKey, CertifiedKeys } from "./certified-keys.ts";
 import { UserEntry } from "./entry-keys.ts";
 import { Organisations } from "./organisations.ts";
+import { SignedOutKeys } from "./signed-out-keys.ts";
 
 /** The most keys that one round ends or deletes. */
 const STEP_KEYS_MAX = 1_024;
@@ -30,6 +32,7 @@ export interface UserTableOptions {
   readonly onChange: () => void;
   /** Whether a request of this key is deferred. */
   readonly isWaiting: (key: Digest) => boolean;
+  readonly remembersSignOuts?: boolean;
 }
 
 /** Gets a key that was registered or has ended, or null for any key. Is called during execution. */
@@ -44,6 +47,8 @@ export class UserTable implements DirectPart {
   readonly organisations: Organisations;
   readonly listeners: Set<UserListener> = new Set();
   keys: CertifiedKeys = new CertifiedKeys(null);
+  /** Undefined below feature level 8. */
+  signedOut: SignedOutKeys | undefined;
   /** Grows whenever a client loses its admission. It is not replicated. */
   endings = 0;
   readonly #options: UserTableOptions;
@@ -60,6 +65,7 @@ export class UserTable implements DirectPart {
     this.#entries = entries;
     this.#floor = 0;
     this.keys = new CertifiedKeys(entries);
+    if (this.#options.remembersSignOuts) this.signedOut = new SignedOutKeys(entries);
     this.organisations.open(entries);
     for (const { key, value } of entries.entries()) {
       const [name, input] = [new Reader(key.subarray(1)), new Reader(value)];
@@ -78,6 +84,24 @@ export class UserTable implements DirectPart {
   /** The caller that a service sees for a key: the id of a certified key's user, and otherwise the key. */
   callerOf(key: Digest): Digest {
     return this.keys.get(key)?.caller ?? key;
+  }
+
+  /**
+   * Whether the key is the caller that it expects to be. If it does not say so, an unknown key may be one whose
+   * certificate was withheld, unless the key cannot be certified.
+   */
+  actsAs(key: Digest, expected: ExpectedCaller | undefined): boolean {
+    const record = this.keys.get(key);
+    if (expected !== undefined)
+      return (record?.caller ?? key) === expected.caller && (record?.issuedAt ?? 0) >= expected.issuedAt;
+    if (record !== undefined || this.organisations.isEmpty) return true;
+    return mentions(this.#options.clientPolicy, key) || this.hasCalled(key);
+  }
+
+  /** Whether a key without a record has called without a certificate. */
+  hasCalled(key: Digest): boolean {
+    const { clients, isWaiting } = this.#options;
+    return clients.has(key) || clients.groups.highestOf(key) > 0 || isWaiting(key);
   }
 
   /** Replaced issuing keys keep few sessions, so that an organisation cannot fill the client table with them. */
@@ -106,6 +130,8 @@ export class UserTable implements DirectPart {
   /** Why a client may not submit, or not this request: null if it may, and undefined if that is for the client policy to say. */
   refusalOf(client: ClientId, request?: Request): UserRefusal | null | undefined {
     const refusal = this.keys.size === 0 ? undefined : this.refusalOfKey(identityOf(client));
+    if (refusal === null && request?.expected && !this.actsAs(request.identity, request.expected))
+      return "not-registered";
     if (isUserSession(client)) return refusal === undefined ? "not-registered" : refusal;
     if (refusal !== undefined) return "key-in-use";
     if (request?.firstKind !== USERS_KIND || !hasSession(client)) return undefined;
@@ -193,6 +219,7 @@ export class UserTable implements DirectPart {
     if (due > now()) return this.keys.put({ ...record, due });
     clients.removeSessionsOf(record.key);
     this.keys.delete(record);
+    if (record.ending === "signed-out") this.signedOut?.add(record.key, record.caller, now());
     this.#floor = Math.max(this.#floor, highest);
     this.#entries?.put(Uint8Array.of(UserEntry.Floor), new Writer(6).u48(this.#floor).finish());
   }
