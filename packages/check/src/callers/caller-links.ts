@@ -7,6 +7,8 @@ import type { LinkUser } from "@destiny/client/links/link-user";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
+import type { Hello } from "@destiny/core/wire/signed-hello";
+import type { UserVerdict } from "@destiny/core/wire/user-refusal";
 import type { EpochCluster } from "../epochs/cluster.ts";
 import type { EpochHarness } from "../epochs/epoch-harness.ts";
 import { describeCluster } from "../links/simulated-client.ts";
@@ -17,6 +19,9 @@ import { oneOf } from "../plan/plan.ts";
 /** The chances that a caller asks for handovers in a tick. A slow caller goes on asking an ended epoch. */
 const LOOKS = [0.4, 0.03];
 
+/** Answers a hello in the place of a replica's client port. */
+export type HelloJudge = (harness: EpochHarness, replica: ReplicaId, hello: Hello) => Promise<UserVerdict>;
+
 /** The links of one caller through all epochs. The cluster verifies handovers, whose keys are simulated. */
 export class CallerLinks implements LinkSource {
   readonly epochs: LinkSource["epochs"];
@@ -26,7 +31,12 @@ export class CallerLinks implements LinkSource {
   #description: ClusterDescription;
 
   /** To be called in the first epoch. */
-  constructor(cluster: EpochCluster, timing: VirtualTiming, key: Digest, random: Random) {
+  constructor(
+    cluster: EpochCluster,
+    timing: VirtualTiming,
+    { key, judge }: { key: Digest; judge?: HelloJudge | undefined },
+    random: Random,
+  ) {
     this.#cluster = cluster;
     this.#description = describeCluster(cluster.newest);
     this.epochs = {
@@ -42,6 +52,7 @@ export class CallerLinks implements LinkSource {
     const join = (harness: EpochHarness): void => {
       const roundTrips = harness.replicas.map(() => 2 * (min + random.below(max - min)));
       const links = new SimulatedLinks(harness, timing, key, (replica) => roundTrips[replica] ?? 0);
+      links.judge = judge && ((replica, hello) => judge(harness, replica, hello));
       harness.callers.set(links.address, { key, onReplicaChanged: (self) => links.onReplicaChanged(self) });
       this.#byEpoch.push(links);
     };

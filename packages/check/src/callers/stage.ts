@@ -11,7 +11,7 @@ import { VirtualTiming } from "../links/virtual-timing.ts";
 import { Told } from "../oracles/told.ts";
 import { oneOf, shuffled } from "../plan/plan.ts";
 import type { Tally } from "../run/tally.ts";
-import { CallerLinks } from "./caller-links.ts";
+import { CallerLinks, type HelloJudge } from "./caller-links.ts";
 
 /** Keeps the callers' random stream and keys apart from all others. */
 const STREAM = 7_000;
@@ -19,6 +19,12 @@ const PAUSE_MILLIS_MAX = 600;
 const CUT_MILLIS_MAX = 3_000;
 /** The chance that all correct machines restart at the answer to a write. */
 const POWER_FAILURE = 0.25;
+
+/** A client's key in a run. */
+export interface StagedKey {
+  readonly id: Digest;
+  connect(user?: CertifiedUser): Client;
+}
 
 /** What a workload gets from a run. */
 export class Stage {
@@ -34,6 +40,7 @@ export class Stage {
   readonly #clients = new Map<Client, CallerLinks>();
   /** A process refers to these caches weakly, and a run must not depend on the garbage collector. */
   readonly #caches: SharedPages[] = [];
+  #keys = 0;
 
   constructor(cluster: EpochCluster) {
     this.cluster = cluster;
@@ -45,21 +52,32 @@ export class Stage {
 
   /** Starts the library's client in a process of its own, which may be cut off from some replicas for a while. */
   connect(userOf?: (key: Digest) => CertifiedUser): Client {
+    const { id, connect } = this.addKey();
+    return connect(userOf?.(id));
+  }
+
+  /** Makes a key with its links. To be called in the first epoch; the key can connect at any time. */
+  addKey(judge?: HelloJudge): StagedKey {
     const { newest, epochs, plan } = this.cluster;
     const random = new Random(this.random.next());
-    const id = newest.world.trust.clientKey(STREAM + this.#clients.size);
-    const pool = new CallerLinks(this.cluster, this.timing, id, random);
-    const first = oneOf([...newest.replicas, ...newest.faulty], random);
-    const client = startClient(newest, {
-      ...{ id, random, pool, first, user: userOf?.(id), timing: this.timing.ofNewProcess() },
-      proofs: (epoch) => verifierOf(present(epochs[epoch], "an epoch that has begun")),
-    });
-    const keepCache = (): void => void this.#caches.push(SharedPages.ofCluster(client));
-    keepCache();
-    pool.epochs?.listen({ leave() {}, enter: keepCache });
-    this.#clients.set(client, pool);
-    if (plan.isDirected !== true && random.chance(0.5)) this.#cutLater(pool, random);
-    return client;
+    const id = newest.world.trust.clientKey(STREAM + this.#keys++);
+    const pool = new CallerLinks(this.cluster, this.timing, { key: id, judge }, random);
+    const began = this.cluster.engine.now;
+    const connect: StagedKey["connect"] = (user) => {
+      const first = oneOf([...newest.replicas, ...newest.faulty], random);
+      const client = startClient(newest, {
+        ...{ id, random, pool, first, user, timing: this.timing.ofNewProcess() },
+        proofs: (epoch) => verifierOf(present(epochs[epoch], "an epoch that has begun")),
+      });
+      const keepCache = (): void => void this.#caches.push(SharedPages.ofCluster(client));
+      keepCache();
+      pool.epochs?.listen({ leave() {}, enter: keepCache });
+      this.#clients.set(client, pool);
+      if (plan.isDirected !== true && this.cluster.engine.now === began && random.chance(0.5))
+        this.#cutLater(pool, random);
+      return client;
+    };
+    return { id, connect };
   }
 
   /** The links of a client in the epoch that it is in. */

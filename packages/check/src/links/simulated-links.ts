@@ -1,6 +1,7 @@
 import type { Link, LinkSource } from "@destiny/client/links/link-pool";
 import type { LinkEvents, LinkUser } from "@destiny/client/links/link-user";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import type { Replica } from "@destiny/core/replica/replica";
 import { identityOf } from "@destiny/core/wire/client-id";
@@ -13,12 +14,18 @@ import {
   type ReadMessage,
 } from "@destiny/core/wire/client-reads";
 import { isStale, type Reply } from "@destiny/core/wire/reply";
+import { decodeSignedHello, type Hello } from "@destiny/core/wire/signed-hello";
+import { describeUserRefusal, type UserVerdict } from "@destiny/core/wire/user-refusal";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
 import type { World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
 import { type Greeting, overTheWire } from "../harness/session-client.ts";
 import type { VirtualTiming } from "./virtual-timing.ts";
+
+/** Simulated links have no TLS session to which a hello could be bound. */
+const CHANNEL = { fingerprint: "", binding: "\0".repeat(32) };
+const REDIAL_MILLIS = 500;
 
 /** The replicas of one epoch, as their clients reach them. */
 interface Servers {
@@ -51,6 +58,8 @@ export class SimulatedLinks implements LinkSource {
   readonly cut: Set<ReplicaId> = new Set();
   /** A faulty relay, such as a page's gateway. It takes all reads, and hides that replicas have stopped. */
   relay: ((read: ClientRead, replica: ReplicaId) => void) | undefined;
+  /** Answers the key's hellos. Without it, every running replica welcomes the key. */
+  judge: ((replica: ReplicaId, hello: Hello) => Promise<UserVerdict>) | undefined;
   readonly #servers: Servers;
   readonly #timing: VirtualTiming;
   readonly #roundTrip: (replica: ReplicaId) => Micros;
@@ -141,11 +150,32 @@ export class SimulatedLinks implements LinkSource {
         if (peer !== null) this.#updateLater(link);
         return user.events.down(replica, new Error("the replica is down"));
       }
-      link.peer = peer;
-      const { notice, coordinator } = this.#greeting(replica, user.client);
-      user.events.notice(replica, notice);
-      user.events.up(replica, coordinator, this.#roundTrip(replica));
+      this.#begin(link, peer);
     });
+  }
+
+  #begin(link: OpenLink, peer: Replica): void {
+    if (this.judge === undefined) this.#welcome(link, peer);
+    else void this.#sayHello(link, peer);
+  }
+
+  async #sayHello(link: OpenLink, peer: Replica): Promise<void> {
+    const [servers, { replica, user }] = [this.#servers, link];
+    const hello = await present(user.signHello, "a client that signs its hellos")(CHANNEL);
+    const verdict = await this.judge?.(replica, decodeSignedHello(hello));
+    if (!this.#links.has(link) || link.peer) return;
+    if (!servers.serves(replica) || servers.replica(replica) !== peer) return this.#updateLater(link);
+    if (!verdict) return this.#welcome(link, peer);
+    this.#timing.after(REDIAL_MILLIS, () => this.#updateLater(link));
+    user.events.down(replica, new Error(verdict === "busy" ? verdict : describeUserRefusal(verdict)));
+  }
+
+  #welcome(link: OpenLink, peer: Replica): void {
+    const { replica, user } = link;
+    link.peer = peer;
+    const { notice, coordinator } = this.#greeting(replica, user.client);
+    user.events.notice(replica, notice);
+    user.events.up(replica, coordinator, this.#roundTrip(replica));
   }
 
   #onReply(from: ReplicaId, reply: Reply | null): void {

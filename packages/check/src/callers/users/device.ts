@@ -11,15 +11,14 @@ export class Device {
   readonly #scene: Scene;
 
   constructor(scene: Scene, person: Person) {
-    const { stage, model } = scene;
-    const { timing, random, cluster } = stage;
-    const sources = { clock: () => cluster.newest.world.wallTime, random: () => random.below(100) / 100 };
+    const { stage, model, sources } = scene;
+    const { timing } = stage;
     this.#scene = scene;
     this.person = person;
     this.client = stage.connect((key) => {
       const fetch = async () => {
         const registration = scene.certify(key, person);
-        // Simulated links have no hello, which would carry the certificate of a refused key.
+        // A device's links judge no hellos, so that its calls still reach the replicas after a refusal.
         if (model.userOf(key) === undefined) await scene.register(registration);
         return registration;
       };

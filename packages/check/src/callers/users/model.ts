@@ -50,6 +50,10 @@ export class UserModel {
       : undefined;
   }
 
+  hasSignedOut(key: Digest): boolean {
+    return this.#signedOut.has(key);
+  }
+
   /** The versions in which the key acts for this user. */
   versionsWith(key: Digest, user: unknown): number[] {
     return this.#versions.flatMap(({ users }, version) => (users.get(key) === user ? version : []));

@@ -7,10 +7,12 @@ import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-j
 import type { Registration } from "@destiny/core/wire/user-certificate";
 import { encodeUserOperation, type UserOperation } from "@destiny/core/wire/user-operations";
 import { httpErrorOf } from "@destiny/gateway/http/http-error";
+import { demand } from "../../oracles/violation.ts";
 import { oneOf } from "../../plan/plan.ts";
 import type { Stage } from "../stage.ts";
 import { Certificates } from "./certificates.ts";
 import { UserModel } from "./model.ts";
+import type { Noted } from "./service.ts";
 
 /** How long certificates are valid during the trouble, and afterwards. */
 const SHORT_MILLIS = [1_500, 3_000, 6_000, 20_000];
@@ -32,6 +34,11 @@ export class Scene {
   readonly registrar: Client;
   /** How far the issuers' clocks are ahead. */
   leadMillis: number;
+  /** The clock and the randomness of users' devices. */
+  readonly sources: { clock(): number; random(): number } = {
+    clock: () => this.stage.cluster.newest.world.wallTime,
+    random: () => this.stage.random.below(100) / 100,
+  };
   #notes = 0;
 
   constructor(stage: Stage) {
@@ -64,17 +71,19 @@ export class Scene {
     return this.#submit(client, `"${operation.type}"`, encodeUserOperation(operation));
   }
 
-  write(client: Client): Promise<boolean> {
+  /** With `who`, the service must see that user and those roles. */
+  write(client: Client, who?: string): Promise<boolean> {
     const note = { number: ++this.#notes, readsTime: this.stage.random.chance(0.5) };
     return this.#submit(
       client,
       `command ${note.number}`,
       encodeOperation(OperationKind.Command, encodeJson(["note", note])),
+      who,
     );
   }
 
   /** The answer must fit a state in which the key was valid, and which no earlier answer has outdated. */
-  async read(client: Client): Promise<boolean> {
+  async read(client: Client, who?: string): Promise<boolean> {
     const tell = this.stage.told.begin("a user's query");
     const options = { deadlineMillis: this.#deadlineMillis, mayBeUnanimous: true };
     const answer = await client.calls.execute(WHO, options).catch(this.#count);
@@ -82,6 +91,7 @@ export class Scene {
     if (outcome?.ok !== true) return false;
     if (answer?.vouched) this.stage.tally.add("reads without a slot");
     const user = decodeJson(outcome.result);
+    demandUser("a query", user, who);
     tell({ text: `${user}`, versions: () => this.model.versionsWith(client.id, user) });
     return true;
   }
@@ -90,10 +100,11 @@ export class Scene {
     return this.stage.isTroubled ? 2_500 : 30_000;
   }
 
-  async #submit(client: Client, name: string, operation: Uint8Array): Promise<boolean> {
+  async #submit(client: Client, name: string, operation: Uint8Array, who?: string): Promise<boolean> {
     const tell = this.stage.told.begin(name);
     const reply = await client.submit(operation, { deadlineMillis: this.#deadlineMillis }).catch(this.#count);
     if (reply?.outcomes[0]?.ok !== true) return false;
+    if (who !== undefined) demandUser(name, (decodeJson(reply.outcomes[0].result) as Noted).who, who);
     tell({ text: "done", isWrite: true, versions: () => this.model.versionsOf(client.id, reply.timestamp) });
     return true;
   }
@@ -103,4 +114,8 @@ export class Scene {
     if (!(error instanceof UserRefusedError) && httpErrorOf(error as Error) === undefined) throw error;
     this.stage.tally.add(`failed calls: ${(error as Error).name}`);
   };
+}
+
+function demandUser(call: string, seen: unknown, expected: unknown = seen): void {
+  demand(seen === expected, "S24 users", () => `${call} of ${expected} is answered for ${seen}`);
 }

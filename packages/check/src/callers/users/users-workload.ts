@@ -10,10 +10,12 @@ import type { Stage } from "../stage.ts";
 import type { Workload } from "../workload.ts";
 import { Device } from "./device.ts";
 import { ExecutionWatch } from "./execution-watch.ts";
+import { Hellos } from "./hellos.ts";
 import { OldRequests } from "./old-requests.ts";
 import { DISMISSED, Organisation } from "./organisation.ts";
 import { Scene } from "./scene.ts";
 import { createNotes } from "./service.ts";
+import { Visitor } from "./visitor.ts";
 
 /** One of so many seeds waits for the deletion of records. */
 const DELETION_SEEDS = 3;
@@ -73,13 +75,21 @@ export class UsersWorkload implements Workload {
     const dismissed = [acme, acme, rival].map(
       ({ name }) => new Device(scene, { organisation: name, user: DISMISSED }),
     );
+    const hellos = new Hellos(scene);
+    const [eve, joe] = ["eve", "joe"].map(
+      (user) => new Visitor(scene, hellos, { organisation: acme.name, user }),
+    ) as [Visitor, Visitor];
     await Promise.all([
+      eve.work(),
       ...[ann.work(), other.work(), acme.run(rival.name), rival.run(acme.name), misuseCertificates(scene)],
       ...dismissed.map((device, index) => device.persist({ signsOut: index === 0 })),
     ]);
     for (const { client } of dismissed) void client.close();
+    // Members vouch only while all of them run, so one key makes its first visit after the trouble.
+    hellos.relayed.add(joe.key.id);
+    await joe.work();
     await expireWithoutCalls(scene, ann);
-    if (stage.cluster.plan.seed % DELETION_SEEDS === 0) await replayAfterDeletion(this.#parts, ann);
+    if (stage.cluster.plan.seed % DELETION_SEEDS === 0) await replayAfterDeletion(this.#parts, ann, joe);
   }
 }
 
@@ -106,17 +116,22 @@ async function expireWithoutCalls(scene: Scene, { client, person }: Device): Pro
   await until(scene, () => scene.model.userOf(client.id) === undefined);
 }
 
-/** Sets all clocks ahead until the device's records are deleted. Then its key is certified again. */
-async function replayAfterDeletion({ scene, old }: Parts, device: Device): Promise<void> {
+/** Sets all clocks ahead until an expired and a signed-out key are deleted. Then both show a certificate. */
+async function replayAfterDeletion({ scene, old }: Parts, device: Device, visitor: Visitor): Promise<void> {
+  const unseen = await visitor.signOut();
   const { newest } = scene.stage.cluster;
   for (const self of newest.replicas) newest.world.setClockOffset(self, JUMP_MILLIS);
   scene.leadMillis = JUMP_MILLIS;
   const isDeleted = (self: ReplicaId): boolean =>
-    newest.serves(self) && newest.replica(self).userState.users?.keys.get(device.client.id) === undefined;
+    newest.serves(self) &&
+    [device.client, visitor.key].every(
+      ({ id }) => newest.replica(self).userState.users?.keys.get(id) === undefined,
+    );
   await until(scene, () => newest.others(...newest.faulty).every(isDeleted));
   await until(scene, () => device.signIn());
   await pause(scene.stage.timing, 500);
   old.resubmit(newest);
   await until(scene, () => scene.write(device.client));
   scene.stage.tally.add("replays after a deletion");
+  await visitor.comeBack(unseen);
 }

@@ -40,7 +40,7 @@ export const USER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "users-waiting-call-runs": {
     title: "runs the waiting request of a key that has ended",
     file: REQUESTS,
-    find: "users?.refusalOf(request.client)",
+    find: "users?.refusalOf(request.client, request)",
     replace: "undefined",
     ...JUDGED,
   },
@@ -58,6 +58,27 @@ export const USER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace: "false",
     ...SIMULATED,
     oracle: "S21 own answer",
+  },
+  "users-read-as-stranger": {
+    title: "vouches for a user's read as a stranger's while the certificate is withheld",
+    file: `${REPLICA}/reads/state-queries.ts`,
+    find: "state.users?.actsAs(caller, expected) !== false",
+    replace: "(!state.users?.keys.get(caller) || state.users.actsAs(caller, expected))",
+    ...JUDGED,
+  },
+  "users-earlier-roles": {
+    title: "runs a request under an earlier certificate while its own is withheld",
+    file: TABLE,
+    find: "!this.actsAs(request.identity, request.expected)",
+    replace: "false",
+    ...JUDGED,
+  },
+  "users-signed-out-key-returns": {
+    title: "forgets a sign-out when the key's record is deleted",
+    file: TABLE,
+    find: "this.signedOut?.add(record.key, record.caller, now())",
+    replace: "undefined",
+    ...JUDGED,
   },
   "users-kept-batch": {
     title: "checks a certificate against the time of its batch",
