@@ -181,10 +181,15 @@ export const nodeSubfolders = {
   ],
 };
 
-/** For each package's folder `service/released`, the only files that may import it: one in a package. */
+/** For each package's folder `service/released`, the only files that may import it. */
 export const releasedServiceSeams = {
   core: ["core/src/service/choose-behaviour", "core/src/service/collections/collections-state"],
-  node: ["node/src/service/placement/placement", "destiny/src/testing/earlier-rules"],
+  node: [
+    "node/src/service/placement/placement",
+    "destiny/src/testing/earlier-rules",
+    "node/src/service/instrumentation/instrument",
+    "node/src/service/realm/inside/metering/runtime",
+  ],
 };
 
 /** The gateway's folders, lowest first, under the same rule. */

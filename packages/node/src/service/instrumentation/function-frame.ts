@@ -57,11 +57,11 @@ export class FunctionFrame {
     return () => add(node.end, "))");
   }
 
-  /** To be called after the body has been visited, with the steps of one run. */
-  close(steps: number): void {
+  /** To be called after the body has been visited, with the steps of one run and further first statements. */
+  close(steps: number, statements: string): void {
     const { body, expression } = this.#node;
     const [before, after] = this.#textsAround(steps);
-    this.#opening.text = expression ? `{${before}return ` : `;${before}`;
+    this.#opening.text = expression ? `{${before}${statements}return ` : `;${before}${statements}`;
     this.#insertions.add(expression ? body.end : body.end - 1, expression ? `${after}}` : after);
   }
 

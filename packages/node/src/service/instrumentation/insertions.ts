@@ -11,6 +11,12 @@ const [OPENING, CLOSING] = [" /*<$*/", "/*$>*/"];
 const INSERTION = / \/\*<\$\*\/.*?(?:\/\*\$>\*\/|$)/g;
 /** How V8 prints a call of {@link labelledCall}. */
 const PRINTED_CALL = /\$destiny\[\("(.*?)" , "\w+"\)\](?:\(\.\.\.\))?(?:\?\.\$destiny)?/g;
+/** V8 says more about a call that gives no iterable than about another expression. */
+const PRINTED_ITERABLE =
+  /^\$destiny\[\("(.*?)(\(\.\.\.\))?" , "(?:iterated|exhausted|listed)"\)\]( is not a function or its return value)/;
+/** A longer message has a client's text, on which the patterns could take quadratic time. */
+const MESSAGE_LENGTH_MAX = 4_096;
+const PRINTED_METHOD = '"method")](...)';
 
 /** The texts with which modules have last been evaluated, by the names that their files have in a stack. */
 export const RUNNING_TEXTS: Map<string, string> = new Map();
@@ -62,11 +68,17 @@ export function labelledCall(name: string, expression: Acorn.AnyNode): string {
 /** Gives an error of V8 the message that it has without instrumentation. */
 export function restoreMessage(error: Error): void {
   const { message } = error;
-  if (typeof message === "string" && message.includes(RUNTIME))
-    Reflect.set(error, "message", message.replaceAll(PRINTED_CALL, "$1"));
+  if (typeof message !== "string" || message.length > MESSAGE_LENGTH_MAX || !message.includes(RUNTIME))
+    return;
+  const restored = message
+    .replace(PRINTED_ITERABLE, (_, label, call, more) => (call ? label + more : label))
+    .replace(`${PRINTED_METHOD}.call`, PRINTED_METHOD)
+    .replaceAll(PRINTED_CALL, "$1");
+  Reflect.set(error, "message", restored);
 }
 
-function printed(node: Acorn.AnyNode): string {
+/** An expression as V8 quotes it in a message. */
+export function printed(node: Acorn.AnyNode): string {
   switch (node.type) {
     case "Identifier":
       return node.name;

@@ -1,12 +1,14 @@
-// Makes a script count its steps and its depth. The counts decide results, so a change of a cost needs new rules
+// Makes a script count its steps and its depth. The counts decide results, so a change of a cost needs a feature level
 // (docs/adr/metering.md).
 
 import type * as Acorn from "acorn";
-import { CountedExpressions } from "./counted-expressions.ts";
 import { type AnyFunction, FunctionFrame } from "./function-frame.ts";
 import { Insertions, RUNTIME } from "./insertions.ts";
 import { MarkedMembers } from "./marked-members.ts";
 import { stepsOf } from "./node-steps.ts";
+import type { Planner } from "./planner.ts";
+import { PricedExpressions } from "./priced-expressions.ts";
+import { CountedExpressions } from "./released/counted-expressions.ts";
 import { parseScript } from "./syntax.ts";
 import { Wraps } from "./wraps.ts";
 
@@ -24,10 +26,18 @@ const ENDS_WITH_EXPRESSION: ReadonlySet<Node["type"]> = new Set([
   "PropertyDefinition",
 ]);
 
+/** What counted code has besides its steps and its depth. */
+export interface Instrumentation {
+  /** The rule `countedSizes`. */
+  readonly countsSizes?: boolean | undefined;
+  /** Whether spelled members are marked. */
+  readonly markedMembers?: boolean | undefined;
+}
+
 /** A script that the parser refuses stays as it is, and V8 reports its error. */
-export function instrument(source: string, marksMembers = false): string {
+export function instrument(source: string, kind: Instrumentation): string {
   try {
-    return new Instrumenter(marksMembers).instrument(source);
+    return new Instrumenter(kind).instrument(source);
   } catch (error) {
     if (error instanceof SyntaxError) return source;
     throw error;
@@ -38,20 +48,21 @@ export function instrument(source: string, marksMembers = false): string {
 class Instrumenter {
   readonly #insertions = new Insertions();
   readonly #wraps = new Wraps(this.#insertions);
-  readonly #expressions = new CountedExpressions(this.#wraps);
+  readonly #expressions: Planner;
   readonly #marks: MarkedMembers | undefined;
   readonly #omittedSemicolons = new Set<number>();
   #frame: FunctionFrame | undefined;
 
-  constructor(marksMembers: boolean) {
-    this.#marks = marksMembers ? new MarkedMembers(this.#wraps) : undefined;
+  constructor({ countsSizes, markedMembers }: Instrumentation) {
+    this.#expressions = new (countsSizes ? PricedExpressions : CountedExpressions)(this.#wraps);
+    this.#marks = markedMembers ? new MarkedMembers(this.#wraps) : undefined;
   }
 
   instrument(source: string): string {
     this.#visit(
       parseScript(
         source,
-        (node) => this.#expressions.noteAlias(node),
+        (node) => this.#expressions.note?.(node),
         (at) => this.#omittedSemicolons.add(at),
       ),
     );
@@ -66,13 +77,14 @@ class Instrumenter {
       return 0;
     }
     this.#frame?.note(node);
-    this.#expressions.plan(node);
+    const leave = this.#expressions.plan(node);
     this.#marks?.plan(node);
     const close = this.#wraps.open(node);
     const closeFrame = this.#frame?.openSuspension(node);
     const steps = stepsOf(node) + this.#visitByType(node);
     closeFrame?.();
     close?.();
+    leave?.();
     // After an inserted parenthesis, the next line could continue the statement.
     if (ENDS_WITH_EXPRESSION.has(type) && this.#omittedSemicolons.has(node.end))
       this.#insertions.add(node.end, ";");
@@ -135,33 +147,40 @@ class Instrumenter {
     const frame = new FunctionFrame(node, this.#insertions);
     this.#frame = frame;
     const body = node.body.type === "BlockStatement" ? node.body.body : node.body;
-    frame.close(Math.ceil(FUNCTION_STEPS + this.#visitAll([node.params, body])));
+    const sizes = this.#expressions.beginBlock?.(node.params);
+    const parameterSteps = this.#visitAll(node.params);
+    const declarations = this.#expressions.beginBody?.();
+    const steps = Math.ceil(FUNCTION_STEPS + parameterSteps + this.#visitValue(body));
+    frame.close(steps, (declarations?.() ?? "") + (sizes?.() ?? ""));
     this.#frame = outer;
     return 0;
   }
 
-  #visitLoop(body: Acorn.Statement, head: readonly unknown[], iteratorSteps = 0): number {
+  #visitLoop(body: Acorn.Statement, head: readonly (Node | null | undefined)[], iteratorSteps = 0): number {
     const opening = this.#insertions.add(body.start);
+    const sizes = this.#expressions.beginBlock?.(head.filter((each) => !!each));
     const steps = this.#visitAll([head, body.type === "BlockStatement" ? body.body : body]);
-    opening.text = `{${countOf(LOOP_STEPS + iteratorSteps + steps)}`;
+    opening.text = `{${countOf(LOOP_STEPS + iteratorSteps + steps, sizes)}`;
     this.#insertions.add(body.end, "}");
     return 0;
   }
 
   #visitBlock(statements: readonly Acorn.Statement[]): number {
     const opening = statements[0] && this.#insertions.add(statements[0].start);
+    const sizes = this.#expressions.beginBlock?.();
     const steps = this.#visitAll(statements);
     if (opening === undefined || steps < OWN_COUNT_STEPS) return steps;
-    opening.text = countOf(steps);
+    opening.text = countOf(steps, sizes);
     return 0;
   }
 
   #visitBranch(statement: Acorn.Statement | null | undefined): number {
     if (!statement) return 0;
     const opening = this.#insertions.add(statement.start);
+    const sizes = this.#expressions.beginBlock?.();
     const steps = this.#visit(statement);
     if (steps < OWN_COUNT_STEPS) return steps;
-    opening.text = `{${countOf(steps)}`;
+    opening.text = `{${countOf(steps, sizes)}`;
     this.#insertions.add(statement.end, "}");
     return 0;
   }
@@ -171,7 +190,8 @@ class Instrumenter {
     const isPattern = param && param.type !== "Identifier";
     if (!param) this.#insertions.add(body.start, `(${name})`);
     const opening = this.#insertions.add(isPattern ? param.start : body.start + 1);
-    const count = `${RUNTIME}.caught(${Math.ceil(this.#visitAll([param, body.body]))},${name});`;
+    const sizes = this.#expressions.beginBlock?.();
+    const count = `${RUNTIME}.caught(${Math.ceil(this.#visitAll([param, body.body]))},${name});${sizes?.() ?? ""}`;
     // The runtime must see the error before a pattern reads its members.
     opening.text = isPattern ? `${name}){${count}try{throw ${name}}catch(` : count;
     if (isPattern) this.#insertions.add(body.end, "}");
@@ -179,6 +199,6 @@ class Instrumenter {
   }
 }
 
-function countOf(steps: number): string {
-  return `${RUNTIME}.step(${Math.ceil(steps)});`;
+function countOf(steps: number, sizes: (() => string) | undefined): string {
+  return `${RUNTIME}.step(${Math.ceil(steps)});${sizes?.() ?? ""}`;
 }

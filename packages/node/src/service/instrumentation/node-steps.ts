@@ -35,6 +35,32 @@ export function stepsOf(node: AnyNode): number {
     : steps;
 }
 
+/** The size steps of the memory that one evaluation of a node allocates, beyond what {@link stepsOf} covers. */
+export function sizeStepsOf(node: AnyNode): number {
+  switch (node.type) {
+    case "ArrayExpression":
+      return 12 + 3 * node.elements.length;
+    case "ObjectExpression":
+      return 10 + 2 * node.properties.length;
+    case "ArrowFunctionExpression":
+    case "FunctionExpression":
+    case "FunctionDeclaration":
+      return 24;
+    case "ClassBody":
+      return 1_000;
+    case "Property":
+      return node.kind === "init" ? 0 : 200;
+    case "CallExpression":
+      return node.callee.type === "MemberExpression" && nameOf(node.callee.property) === "push"
+        ? 8 * node.arguments.length
+        : 0;
+    case "UnaryExpression":
+      return node.operator === "delete" ? 20 : 0;
+    default:
+      return 0;
+  }
+}
+
 /** The name of an identifier, or an empty text. */
 export function nameOf(node: AnyNode): string {
   return node.type === "Identifier" ? node.name : "";

@@ -106,5 +106,5 @@ test.each(["0.6", "0.7"])("marks do not show in the texts of errors under the ru
 });
 
 test("marks keep the lines of a script", () => {
-  expect(instrument("a\n?.b\n.toString();", true).split("\n")[2]).toBe(".toString();");
+  expect(instrument("a\n?.b\n.toString();", { markedMembers: true }).split("\n")[2]).toBe(".toString();");
 });

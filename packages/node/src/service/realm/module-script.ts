@@ -1,18 +1,18 @@
 import { Script } from "node:vm";
 import { RUNNING_TEXTS } from "../instrumentation/insertions.ts";
-import { instrument } from "../instrumentation/instrument.ts";
+import { type Instrumentation, instrument } from "../instrumentation/instrument.ts";
 import { translated } from "./translations.ts";
 
 /** How the modules of an evaluation are compiled. */
-export interface Compilation {
+export interface Compilation extends Instrumentation {
   /** For CommonJS: strict mode, where a change to a frozen value throws. */
   readonly isStrict?: boolean | undefined;
   /** Whether the code counts its steps and its depth. */
   readonly isCounted?: boolean | undefined;
-  /** Whether counted code has the rule `countedSizes`. */
-  readonly countsSizes?: boolean | undefined;
-  /** Whether spelled members are marked, which only counted code can have. */
-  readonly markedMembers?: boolean | undefined;
+}
+
+function kindOf({ isCounted = false, markedMembers = false, countsSizes = false }: Compilation): string {
+  return isCounted ? `counted ${markedMembers} ${countsSizes}` : "plain";
 }
 
 /** The source of a function that runs a module, compiled once in each way that is needed. */
@@ -28,23 +28,24 @@ export class ModuleScript {
     this.compiled({});
   }
 
-  compiled({ isStrict = false, isCounted = false, markedMembers = false }: Compilation): Script {
-    const key = `${isStrict} ${isCounted} ${markedMembers}`;
-    const [script, source] = this.#scripts.get(key) ?? this.#compile(isStrict, isCounted, markedMembers);
+  compiled(compilation: Compilation): Script {
+    const key = `${compilation.isStrict === true} ${kindOf(compilation)}`;
+    const [script, source] = this.#scripts.get(key) ?? this.#compile(compilation);
     this.#scripts.set(key, [script, source]);
     RUNNING_TEXTS.set(this.#filename, source);
     return script;
   }
 
   /** The source, with its counters if it is counted. */
-  textUnder({ isCounted = false, markedMembers = false }: Compilation): string {
-    const counted = (): string => instrument(this.#source, markedMembers);
-    return isCounted ? translated(`counted ${markedMembers}`, this.#source, counted) : this.#source;
+  textUnder(compilation: Compilation): string {
+    const counted = (): string => instrument(this.#source, compilation);
+    return compilation.isCounted ? translated(kindOf(compilation), this.#source, counted) : this.#source;
   }
 
-  #compile(isStrict: boolean, isCounted: boolean, markedMembers: boolean): readonly [Script, string] {
+  #compile(compilation: Compilation): readonly [Script, string] {
     const filename = this.#filename;
-    const source = this.textUnder({ isCounted, markedMembers });
+    const { isStrict } = compilation;
+    const source = this.textUnder(compilation);
     try {
       return [
         new Script(isStrict ? `"use strict"; ${source}` : source, { filename, lineOffset: -1 }),

@@ -1,12 +1,9 @@
-import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/values/function-guard";
 import { freezeBuiltIns } from "../../built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../guard/determinism-guard.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
-import { countingGuard } from "../metering/budgets.ts";
-import { findCostlyBuiltIns } from "./metering/counted-built-ins.ts";
-import { instrumentGeneratedFunctions } from "./metering/generated-functions.ts";
+import { installMetering } from "./metering/runtime.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;
@@ -82,12 +79,6 @@ function addOwnMembers(outer: Global): void {
 function fixGlobals(): void {
   for (const [name, { writable }] of Object.entries(Object.getOwnPropertyDescriptors(globalThis)))
     Object.defineProperty(globalThis, name, { configurable: false, ...(writable && { writable: false }) });
-}
-
-function installMetering(): void {
-  Reflect.set(Reflect, FUNCTION_GUARD, countingGuard(functionGuard()));
-  instrumentGeneratedFunctions();
-  findCostlyBuiltIns();
 }
 
 function watchChanges(builtIns: readonly object[]): () => void {

@@ -5,9 +5,10 @@ import { installPortableBuiltIns } from "../../portable/portable-built-ins.ts";
 import { prepareBuiltIns } from "./built-ins.ts";
 import { prepareErrors } from "./listed/errors.ts";
 import { guardLocaleAlways } from "./listed/intl.ts";
-import { keepListedLanguage } from "./listed/language.ts";
+import { keepListedLanguage, LANGUAGE_GLOBALS } from "./listed/language.ts";
 import { type GuardedModules, nodeGlobals } from "./listed/node-parts.ts";
 import { structuredClone } from "./listed/structured-clone.ts";
+import { installPrices, preparePrices } from "./prices/install-prices.ts";
 
 export { listedModule } from "./listed/node-parts.ts";
 export * from "./packages.ts";
@@ -17,10 +18,12 @@ const STACK_FRAMES = 10;
 /** As `prepareBuiltIns`, with only the listed built-ins. */
 export function prepareRealm(outer: typeof globalThis, isTrial: boolean, node: GuardedModules): () => void {
   keepListedLanguage();
-  return prepareBuiltIns(outer, isTrial, {
+  const checkBuiltIns = prepareBuiltIns(outer, isTrial, {
     hideMachine,
     nodeGlobals: () => nodeGlobals(outer, node, isTrial),
   });
+  if (!isTrial) installPrices(LANGUAGE_GLOBALS);
+  return checkBuiltIns;
 }
 
 /** A loading module finds the same built-ins as a call, so a package chooses the same code on every Node. */
@@ -28,6 +31,7 @@ function hideMachine(): void {
   installPortableBuiltIns(() => true);
   guardLocaleAlways();
   prepareErrors();
+  preparePrices();
   Object.assign(globalThis, { structuredClone });
 }
 

@@ -9,6 +9,7 @@ import {
   meter,
   noteThrown,
   resetMeter,
+  SIZE_MARGIN,
   STEPS_PER_UNIT,
 } from "./meter.ts";
 
@@ -31,12 +32,13 @@ export function runCall<Result>(
   const before = work.units;
   const call = new CountedCall(limits, work);
   try {
-    return call.run(code);
+    return call.run(code, invocation?.isOrdered);
   } finally {
     const units = call.steps / STEPS_PER_UNIT;
     if (call.failure !== undefined) {
       // If the real stack has overflowed, each replica has done another amount of work.
-      work.units = before + Math.max(FAILURE_UNITS, limits.isCatchable ? 0 : limits.workMax);
+      const most = (meter.countsSizes ? SIZE_MARGIN : 1) * limits.workMax;
+      work.units = before + Math.max(FAILURE_UNITS, limits.isCatchable ? 0 : most);
       onLimit?.();
     } else if (invocation?.isOrdered !== true) work.units += units;
     else if (limits.isCharged) work.units += roundedCharge(units);

@@ -10,7 +10,7 @@ type Limit = "workMax" | "depthMax" | "argumentsMax";
 /** A step takes about 10 ns. */
 export const STEPS_PER_UNIT = 100;
 /** Steps and size steps together may reach this multiple of a call's limit, because sizes are priced for the worst case. */
-const SIZE_MARGIN = 3;
+export const SIZE_MARGIN = 3;
 /** V8's message in all supported versions of Node. */
 const OVERFLOW = "Maximum call stack size exceeded";
 
@@ -30,7 +30,11 @@ export const meter: {
   steps: number;
   /** The steps that were charged by the sizes of values. */
   sizeSteps: number;
+  /** So many size steps take nothing from `stepsMax`. */
+  sizeRoom: number;
   stepsMax: number;
+  /** Whether the steps of the running call neither have a limit nor are charged. */
+  ignoresSteps: boolean;
   depth: number;
   limits: CallLimits;
   /** Absent while modules load, in `initial` and in `convert`, where only depth and arguments are limited. */
@@ -42,6 +46,8 @@ export const meter: {
 } = {
   steps: 0,
   sizeSteps: 0,
+  sizeRoom: Number.POSITIVE_INFINITY,
+  ignoresSteps: false,
   stepsMax: Number.POSITIVE_INFINITY,
   depth: 0,
   limits: RELEASED_CALL_LIMITS,
@@ -71,13 +77,14 @@ export class CountedCall {
   get stepsMax(): number {
     if (this.failure !== undefined && !this.#limits.isCatchable) return -1;
     const { workMax } = this.#limits;
-    const excess = Math.max(0, meter.sizeSteps - (SIZE_MARGIN - 1) * workMax * STEPS_PER_UNIT);
+    const excess = Math.max(0, meter.sizeSteps - meter.sizeRoom);
     return (workMax - (this.#work.units - this.#unitsBefore)) * STEPS_PER_UNIT - excess;
   }
 
   /** If the code throws after it has reached a limit, throws {@link failure} instead. */
-  run<Result>(code: () => Result): Result {
+  run<Result>(code: () => Result, isOrdered = false): Result {
     begin(this, this.#limits);
+    meter.ignoresSteps = isOrdered && this.#limits.isCatchable;
     try {
       return code();
     } catch (error) {
@@ -95,6 +102,8 @@ function begin(call: CountedCall | undefined, limits: CallLimits): void {
   meter.limits = limits;
   meter.steps = 0;
   meter.sizeSteps = 0;
+  meter.sizeRoom = (SIZE_MARGIN - 1) * limits.workMax * STEPS_PER_UNIT;
+  meter.ignoresSteps = false;
   meter.depth = 0;
   meter.stepsMax = call?.stepsMax ?? Number.POSITIVE_INFINITY;
 }

@@ -4,17 +4,25 @@ import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-j
 import { expect, test } from "vitest";
 import { framesOf } from "../../output/error-description.ts";
 import { LENIENT, UnlistedProgram } from "../../released/realm/earlier-places.ts";
+import { RealmProgram } from "../realm-program.ts";
 import { RealmService } from "../realm-service.ts";
 
 /** A service with one command for each body, outside strict mode. A call also increments `state.calls`. */
-function serviceOf(bodies: readonly string[], members = 'rules: "0.7"', isCounted = true) {
+function serviceOf(
+  bodies: readonly string[],
+  members = 'rules: "0.7"',
+  isCounted = true,
+  countsSizes = false,
+) {
   const content = `const { defineService } = require("destiny"); let kept = 0;
     const nest = (n, value = []) => { while (n--) value = [value]; return value; };
     const bodies = [${bodies.map((body) => `function (n, state) { ${body} }`).join(",\n")}];
     module.exports = defineService({ name: "s", ${members}, initial: () => ({ calls: 0, list: [{}] }),
       commands: { run: (state, [at, n]) => (state.calls += 1, bodies[at](n, state)) }, queries: { calls: (state) => state.calls } });`;
-  const program = new UnlistedProgram([{ path: "/app/service.cjs", content, exports: [], imports: {} }]);
-  const service = new RealmService({ program, place: 0, rules: { ...LENIENT, isCounted } });
+  const program = new (countsSizes ? RealmProgram : UnlistedProgram)([
+    { path: "/app/service.cjs", content, exports: [], imports: {} },
+  ]);
+  const service = new RealmService({ program, place: 0, rules: { ...LENIENT, isCounted, countsSizes } });
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const work = { units: 0 };
   function run(body: string, n = 0, isOrdered = true): unknown {
@@ -72,13 +80,15 @@ let s = "word ".repeat(4000); while (s && !/^!/.test(s)) s = s.slice(s.match(/^[
 const a = Array(20000).fill(0); for (; n < 20000; n++) a.fill(1, n, n + 1).some((each) => each); return n
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
 
-const [counted, uncounted] = [
+const sizedOf = (bodies: readonly string[]) => once(() => serviceOf(bodies, undefined, true, true));
+const [sized, counted, uncounted] = [
+  sizedOf(ORDINARY),
   once(() => serviceOf(ORDINARY)),
   once(() => serviceOf(ORDINARY, "version: 1", false)),
 ];
 
 test.each(ORDINARY)("counting changes no result: %s", (body) => {
-  expect(counted().run(body)).toEqual(uncounted().run(body));
+  expect([counted().run(body), sized().run(body)]).toEqual(Array(2).fill(uncounted().run(body)));
 });
 
 test("an object that begins with a spread keeps its members and their order", () => {
@@ -152,24 +162,31 @@ const [LOOP, KEEP] = ["while (n--);", "kept += 1; while (n--); return kept"];
 const LATE = "(async () => { for (;;) await 0 })().catch(Object); return 1";
 const ALL = [...ENDLESS, ...DEEP, ...WIDE, UNSEEN, CAUGHT, LOOP, KEEP, LATE];
 const [newest, released] = [once(() => serviceOf(ALL)), once(() => serviceOf(ALL, 'rules: "0.6"'))];
+const allSized = sizedOf(ALL);
 
 test.each(ENDLESS)("the limit of work ends, and undoes: %s", (body) => {
   const { run, calls, work } = newest();
   const before = calls();
   expect(() => run(body)).toThrow("limit of 200000 units of work");
   expect([calls(), work.units]).toEqual([before, 200_000]);
+  expect(() => allSized().run(body)).toThrow("limit of 200000 units of work");
+  expect(allSized().work.units).toBe(600_000);
 });
 
 test.each(DEEP)("the counted depth ends a call before the stack does: %s", (body) => {
-  newest().run(body, 980);
-  expect(() => newest().run(body, 1_000)).toThrow("limit of 1000 nested function calls");
+  for (const { run } of [newest(), allSized()]) {
+    run(body, 980);
+    expect(() => run(body, 1_000)).toThrow("limit of 1000 nested function calls");
+  }
   released().run(body, 19_980);
   expect(() => released().run(body, 20_000)).toThrow("limit of 20000 nested function calls");
 });
 
 test.each(WIDE)("arguments are counted: %s", (body) => {
-  newest().run(body, 50_000);
-  expect(() => newest().run(body, 50_001)).toThrow("limit of 50000 arguments");
+  for (const { run } of [newest(), allSized()]) {
+    run(body, 50_000);
+    expect(() => run(body, 50_001)).toThrow("limit of 50000 arguments");
+  }
   released().run(body, 131_072);
   expect(() => released().run(body, 131_073)).toThrow("limit of 131072 arguments");
 });

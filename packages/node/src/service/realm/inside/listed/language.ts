@@ -9,6 +9,8 @@ const GLOBALS = `Object Function Array Number parseFloat parseInt Infinity NaN u
   JSON Math ArrayBuffer Uint8Array Int8Array Uint16Array Int16Array Uint32Array Int32Array Float32Array
   Float64Array Uint8ClampedArray BigUint64Array BigInt64Array DataView Map BigInt Set WeakMap WeakSet Proxy
   Reflect decodeURI decodeURIComponent encodeURI encodeURIComponent escape unescape eval isFinite isNaN`;
+/** The names of the language's globals that stay. */
+export const LANGUAGE_GLOBALS: readonly string[] = GLOBALS.split(/\s+/);
 /** The realm has its own versions of these globals. */
 const REPLACED = `globalThis Intl WeakRef FinalizationRegistry console process crypto performance fetch
   structuredClone setTimeout setInterval setImmediate clearTimeout clearInterval clearImmediate`;
@@ -79,7 +81,7 @@ const MEMBERS: Readonly<Record<string, string>> = {
 export function keepListedLanguage(): void {
   keepOnly(globalThis, `${GLOBALS} ${REPLACED}`);
   Object.assign(globalThis, { Intl: intlObject() });
-  const owners = GLOBALS.split(/\s+/).map((name) => [name, Reflect.get(globalThis, name)]);
+  const owners = LANGUAGE_GLOBALS.map((name) => [name, Reflect.get(globalThis, name)]);
   for (const [name, owner] of [...owners, ["TypedArray", Object.getPrototypeOf(Int8Array)]]) {
     keepOnly(Object(owner), `${COMMON_MEMBERS} ${MEMBERS[name] ?? ""}`);
     keepOnly(Object(owner?.prototype), `${COMMON_MEMBERS} ${MEMBERS[`${name}.prototype`] ?? ""}`);

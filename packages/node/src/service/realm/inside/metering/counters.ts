@@ -6,6 +6,9 @@ const meter = sharedMeter;
 /** Passing an item through one `yield*`. */
 const DELEGATION_STEPS = 10;
 
+/** A level of a value takes as much of V8's stack as two functions. */
+export const VALUE_LEVELS = 2;
+
 /** Counts a whole number of steps. */
 export function step(steps: number): void {
   meter.steps += steps;
@@ -15,12 +18,6 @@ export function step(steps: number): void {
 /** Counts steps that were computed from a service's values. */
 export function charge(steps: number): void {
   if (steps > 0) step(Math.ceil(Math.min(steps, Number.MAX_SAFE_INTEGER)));
-}
-
-/** Throws for a list that no call could go through. A list with holes is made in few steps at any length. */
-export function checkLength<Value>(value: Value): Value {
-  if (Array.isArray(value) && value.length > meter.stepsMax) exceed("workMax");
-  return value;
 }
 
 /** Counts the beginning of a function, and returns the argument for {@link leave}. */
@@ -44,9 +41,8 @@ export function levelsOf(list: ArrayLike<unknown> | undefined): number {
 }
 
 /** Throws if a call would pass too many arguments. */
-export function countArguments(count: number): void {
+export function checkArguments(count: number): void {
   if (count > meter.limits.argumentsMax) exceed("argumentsMax");
-  charge(count);
 }
 
 /** A run of a generator or an async function, which adds to the depth only while it is not suspended. */

@@ -2,7 +2,7 @@
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import { withoutInsertions } from "../../../instrumentation/insertions.ts";
 import { instrument } from "../../../instrumentation/instrument.ts";
-import { meter } from "../../metering/meter.ts";
+import { countSizeSteps, meter } from "../../metering/meter.ts";
 import { charge } from "./counters.ts";
 
 const COMPILATION_STEPS = 5_000;
@@ -16,22 +16,32 @@ const kept = new BoundedMap<string, string>(512);
 export function countedSource(source: unknown): unknown {
   if (typeof source !== "string") return source;
   charge(COMPILATION_STEPS + CHARACTER_STEPS * source.length);
-  const counted = kept.get(source) ?? instrument(source);
-  if (source.length <= KEPT_LENGTH_MAX) kept.set(source, counted);
+  countSizeSteps(2 * COMPILATION_STEPS + 6 * CHARACTER_STEPS * source.length);
+  const { countsSizes } = meter;
+  const key = `${countsSizes} ${source}`;
+  const counted = kept.get(key) ?? instrument(source, { countsSizes });
+  if (source.length <= KEPT_LENGTH_MAX) kept.set(key, counted);
   return counted;
+}
+
+const natives = new Map<unknown, unknown>();
+
+/** Puts a proxy in the place of a built-in. The proxy's `toString` gives the text of the built-in. */
+export function replaceNative(
+  owner: object,
+  name: string,
+  handler: ProxyHandler<FunctionConstructor>,
+): object {
+  const value = new Proxy(Reflect.get(owner, name), handler);
+  natives.set(value, Reflect.get(owner, name));
+  Object.defineProperty(owner, name, { value });
+  return value;
 }
 
 /** Makes the constructors of functions instrument their code, and `toString` give a function's original text. */
 export function instrumentGeneratedFunctions(): void {
   const evaluate = Reflect.get(globalThis, "eval") as (source: unknown) => object;
   const textOf = Function.prototype.toString;
-  const natives = new Map<unknown, unknown>();
-  const replace = (owner: object, name: string, handler: ProxyHandler<FunctionConstructor>): object => {
-    const value = new Proxy(Reflect.get(owner, name), handler);
-    natives.set(value, Reflect.get(owner, name));
-    Object.defineProperty(owner, name, { value });
-    return value;
-  };
   const counted = (made: object): object =>
     meter.isInstrumented
       ? Object.setPrototypeOf(evaluate(countedSource(`(${textOf.call(made)})`)), Object.getPrototypeOf(made))
@@ -40,10 +50,13 @@ export function instrumentGeneratedFunctions(): void {
     apply: (native, _, args) => counted(native(...args)),
     construct: (...given) => counted(Reflect.construct(...given)),
   };
-  Object.assign(globalThis, { Function: replace(Function.prototype, "constructor", constructing) });
+  Object.assign(globalThis, { Function: replaceNative(Function.prototype, "constructor", constructing) });
   for (const example of [function* () {}, async () => {}, async function* () {}])
-    Object.setPrototypeOf(replace(Object.getPrototypeOf(example), "constructor", constructing), Function);
-  replace(Function.prototype, "toString", {
+    Object.setPrototypeOf(
+      replaceNative(Object.getPrototypeOf(example), "constructor", constructing),
+      Function,
+    );
+  replaceNative(Function.prototype, "toString", {
     apply: (_, self) => withoutInsertions(textOf.call(natives.get(self) ?? self)),
   });
 }

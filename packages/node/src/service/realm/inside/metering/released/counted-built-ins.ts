@@ -1,10 +1,21 @@
 // A built-in is counted where a service's code calls it. The built-ins themselves stay as they are, because Destiny
 // and Node call them too, as often as their caches and versions demand.
 import { freezeClass } from "@destiny/core/service/values/freeze-class";
-import { COSTLY_FUNCTIONS, COSTLY_MEMBERS, COSTLY_METHODS } from "../../../instrumentation/costly-names.ts";
-import { meter } from "../../metering/meter.ts";
-import { type BuiltIn, COST_RULES, type CostRule, type CostRuleName } from "./built-in-costs.ts";
-import { checkLength, enter, leave } from "./counters.ts";
+import {
+  COSTLY_FUNCTIONS,
+  COSTLY_MEMBERS,
+  COSTLY_METHODS,
+} from "../../../../instrumentation/released/costly-names.ts";
+import { meter } from "../../../metering/meter.ts";
+import { enter, leave } from "../counters.ts";
+import {
+  type BuiltIn,
+  COST_RULES,
+  type CostRule,
+  type CostRuleName,
+  checkLength,
+  needsNoCount,
+} from "./built-in-costs.ts";
 
 type Kind = keyof typeof COSTLY_METHODS;
 
@@ -15,6 +26,13 @@ interface Namesakes {
 }
 
 const CALL_STEPS = 5;
+/** The methods that run a callback or go through a nested value, and so decide the depth. */
+const MAY_NEST: ReadonlySet<string> = new Set(
+  `map filter forEach reduce reduceRight some every find findIndex findLast findLastIndex flatMap sort toSorted join
+  toString flat replace replaceAll apply call bind construct from parse stringify eval structuredClone String`.split(
+    /\s+/,
+  ),
+);
 const TypedArray = Object.getPrototypeOf(Int8Array);
 const TYPES: Record<Kind, { readonly prototype: object }> = {
   ...{ list: Array, bytes: TypedArray, text: String, pattern: RegExp },
@@ -109,6 +127,10 @@ export function callee(given: unknown): unknown {
 
 /** The object on which instrumented code calls the method `name` in place of `receiver`. */
 export function on(receiver: unknown, name: string): unknown {
+  return needsNoCount() && !MAY_NEST.has(name) ? receiver : countedOn(receiver, name);
+}
+
+function countedOn(receiver: unknown, name: string): unknown {
   if (meter.call === undefined && name !== "eval" && name !== "bind") return receiver;
   if (name === "call" || name === "bind") return countedVersions.get(receiver) ?? receiver;
   const isApplied =
@@ -130,9 +152,4 @@ function ruleFor(receiver: unknown, { byKind, byOwner }: Namesakes): CostRule | 
   if (byKind.pattern !== undefined && receiver instanceof RegExp) return byKind.pattern;
   if (byKind.set !== undefined && receiver instanceof Set) return byKind.set;
   return ArrayBuffer.isView(receiver) && "length" in receiver ? byKind.bytes : byOwner.get(receiver);
-}
-
-/** Whether a call of the variable `eval` evaluates code. */
-export function isEval(given: unknown): boolean {
-  return given === nativeEval;
 }

@@ -1,8 +1,10 @@
 import type * as Acorn from "acorn";
+import { clonedSpreadOf, isSpread } from "../expression-kinds.ts";
+import { labelledCall, RUNTIME } from "../insertions.ts";
+import { nameOf } from "../node-steps.ts";
+import type { Planner } from "../planner.ts";
+import type { Wraps } from "../wraps.ts";
 import { COSTLY_GLOBALS, COSTLY_MEMBERS, METHOD_NAMES } from "./costly-names.ts";
-import { labelledCall, RUNTIME } from "./insertions.ts";
-import { nameOf } from "./node-steps.ts";
-import type { Wraps } from "./wraps.ts";
 
 type Node = Acorn.AnyNode;
 
@@ -13,7 +15,7 @@ const GROWING = new Set(["+", "*", "<<", "+=", "*=", "<<="]);
  * Passes to the runtime the values on which the cost of an expression depends. A name only selects the calls
  * to look at; the runtime decides by the value.
  */
-export class CountedExpressions {
+export class CountedExpressions implements Planner {
   readonly #wraps: Wraps;
   /** The variables that may hold a costly built-in. */
   readonly #aliases = new Set(COSTLY_GLOBALS);
@@ -25,7 +27,7 @@ export class CountedExpressions {
   }
 
   /** To be called for all nodes before the first {@link plan}. Finds `const { keys } = Object` and the like. */
-  noteAlias(node: Node): void {
+  note(node: Node): void {
     if (node.type !== "VariableDeclarator" || !node.init) return;
     const { id, init } = node;
     const isCostly = init.type === "Identifier" ? COSTLY_GLOBALS.has(init.name) : costlyMemberOf(init);
@@ -41,7 +43,7 @@ export class CountedExpressions {
   }
 
   /** To be called for each node before its children. */
-  plan(node: Node): void {
+  plan(node: Node): undefined {
     switch (node.type) {
       case "CallExpression":
       case "NewExpression":
@@ -76,10 +78,8 @@ export class CountedExpressions {
   #planObject(node: Acorn.ObjectExpression): void {
     if (!node.properties.some(isSpread)) return;
     this.#wraps.pass(node, "object");
-    // V8 clones the first spread, and then makes a hidden class for each object that gets a further member.
-    // That slows all code that meets such objects.
-    const [first = null, ...others] = node.properties;
-    if (isSpread(first) && others.length > 0 && hasFixedOrder(others)) this.#wraps.add(first, "...null,", "");
+    const cloned = clonedSpreadOf(node);
+    if (cloned !== undefined) this.#wraps.add(cloned, "...null,", "");
   }
 
   #planCall({ type, callee, arguments: given }: Acorn.CallExpression | Acorn.NewExpression): void {
@@ -117,19 +117,8 @@ function costlyMemberOf(node: Node): string | undefined {
   return COSTLY_MEMBERS.has(name) ? name : undefined;
 }
 
-/** After a clone, V8 gives accessors and repeated names other places among the keys than otherwise. */
-function hasFixedOrder(properties: Acorn.ObjectExpression["properties"]): boolean {
-  const members = properties.filter((each) => each.type === "Property");
-  const names = members.map(({ key }) => (key.type === "Literal" ? String(key.value) : nameOf(key)));
-  return members.every(({ kind }) => kind === "init") && new Set(names).size === names.length;
-}
-
 function countingOf(member: string): string {
   return METHOD_NAMES.has(member) ? "on" : "onOwner";
-}
-
-function isSpread(node: Node | null): node is Acorn.SpreadElement {
-  return node?.type === "SpreadElement";
 }
 
 function excludesBigInt(node: Node): boolean {

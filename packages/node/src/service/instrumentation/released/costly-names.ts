@@ -1,5 +1,5 @@
 // The built-in functions whose time or depth depends on their arguments, by their owner and by the rule that counts
-// them. `realm/inside/metering/built-in-costs.ts` has the rules.
+// them. `realm/inside/metering/released/built-in-costs.ts` has the rules.
 
 const ITERATING = "map filter forEach reduce reduceRight";
 const SEARCHING = "some every find findIndex findLast findLastIndex";

@@ -1,9 +1,9 @@
 // What the built-ins of `costly-names.ts` cost, in steps. A cost depends only on sizes that ECMAScript defines.
-import type { COSTLY_FUNCTIONS, COSTLY_METHODS } from "../../../instrumentation/costly-names.ts";
-import { meter, withoutSteps } from "../../metering/meter.ts";
-import { charge, countArguments, enter, levelsOf } from "./counters.ts";
-import { countedSource } from "./generated-functions.ts";
-import { countGraph, countingReplacer, countLists } from "./nested-values.ts";
+import type { COSTLY_FUNCTIONS, COSTLY_METHODS } from "../../../../instrumentation/released/costly-names.ts";
+import { exceed, meter, withoutSteps } from "../../../metering/meter.ts";
+import { charge, checkArguments, enter, levelsOf } from "../counters.ts";
+import { countedSource } from "../generated-functions.ts";
+import { countGraph, countingReplacer, countLists, withDepthOfJson } from "./nested-values.ts";
 
 export type BuiltIn = (this: unknown, ...args: unknown[]) => unknown;
 /** Calls a built-in, and counts that call. Its caller restores the depth. */
@@ -21,6 +21,18 @@ const SHORT_TEXT = 32;
 const PRINT_STEPS = 5_000;
 const CLONE_STEPS = 500;
 const { apply, isExtensible } = Reflect;
+
+/** Throws for a list that no call could go through. A list with holes is made in few steps at any length. */
+export function checkLength<Value>(value: Value): Value {
+  if (Array.isArray(value) && value.length > meter.stepsMax) exceed("workMax");
+  return value;
+}
+
+/** Counts the arguments of a spread or of `apply`. */
+export function countArguments(count: number): void {
+  checkArguments(count);
+  charge(count);
+}
 
 /** The number of characters, items or entries. */
 function lengthOf(value: unknown): number {
@@ -79,6 +91,11 @@ function passing(place: number): CostRule {
     enter(0, levelsOf(list));
     return apply(builtIn, self, args);
   };
+}
+
+/** Whether the call's steps decide nothing, and its depth is far from the limit. */
+export function needsNoCount(): boolean {
+  return meter.ignoresSteps && meter.depth < 1_000;
 }
 
 const result = after((made) => passOver(made));
@@ -182,6 +199,8 @@ export const COST_RULES: Readonly<Record<CostRuleName, CostRule>> = {
     return apply(builtIn, self, args);
   },
   stringify(builtIn, self, [value, replacer, space]) {
+    if (needsNoCount() && (replacer === undefined || replacer === null))
+      return withDepthOfJson(builtIn.call(self, value, replacer, space));
     if (Array.isArray(replacer)) countGraph(value);
     const own = typeof replacer === "function" ? (replacer as BuiltIn) : undefined;
     return result(builtIn, self, [value, Array.isArray(replacer) ? replacer : countingReplacer(own), space]);

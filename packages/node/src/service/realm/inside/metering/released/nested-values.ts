@@ -1,11 +1,10 @@
 // Counts the built-ins that recurse through a value. Each level of the value is a level of depth.
-import { meter } from "../../metering/meter.ts";
-import { charge, enter, leave } from "./counters.ts";
+import { meter } from "../../../metering/meter.ts";
+import { charge, enter, VALUE_LEVELS as LEVELS, leave } from "../counters.ts";
+import { shapeOfJson } from "../json-shape.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 
-/** A level of a value takes as much of V8's stack as two functions. */
-const LEVELS = 2;
 const CONTAINER_STEPS = 20;
 const ITEM_STEPS = 8;
 const MEMBER_STEPS = 30;
@@ -49,6 +48,14 @@ function membersOf(value: object): unknown[] {
   if (ArrayBuffer.isView(value)) return [];
   if (value instanceof Map || value instanceof Set) return [...value.keys(), ...value.values()];
   return Object.keys(value).map((key) => Reflect.getOwnPropertyDescriptor(value, key)?.value);
+}
+
+/** Checks the depth after `JSON.stringify` has run, because a replacer makes that function several times slower. */
+export function withDepthOfJson(text: unknown): unknown {
+  const room = meter.limits.depthMax - meter.depth;
+  if (typeof text === "string" && text.length > room && LEVELS * shapeOfJson(text).depth > room)
+    JSON.stringify(JSON.parse(text), countingReplacer(undefined));
+  return text;
 }
 
 /** A replacer for `JSON.stringify` that counts what `toJSON`, getters and the service's own replacer give. */

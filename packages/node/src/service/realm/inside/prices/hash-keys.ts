@@ -1,0 +1,79 @@
+// V8 hashes numbers without a seed, and long texts by their length alone. So a client can choose keys that collide,
+// and each access then compares its key with all of them.
+import { wordsOf } from "./big-integers.ts";
+import { read } from "./joined-texts.ts";
+import { chargeSize, perCall, STEPS } from "./sizes.ts";
+
+/** V8's `String::kMaxHashCalcLength`. */
+const HASHED_LENGTH_MAX = 16_383;
+const BUCKETS = 1_024;
+/** In a smaller table, collisions cost little. */
+const SMALL_TABLE = 64;
+
+const longKeys = perCall(() => new Map<number, Set<string>>());
+/** For each large map or set, how many numbers it has taken into each bucket. */
+const bucketsByTable = new WeakMap<object, Uint32Array>();
+const bits = new DataView(new ArrayBuffer(8));
+
+/** A text that is looked up in any hash table, such as the members of an object. */
+export function chargeTextKey(key: string): void {
+  const { length } = read(key);
+  if (length <= HASHED_LENGTH_MAX) return chargeSize(length / 4);
+  const others = longKeys().get(length) ?? new Set();
+  chargeSize((others.size + 1) * STEPS.comparedCharacter * length);
+  const { size } = others;
+  longKeys().set(length, others.add(key));
+  // V8 copies a text that becomes the name of a member.
+  if (others.size > size) chargeSize(STEPS.character * length);
+}
+
+/** An access to a map or set, which has changed the table's size by `added`. */
+export function chargeKey(table: { readonly size: number }, key: unknown, added: number): void {
+  if (added > 0) chargeSize(STEPS.entry);
+  if (typeof key === "string") return chargeTextKey(key);
+  if (typeof key !== "number" && typeof key !== "bigint") return;
+  const compared = typeof key === "number" ? 1 : 2 + wordsOf(key) / 4;
+  chargeSize(compared * (table.size < SMALL_TABLE ? 1 + table.size / 8 : collisions(table, key, added)));
+}
+
+function collisions(table: { readonly size: number }, key: number | bigint, added: number): number {
+  let buckets = bucketsByTable.get(table);
+  if (buckets === undefined) {
+    chargeSize(STEPS.byte * 4 * BUCKETS);
+    buckets = new Uint32Array(BUCKETS);
+    bucketsByTable.set(table, buckets);
+  }
+  const bucket = hashOf(key) & (BUCKETS - 1);
+  const count = Math.min(table.size, Math.max(0, (buckets[bucket] as number) + added));
+  buckets[bucket] = count;
+  return Math.max(4, count - (2 * table.size) / BUCKETS);
+}
+
+/** To be called when a map or set has been emptied. */
+export function forgetKeys(table: object): void {
+  bucketsByTable.delete(table);
+}
+
+/** Thomas Wang's functions for 32 and for 64 bits, which V8 uses. */
+function hashOf(key: number | bigint): number {
+  if (typeof key === "bigint") bits.setBigUint64(0, key < 0n ? -key : key);
+  else if ((key | 0) !== key) bits.setFloat64(0, Number.isNaN(key) ? 0 : key);
+  else {
+    let hash = Math.imul(key, 32_767) - 1;
+    hash = Math.imul(hash ^ (hash >>> 12), 5);
+    hash = Math.imul(hash ^ (hash >>> 4), 2_057);
+    return hash ^ (hash >>> 16);
+  }
+  mixBits(262_143, -1, 31);
+  mixBits(21, 0, 11);
+  mixBits(65, 0, 22);
+  return bits.getInt32(4);
+}
+
+/** `bits = bits * factor + addend; bits ^= bits >>> shift`, in two halves. */
+function mixBits(factor: number, addend: number, shift: number): void {
+  const low = bits.getUint32(4) * factor + addend;
+  const high = (bits.getUint32(0) * factor + Math.floor(low / 0x1_0000_0000)) | 0;
+  bits.setInt32(0, high ^ (high >>> shift));
+  bits.setInt32(4, low ^ ((low >>> shift) | (high << (32 - shift))));
+}

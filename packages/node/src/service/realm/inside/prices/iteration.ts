@@ -1,0 +1,65 @@
+// The prices of going through an iterable where none of a service's code runs for each item.
+import { meter } from "../../metering/meter.ts";
+import { checkArguments } from "../metering/counters.ts";
+import { read } from "./joined-texts.ts";
+import { copied, SPARSE_LISTS } from "./members.ts";
+import { chargeSize, lengthOf, STEPS } from "./sizes.ts";
+
+/** Whether V8 lacks a fast path for the items of a list. */
+export function isSlowList(list: unknown): boolean {
+  return !Array.isArray(list) || !Object.isExtensible(list) || SPARSE_LISTS.has(list);
+}
+
+export function isIterable(value: unknown): value is Iterable<unknown> {
+  return (
+    Array.isArray(value) || typeof (value as Iterable<unknown> | undefined)?.[Symbol.iterator] === "function"
+  );
+}
+
+/** An iterable with the same items, which are shown to `onItem`. */
+export function watched(source: Iterable<unknown>, onItem: (item: unknown) => void): Iterable<unknown> {
+  return (function* items() {
+    for (const item of source) {
+      onItem(item);
+      yield item;
+    }
+  })();
+}
+
+/** Charges for a new list with the items of a value whose length is known, and returns that length. */
+export function chargeListing(source: unknown): number {
+  const length = lengthOf(read(source));
+  // Each character becomes a text, and each entry a list.
+  const made = source instanceof Map ? STEPS.entry : STEPS.object;
+  chargeSize(length * (isSlowList(source) ? made : 2 * STEPS.item));
+  return length;
+}
+
+const chargeListed = (item: unknown): void => chargeSize(Array.isArray(item) ? STEPS.entry : STEPS.object);
+
+/** What to iterate in place of a value whose items go into a new list. V8 makes the error for a value that is not iterable. */
+export function listed(source: unknown): unknown {
+  if (meter.call === undefined || chargeListing(source) > 0) return source;
+  return typeof source === "object" && !Array.isArray(source) && isIterable(source)
+    ? watched(source, chargeListed)
+    : source;
+}
+
+/** As {@link listed}, for items that become arguments. */
+export function passed(source: unknown): unknown {
+  if (!isIterable(source)) return source;
+  const list = Array.isArray(source) ? source : [...(listed(source) as Iterable<unknown>)];
+  const { length } = list;
+  checkArguments(length);
+  chargeSize(STEPS.item * length);
+  return list;
+}
+
+/** The rests that a destructuring has made. Returns its first argument. */
+export function rests(value: unknown, ...made: object[]): unknown {
+  for (const each of made) {
+    if (Array.isArray(each)) chargeSize(4 * STEPS.object + 2 * STEPS.item * each.length);
+    else copied(Object(each));
+  }
+  return value;
+}

@@ -1,0 +1,144 @@
+// The prices of naming, adding and listing the members of objects. A proxy's traps count their own work.
+import { isProxy } from "node:util/types";
+import { meter } from "../../metering/meter.ts";
+import { digitSteps } from "./big-integers.ts";
+import { chargeTextKey } from "./hash-keys.ts";
+import { numeric, printed } from "./operators.ts";
+import { chargeSize, perCall, STEPS } from "./sizes.ts";
+
+/** V8 keeps an object's items in a hash table once an index lies this far beyond their room. */
+const GAP_MAX = 1_024;
+/** V8 keeps the items of a longer new list in a hash table. */
+const DENSE_LENGTH_MAX = 0x200_0000;
+const FIRST_ROOM = 16;
+/** Adding a named member, which may make a hidden class. */
+const MEMBER_STEPS = 80;
+
+/** How many items V8 has room for, for each object to which the call has assigned an item. */
+const rooms = perCall(() => new Map<object, number>());
+/** The lists whose items are in a hash table. */
+export const SPARSE_LISTS: WeakSet<object> = new WeakSet();
+
+/** A computed name of a member. */
+export function name<Key>(key: Key): Key {
+  if (typeof key === "string") chargeTextKey(key);
+  else if (typeof key !== "number") printed(key);
+  return key;
+}
+
+/** A computed name in a new object. */
+export function defined<Key>(key: Key): Key {
+  chargeSize(MEMBER_STEPS + roomSteps(key));
+  return key;
+}
+
+/** The room for items that an object's first index allocates. */
+function roomSteps(key: unknown): number {
+  const index = indexOf(key);
+  return index < GAP_MAX ? 1.5 * STEPS.item * index : 0;
+}
+
+/** NaN for a key that is no index. */
+function indexOf(key: unknown): number {
+  const index = typeof key === "string" && key.length <= 10 && key.charCodeAt(0) <= 57 ? +key : key;
+  return typeof index === "number" && index >>> 0 === index ? index : Number.NaN;
+}
+
+/** A value that is assigned to a computed member, or to `length`. */
+export function store<Value>(owner: unknown, key: unknown, value: Value): Value {
+  if (typeof key !== "number" || typeof value !== "number" || !ArrayBuffer.isView(owner))
+    chargeStore(owner, key, value);
+  return value;
+}
+
+function chargeStore(owner: unknown, key: unknown, value: unknown): void {
+  if (meter.call === undefined || Object(owner) !== owner) return;
+  const index = indexOf(key);
+  if (ArrayBuffer.isView(owner)) chargeElement(owner, value);
+  else if (index >= FIRST_ROOM) chargeItem(owner as object, index);
+  else if (index >= 0) chargeSize(index === 0 ? STEPS.object : 2);
+  else if (key !== "length") chargeSize(MEMBER_STEPS);
+  else if (Array.isArray(owner) && !isProxy(owner)) {
+    // Converting an object here would run its method once more.
+    const length = typeof value === "object" ? lengthInList(value) : Number(numeric(value));
+    chargeSize(8 + newListSteps(length - owner.length));
+    rooms().delete(owner);
+  }
+}
+
+function lengthInList(value: unknown): number {
+  return Array.isArray(value) ? Number(value) : 0;
+}
+
+/** A value that is converted for a typed array. */
+export function chargeElement(view: unknown, value: unknown): void {
+  numeric(value);
+  if (typeof value === "string" && (view instanceof BigInt64Array || view instanceof BigUint64Array))
+    chargeSize(digitSteps(value.length / 19));
+}
+
+/** The memory of so many holes. */
+export function newListSteps(length: number): number {
+  return length > 0 && length <= DENSE_LENGTH_MAX ? STEPS.item * length : 0;
+}
+
+function chargeItem(owner: object, index: number): void {
+  let room = rooms().get(owner);
+  if (room === undefined) {
+    chargeSize(STEPS.entry);
+    room = isProxy(owner) ? Number.POSITIVE_INFINITY : 0;
+    rooms().set(owner, room);
+  }
+  chargeSize(4);
+  if (index < room || index in owner) return;
+  const length = Array.isArray(owner) && !SPARSE_LISTS.has(owner) ? owner.length : 0;
+  if (index < length && length <= DENSE_LENGTH_MAX) rooms().set(owner, length);
+  else if (index - Math.max(room, length) < GAP_MAX && length <= DENSE_LENGTH_MAX) {
+    rooms().set(owner, 1.5 * index + FIRST_ROOM);
+    chargeSize(STEPS.item * (1.5 * index + FIRST_ROOM - Math.max(room, length)));
+  } else {
+    SPARSE_LISTS.add(owner);
+    chargeSize(2 * STEPS.entry);
+  }
+}
+
+/** Listing so many members. V8 sorts those of a large object each time. */
+export function listingSteps(count: number): number {
+  return count * (count <= 16 ? 4 : Math.min(50, 12 + count / 64));
+}
+
+/** A value whose members are listed. A text or list gets a new name for each index. */
+export function indexed<Value>(value: Value): Value {
+  const isList = Array.isArray(value)
+    ? !isProxy(value) && !SPARSE_LISTS.has(value)
+    : ArrayBuffer.isView(value);
+  if (isList || typeof value === "string") chargeSize(STEPS.entry * (value as unknown[]).length);
+  return value;
+}
+
+/** Charges for listing an object's own members, and returns their names. */
+export function chargedKeys(value: unknown): PropertyKey[] {
+  if (meter.call === undefined || isProxy(value)) return [];
+  const keys = Reflect.ownKeys(Object(indexed(value)));
+  chargeSize(STEPS.object + listingSteps(keys.length));
+  return keys;
+}
+
+/** The operand of `for…in`, for which V8 first lists all members, and the inherited ones too. */
+export function enumerated<Value>(value: Value): Value {
+  if (meter.call === undefined) return value;
+  for (
+    let each = Object(indexed(value));
+    each !== null && each !== Object.prototype && !isProxy(each);
+    each = Object.getPrototypeOf(each)
+  )
+    chargeSize(8 + 2 * listingSteps(Object.keys(each).length));
+  return value;
+}
+
+/** A new object whose members were copied from others. */
+export function copied<Made extends object>(made: Made): Made {
+  const keys = Object.keys(made);
+  chargeSize(STEPS.object + roomSteps(keys[0]) + keys.length * (keys.length <= 16 ? 40 : 160));
+  return made;
+}

@@ -1,0 +1,119 @@
+// The prices of conversions and of operators. Instrumented code skips them for two numbers.
+import { digitSteps, productSteps, wordSteps, wordsOf } from "./big-integers.ts";
+import { read } from "./joined-texts.ts";
+import { chargeSize, STEPS } from "./sizes.ts";
+
+/** The conversion of an object. A list and a service's own method count their work themselves. */
+function objectSteps(value: unknown): number {
+  if (typeof value === "function") return 3_000;
+  return typeof value === "object" && value !== null ? STEPS.object : 0;
+}
+
+/** A value that is converted to a number. */
+export function numeric<Value>(value: Value): Value {
+  if (typeof value === "string") chargeSize(8 + STEPS.readCharacter * read(value).length);
+  else if (typeof value !== "number")
+    chargeSize(typeof value === "bigint" ? wordSteps(wordsOf(value)) : objectSteps(value));
+  return value;
+}
+
+/** A value that is converted to a text. */
+export function printed<Value>(value: Value): Value {
+  if (typeof value === "number") chargeSize((value | 0) === value ? 6 : STEPS.fraction);
+  else if (typeof value === "bigint") chargeSize(digitSteps(wordsOf(value)));
+  else if (typeof value !== "string") chargeSize(value instanceof Date ? 300 : 2 * objectSteps(value));
+  return value;
+}
+
+/** Converts an argument to a number in the built-in's place, so that the price knows that number. */
+export function numberAt(args: unknown[], at: number, absent = 0): number {
+  const given = numeric(args[at]);
+  if (given === undefined || typeof given === "bigint" || typeof given === "symbol") return absent;
+  args[at] = +(given as number);
+  return Math.trunc(args[at] as number) || 0;
+}
+
+/** As {@link numberAt}, for a text. */
+export function textOf(value: unknown): string {
+  return typeof value === "string" ? read(value) : `${printed(value)}`;
+}
+
+/** The operands of `===`. */
+export function equality(left: unknown, right: unknown): void {
+  if (
+    typeof left === "string"
+      ? typeof right === "string" && left.length === right.length
+      : typeof left === "bigint" && typeof right === "bigint"
+  )
+    order(left, right);
+}
+
+/** The operands of `<`. */
+export function order(left: unknown, right: unknown): void {
+  if (typeof left === "string" && typeof right === "string") {
+    const length = Math.min(read(left).length, read(right).length);
+    // Most long texts differ early.
+    chargeSize(
+      length > 256 && left.slice(0, 64) !== right.slice(0, 64) ? 16 : 1 + STEPS.comparedCharacter * length,
+    );
+  } else if (typeof left === "bigint") withBigInt(left, right);
+  else if (typeof right === "bigint") withBigInt(right, left);
+  else linear(left, right);
+}
+
+function withBigInt(value: bigint, other: unknown): void {
+  if (typeof other === "string") chargeSize(digitSteps(read(other).length / 19));
+  else
+    chargeSize(
+      typeof other === "bigint" ? 4 + Math.min(wordsOf(value), wordsOf(other)) / 4 : 2 + objectSteps(other),
+    );
+}
+
+function linear(left: unknown, right: unknown): void {
+  if (typeof left === "bigint" && typeof right === "bigint")
+    chargeSize(wordSteps(Math.max(wordsOf(left), wordsOf(right))));
+  else {
+    numeric(left);
+    numeric(right);
+  }
+}
+
+function ofBigInts(stepsOf: (left: bigint, right: bigint) => number): typeof linear {
+  return (left, right) =>
+    typeof left === "bigint" && typeof right === "bigint"
+      ? chargeSize(stepsOf(left, right))
+      : linear(left, right);
+}
+
+const shiftSteps = (value: bigint, bits: number): number =>
+  wordSteps(value === 0n ? 1 : Math.max(1, wordsOf(value) + bits / 64));
+
+function powerSteps(base: bigint, exponent: bigint): number {
+  if (exponent < 0n || (base >= -1n && base <= 1n)) return STEPS.object;
+  const size = Math.abs(Number(base));
+  const bits = size < 0x1_0000_0000 ? 32 - Math.clz32(size - 1) : 64 * wordsOf(base);
+  const words = (bits * Number(exponent)) / 64;
+  return 30 + (bits === 1 ? wordSteps(words) : 3 * productSteps(words / 2, words / 2));
+}
+
+/** What `instrumentation/priced-operators.ts` calls with two operands. */
+export const OPERATORS: Readonly<Record<string, typeof linear>> = {
+  ...{ linear, equality, order },
+  looseEquality(left, right) {
+    if (typeof left === typeof right) equality(left, right);
+    else if (left !== null && left !== undefined && right !== null && right !== undefined) order(left, right);
+  },
+  sum(left, right) {
+    if (typeof left === "bigint" && typeof right === "bigint") return linear(left, right);
+    printed(left);
+    printed(right);
+  },
+  product: ofBigInts((left, right) => productSteps(wordsOf(left), wordsOf(right))),
+  quotient: ofBigInts((left, right) => {
+    const [words, divisor] = [wordsOf(left), wordsOf(right)];
+    return divisor > words ? STEPS.object : (divisor > 16 ? 3 : 1) * productSteps(words, divisor);
+  }),
+  power: ofBigInts(powerSteps),
+  leftShift: ofBigInts((left, right) => shiftSteps(left, Number(right))),
+  rightShift: ofBigInts((left, right) => shiftSteps(left, Math.max(0, -Number(right)))),
+};

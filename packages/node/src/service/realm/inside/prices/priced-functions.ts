@@ -1,0 +1,96 @@
+// A built-in is counted where a service's code calls it. The built-ins themselves stay as they are, because Destiny
+// calls them too, as often as its caches demand.
+import { meter as sharedMeter } from "../../metering/meter.ts";
+import { enter, leave } from "../metering/counters.ts";
+import { read } from "./joined-texts.ts";
+import { after, type BuiltIn, chargeSize, memorySteps, type Price } from "./sizes.ts";
+
+const meter = sharedMeter;
+const CALL_STEPS = 4;
+const { apply, construct } = Reflect;
+const { call } = Function.prototype;
+const CONTAINERS = [Array, Map, Set, Object.getPrototypeOf(Int8Array)];
+/** V8 makes the error for calling this value's `call`. */
+const NO_FUNCTION = Object.freeze({ call: 0 });
+
+const pricedVersions = new WeakMap<object, BuiltIn>();
+
+/** Has all calls of a function go through its price. Outside a service's call, only a price that applies `always` runs. */
+export function setPrice(builtIn: BuiltIn, price: Price, always = false): void {
+  pricedVersions.set(builtIn, pricedVersion(builtIn, price, always));
+}
+
+function pricedVersion(builtIn: BuiltIn, price: Price, always = false): BuiltIn {
+  return function counting(this: unknown, ...args: unknown[]): unknown {
+    const target: unknown = new.target;
+    const run: BuiltIn =
+      target === undefined
+        ? builtIn
+        : (...given) => construct(builtIn, given, target === counting ? builtIn : (target as BuiltIn));
+    if (meter.call === undefined && !always) return apply(run, this, args);
+    chargeSize(CALL_STEPS);
+    return price(run, target === undefined ? this : undefined, args);
+  };
+}
+
+/** What instrumented code calls in place of a function. */
+export function priced(given: unknown): unknown {
+  return pricedVersions.get(given as object) ?? given;
+}
+
+/** As {@link priced}, for code that goes on with `.call(receiver, …)`. An optional call has a `label`. */
+export function method(given: unknown, label?: string): unknown {
+  if (typeof given !== "function") return label === undefined ? NO_FUNCTION : optionalCallee(given, label);
+  return pricedVersions.get(given) ?? (given.call === call ? given : withOwnCall(given as BuiltIn));
+}
+
+function optionalCallee(given: unknown, label: string): unknown {
+  if (given === undefined || given === null) return given;
+  return () => {
+    throw new TypeError(`${label} is not a function`);
+  };
+}
+
+function withOwnCall(given: BuiltIn): object {
+  return { call: (self: unknown, ...args: unknown[]) => apply(given, self, args) };
+}
+
+const byResult = after((made) => 2 * memorySteps(made));
+
+/** As {@link priced}, for `new`. A subclass reaches its built-in constructor by `super`, and is charged for its result. */
+export function constructed(given: unknown): unknown {
+  const found = priced(given);
+  if (found !== given || typeof given !== "function" || Object.getPrototypeOf(given) === Function.prototype)
+    return found;
+  const isContainer = CONTAINERS.some((each) => Object.prototype.isPrototypeOf.call(each, given));
+  return isContainer ? pricedVersion(given as BuiltIn, byResult) : given;
+}
+
+/** For a built-in that calls its argument at this place, as in `texts.map(Number)`. */
+export function calling(at: number, next: Price = apply): Price {
+  return (builtIn, self, args) => {
+    if (at < args.length) args[at] = priced(args[at]);
+    return next(builtIn, self, args);
+  };
+}
+
+/** For a built-in that adds a level of depth. */
+export function nested(next: Price): Price {
+  return (builtIn, self, args) => {
+    const depth = enter(0, 1);
+    try {
+      return next(builtIn, self, args);
+    } finally {
+      leave(depth);
+    }
+  };
+}
+
+/** For a built-in that reads the texts among its operands. */
+export function reading(next: Price): Price {
+  return (builtIn, self, args) => {
+    read(self);
+    for (const each of args) read(each);
+    return next(builtIn, self, args);
+  };
+}

@@ -1,0 +1,23 @@
+import { chargeListing, listed, passed, rests } from "./iteration.ts";
+import { appended, joined, read } from "./joined-texts.ts";
+import { copied, defined, enumerated, indexed, name, store } from "./members.ts";
+import { equality, numeric, OPERATORS, printed } from "./operators.ts";
+import { constructed, method, priced } from "./priced-functions.ts";
+import { chargeSize } from "./sizes.ts";
+
+/** What `instrumentation/priced-expressions.ts` calls. A function that takes one value returns the value to use. */
+export const PRICES_RUNTIME: object = {
+  ...OPERATORS,
+  ...{ size: chargeSize, priced, method, constructed, numeric, printed, joined, appended, read },
+  ...{ name, defined, store, indexed, enumerated, copied, listed, passed, rests, iterated: read },
+  /** The source of a list's pattern with a rest. */
+  exhausted(source: unknown): unknown {
+    chargeListing(source);
+    return source;
+  },
+  /** The value of a `case`. */
+  compared(value: unknown): unknown {
+    equality(value, value);
+    return value;
+  },
+};

@@ -1,0 +1,92 @@
+// A size step stands for at most about 10 ns, and for at most 2.7 bytes that can stay in memory.
+import { countSteps, meter as sharedMeter } from "../../metering/meter.ts";
+
+export type BuiltIn = (this: unknown, ...args: unknown[]) => unknown;
+/** Calls a built-in, and counts that call. */
+export type Price = (builtIn: BuiltIn, self: unknown, args: unknown[]) => unknown;
+
+const meter = sharedMeter;
+
+/** The size steps for one of each. */
+export const STEPS = {
+  /** In a new value. */
+  byte: 0.375,
+  character: 0.75,
+  item: 3,
+  /** A small object, such as an iterator, or a text that refers to other texts. */
+  object: 12,
+  /** In a hash table. */
+  entry: 30,
+  /** Of a list for which V8 has no fast path. */
+  slowItem: 15,
+  comparedCharacter: 1 / 16,
+  /** A character that is hashed or parsed. */
+  readCharacter: 0.5,
+  /** Printing a number that is no small integer. */
+  fraction: 40,
+} as const;
+
+/** Counts size steps, and throws at the limit. */
+export function chargeSize(steps: number): void {
+  if (!(steps > 0)) return;
+  meter.sizeSteps += Math.ceil(steps);
+  if (meter.sizeSteps > meter.sizeRoom) countSteps(0);
+}
+
+/** Returns a function that gives each call a value of its own. No count may depend on an earlier call. */
+export function perCall<Value>(make: (earlier?: Value) => Value): () => Value {
+  let call: unknown = null;
+  let value: Value;
+  return () => {
+    if (call !== meter.call) [call, value] = [meter.call, make(value)];
+    return value;
+  };
+}
+
+/** The number of characters, items or entries, where reading that number runs none of a service's code. */
+export function lengthOf(value: unknown): number {
+  if (typeof value === "string" || Array.isArray(value)) return value.length;
+  if (typeof value !== "object") return 0;
+  if (ArrayBuffer.isView(value)) return (value as Uint8Array).length ?? 0;
+  return value instanceof Set || value instanceof Map ? value.size : 0;
+}
+
+/** The memory of a new value, without that of its items. */
+export function memorySteps(value: unknown): number {
+  if (typeof value === "string") return STEPS.character * value.length;
+  if (typeof value !== "object") return 0;
+  if (Array.isArray(value)) return STEPS.object + STEPS.item * value.length;
+  if (ArrayBuffer.isView(value)) return 6 * STEPS.object + STEPS.byte * value.byteLength;
+  return STEPS.object + STEPS.entry * lengthOf(value);
+}
+
+/** Charges before the built-in runs. */
+export function before(
+  stepsOf: (self: unknown, args: unknown[]) => number,
+  next: Price = Reflect.apply,
+): Price {
+  return (builtIn, self, args) => {
+    chargeSize(stepsOf(self, args));
+    return next(builtIn, self, args);
+  };
+}
+
+/** Charges by the result. The operands must bound one run of the built-in. */
+export function after(
+  stepsOf: (result: unknown, self: unknown, args: unknown[]) => number,
+  next: Price = Reflect.apply,
+): Price {
+  return (builtIn, self, args) => {
+    const result = next(builtIn, self, args);
+    chargeSize(stepsOf(result, self, args));
+    return result;
+  };
+}
+
+/** For a built-in that takes constant time. */
+export function fixed(steps: number, next: Price = Reflect.apply): Price {
+  return before(() => steps, next);
+}
+
+/** For each owner, such as `Array.prototype`, the prices of its functions. Spaces separate names with one price. */
+export type PriceList = Readonly<Record<string, Readonly<Record<string, Price | null>>>>;

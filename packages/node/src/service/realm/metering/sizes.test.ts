@@ -1,0 +1,175 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { RealmProgram } from "../realm-program.ts";
+import { RealmService } from "../realm-service.ts";
+
+const PLAIN = { isCounted: false };
+const LEVEL_7 = { isCounted: true, markedMembers: true };
+const LEVEL_8 = { ...LEVEL_7, countsSizes: true };
+const work = { units: 0 };
+
+/** Returns a function that runs one of the bodies as a command. The service is made at the first run. */
+function runnerOf(
+  bodies: readonly string[],
+  compilation: object,
+  limit = 200_000,
+): (body: string) => unknown {
+  const content = `const { defineService } = require("destiny");
+    const text = (n, part = "1") => part.repeat(n), list = (n) => Array.from({ length: n }, (_, i) => i);
+    const wide = (n) => Object.fromEntries(list(n).map((i) => ["k" + i, i]));
+    const bodies = [${bodies.map((body) => `function () { ${body} }`).join(",\n")}];
+    module.exports = defineService({ name: "s", rules: "0.7", limits: { work: ${limit} }, initial: () => ({}),
+      commands: { run: (_, at) => (0, bodies[at])() } });`;
+  let service: RealmService | undefined;
+  return (body) => {
+    if (service === undefined) {
+      const program = new RealmProgram([{ path: "/app/service.cjs", content, exports: [], imports: {} }]);
+      const rules = { isStrict: false, allowsEnvironment: false, ...compilation };
+      service = new RealmService({ program, place: 0, rules });
+      service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+    }
+    work.units = 0;
+    const invocation = { work, check() {} } as Invocation;
+    return decodeJson(service.apply(encodeJson(["run", bodies.indexOf(body)]), invocation));
+  };
+}
+
+const lines = (text: string): string[] => text.trim().split("\n");
+
+const ORDINARY = lines(`
+let u; for (const a of u);
+const o = {}, k = "a"; for (const a of o[k]);
+const o = { f() {} }; for (const a of o.f(1));
+const o = { f() {} }; const { a } = o.f(1);
+const o = { f() {} }; const [a] = o.f(1);
+const o = {}; const [a] = o.b;
+const o = {}; const [a] = o;
+let u; const [a] = u;
+const [, a] = "a".match(/b/);
+const o = {}; return [...o.b]
+const o = {}; return [...o]
+const o = {}; return o.push(1)
+const o = {}; return o.charAt(1)
+const o = { a: 1 }; return o.a?.(1)
+const o = { a: {} }; return o?.a.b(1)
+const o = {}; return new o.A(1)
+const o = {}; o.a.b += 1
+const o = {}, k = "b"; o.a[k] = 1
+const o = { f: () => 1 }; return o.f()()
+const f = Object.assign(function () { return this.a }, { call: 1 }); return { f, a: 2 }.f()
+const seen = [], f = new Proxy(() => 1, { get: (_, key) => seen.push(key) }); return [{ f }.f(), seen]
+class A { #n = 1; m = this.#n + 1; static { A.s = [1].map(String)[0] } k(a = this.#n++ + this.m) { return [a, this.#n **= 2, #n in this] } } return [new A().k(), A.s]
+class A { m(a) { return a } } class B extends A { m(a) { super.x += a; return super.m?.(a) + super["m"](a) } } return new B().m(1)
+class S extends Set { add(a) { return super.add(a + 1) } } return [[...new S([1])], new S().constructor.name, [...Reflect.construct(Set, [[1]], S)]]
+const o = { a: { b: 1, f() { return this.b } } }, k = "b"; return [(o?.a.f)(), (o.a.f)(), delete o?.a[k], o.a[k] ?? 0]
+const o = {}, k = "a"; o[k] = () => {}; return [o[k].name, (function () {})["name"], { [k]: () => {} }.a.name]
+let a, r; ({ a, ...r } = { a: 1, b: 2 }); for (const [, ...s] of ["ab"]) a = s; const { b, ...t } = r, u = 1; return [a, r, t, u]
+return [Number.bind(null).name, Number(), String(), parseInt("11", 2), ["1", "2"].map(parseInt)[0], new String("a").length, String(Symbol("a"))]
+return [String([].toString), [].toString === Int8Array.prototype.toString, [1, [2, null], {}] + "", [].join.call("ab", 1), new Int8Array(2) + ""]
+return ["abc".includes("c", 9), "abc".indexOf("", 9), "abc".lastIndexOf("c", NaN), "abc".endsWith("b", 2), "a".padEnd(3, 1), [1, 2].lastIndexOf(2), [1, 2].lastIndexOf(2, undefined)]
+return "a".includes(/a/)
+return new Map([1])
+return new Set(1)
+return Set([1])
+return [[...new Uint8Array(new Set([1]))], [...Uint8Array.from("12")], new Uint8Array(new ArrayBuffer(4), 1).length, [3, 10, 2].sort(), [, 1].findIndex((a) => a)]
+return [Object.groupBy([1, 2], (a) => a % 2)[1], new Set([1]).union(new Set([2])).size, [1, 2].values().drop(1).toArray(), new AggregateError([1], "a").errors]
+return [String.raw\`a\${1}\`, ((parts, a) => parts[0] + a)\`a\${1}\`, new Date(0).toISOString(), new Error("a", { cause: 1 }).cause]
+with ({ a: 1, f() { return this.a } }) return f(1)
+`).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
+const [plain, sized] = [runnerOf(ORDINARY, PLAIN), runnerOf(ORDINARY, LEVEL_8)];
+
+test.each(ORDINARY)("counting sizes changes no result or message: %s", (body) => {
+  expect(sized(body)).toEqual(plain(body));
+});
+
+/** `E` stands for an expression, `R` for one that gives an object, and `T` for the target of an assignment. */
+const FORMS = {
+  T: "x y R.n R[E] (R.n) R.s R.length".split(" "),
+  R: "o o R.o R.f(E) R[(E,'f')](E) f(E,E) (R?.o) (R.f)(E) R.valueOf() (E,R)".split(" "),
+  E: `x y 2 'n' T (E+E) (E-E*E) (E<E) (E===E) (E==E) (E>>E) (T+=E) (T*=E) (T=E) (T??=E) (T++) (--T) (-E) \`\${E}\${E}\`
+    R?.f(E).n R.u?.f(E).n R.f?.(E)?.[E] R.u?.(E).o.f(E) R?.o?.valueOf().s.charAt(E) f?.(E).n (E\tin\tR) Math.max(E,E)
+    (delete\tR?.[E]) ((a=E)=>a+E)() (new\t(class{a=E})).a [...[E]][0] ({[E]:E}).n`.split(/[ \n]+/),
+};
+
+function expressionOf(choices: number[], kind = "E", depth = 0): string {
+  const forms = FORMS[kind as "E"];
+  const form = forms[(choices.pop() ?? 0) % (depth > 3 ? 2 : forms.length)] as string;
+  return form.replaceAll(/[ERT]/g, (inner) => expressionOf(choices, inner, depth + 1));
+}
+
+test("random expressions keep their results and the order of their effects", () => {
+  const drawn = fc.sample(fc.array(fc.noBias(fc.nat()), { minLength: 60 }), { seed: 8, numRuns: 400 });
+  const bodies = drawn.map(
+    (choices) => `let x = 1, y = "3"; const log = [];
+    function f(...given) { log.push(this === o, ...given.map(String)); return o }
+    const o = new Proxy({ n: 1, s: "s", f, get o() { return o } }, {
+      get: (all, key) => (log.push("get " + String(key)), all[key]), set: (all, key, value) => (log.push("set " + key), all[key] = value, true) });
+    try { log.push(String(${expressionOf(choices)})) } catch (error) { log.push(error.name) } return [log, String(x), String(y)]`,
+  );
+  const [expected, actual] = [runnerOf(bodies, PLAIN), runnerOf(bodies, LEVEL_8)];
+  for (const body of bodies) expect(actual(body), body).toEqual(expected(body));
+});
+
+/** The values, and an operation that is repeated a thousand times. */
+const COSTLY = lines(`
+a = text(1e5), b = text(1e5) | a === b
+a = text(1e5), b = text(1e5) | a < b
+a = text(1e5), b = text(1e5) | switch (a) { case b: }
+a = text(1e4) | a * 1
+a = text(1e4) | ({ a }).a++
+a = text(1e4) | Math.round(a)
+a = text(1e4), o = { convert: Number } | o.convert(a)
+a = text(1e4) | [a].map(parseFloat)
+a = text(1e4), bytes = new Uint8Array(1) | bytes[0] = a
+a = text(1e4) | (a + i)[0]
+a = text(1e4), kept = [] | a += i, kept.push(a), a.endsWith("x")
+a = text(1e4) | a.link("")
+a = text(1e5), o = {} | o[a]
+a = 1n << 20000n, b = (a >> 10000n) - 1n | a / b
+a = 1n << 5000n | a + ""
+a = list(1e3) | \`\${a}\`
+a = list(2e3), name = "slice" | a?.[name]()
+a = list(2e3) | { const [, ...rest] = a }
+a = wide(200) | for (const key in a) break
+a = wide(100) | (({ k1, ...rest }) => 1)(a)
+a = 2e3 | [].length = a
+a = 1e3 | ({})[a] = 1
+a = list(200), A = class extends Set {} | new A(a)
+a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
+`).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
+const [earlier, present] = [runnerOf(COSTLY, LEVEL_7, 10_000), runnerOf(COSTLY, LEVEL_8, 10_000)];
+
+test.each(COSTLY)("only level 8 counts the size in: %s", (body) => {
+  expect(earlier(body)).toBeNull();
+  expect(() => present(body)).toThrow("limit of 10000 units of work");
+});
+
+const CHEAP = lines(`
+let csv = ""; for (let i = 0; i < 5e4; i++) csv += i + ",a;"; csv.trim()
+let out = ""; for (const each of text(1e4, "ab ")) if (!out.endsWith("  ")) out += each
+let rest = text(2e4, "word "), out = ""; while (rest) { out = out + rest[0]; rest = rest.slice(5) }
+const a = text(5e5); let sum = 0; for (let i = 0; i < a.length; i++) sum += a.charCodeAt(i) + (a[i] === "1")
+const a = list(1e5), o = { is: Array.isArray }; for (const each of a) o.is(a), a.at(-1)
+const byId = {}; for (let i = 0; i < 1e5; i++) byId[i * 7919] = i
+new Set(list(1e5).map((i) => 1.7e12 + i * 1000))
+text(2400, "Vertrag über Lieferungen – ").normalize("NFC")
+let n = 4.9e6; while (n--); Number(text(1e6))
+`);
+const cheap = runnerOf(CHEAP, LEVEL_8);
+
+test.each(CHEAP)("a large operand alone fails no call: %s", (body) => {
+  expect(cheap(body)).toBeNull();
+});
+
+test("a count does not depend on earlier calls", () => {
+  const [leaves, reads] = [
+    "const a = text(500); a + a; ({})[text(2e4)]",
+    "text(1000)[0]; ({})[text(2e4, 'b')]",
+  ];
+  const run = runnerOf([leaves, reads], LEVEL_8);
+  const [first, , second] = [reads, leaves, reads].map((body) => run(body) ?? work.units);
+  expect(second).toBe(first);
+});
