@@ -70,6 +70,17 @@ export class CharacterSet {
   }
 }
 
+const asciiSets = new Map<string, CharacterSet>();
+
+/** As the constructor. All patterns share the sets of single ASCII characters. */
+export function characterSetOf(given: number | string, flags: string): CharacterSet {
+  if (typeof given === "string" || given >= ASCII) return new CharacterSet(given, flags);
+  const key = flags + given;
+  const set = asciiSets.get(key) ?? new CharacterSet(given, flags);
+  asciiSets.set(key, set);
+  return set;
+}
+
 /** For a code unit beyond ASCII: true only if it is no space, no surrogate, and no case of an ASCII letter. */
 export function isOrdinary(code: number): boolean {
   return code < 0x1680 ? code !== 0xa0 && code !== 0x17f : code > 0x3000 && code < 0xd800;
@@ -92,7 +103,7 @@ export class StringSet {
   constructor(source: string, flags: string, isBackward: boolean) {
     this.#longest = new RegExp(isBackward ? `(?<=(${source}))` : `(${source})`, `${flags}y`);
     this.#isBackward = isBackward;
-    this.steps = 20 + source.length + (source.includes("\\p") ? 1_000 : 0);
+    this.steps = 20 + source.length + (source.includes("\\p") ? 2_000 : 0);
   }
 
   /** The length of the longest member at `at` that has at most `lengthMax` code units, or -1. */

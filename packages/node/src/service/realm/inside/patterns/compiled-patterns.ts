@@ -14,7 +14,7 @@ interface Entry {
 const FREE_STEPS = 5_000_000;
 /** If the kept patterns have cost more, the next call begins without them. */
 const KEPT_STEPS_MAX = 20_000_000;
-const LOOKUP_STEPS = 10;
+const LOOKUP_STEPS = 16;
 const ERROR_STEPS = 1_000;
 
 const getter = <Value>(name: string) =>

@@ -7,7 +7,7 @@ import type { Instruction, Program } from "./program.ts";
 /** Where to go on, or undefined after a failure. */
 type Outcome = Instruction | undefined;
 
-const INSTRUCTION_STEPS = 3;
+const INSTRUCTION_STEPS = 4;
 const STEPS_PER_CHARGE = 2_000;
 /** 64 MiB, as in V8. */
 const STACK_MAX = 2 ** 24;
@@ -207,7 +207,7 @@ export class Matcher {
     let at = this.#at;
     for (let count = 0; count < run.min && at >= 0; count += 1) {
       at = this.#pass(set, at, run.isBackward);
-      this.#count(1);
+      this.#count(2);
     }
     if (at < 0 || this.#wasVisited(run.row, at)) return undefined;
     this.#at = at;
@@ -222,7 +222,7 @@ export class Matcher {
     let at = this.#at + skipped;
     for (let count = min + skipped; count < max; count += 1) {
       const after = this.#pass(set, at, isBackward);
-      this.#count(2);
+      this.#count(3);
       if (after < 0 || this.#wasVisited(row, after)) break;
       at = after;
     }
@@ -289,7 +289,7 @@ export class Matcher {
   #reference({ register, isBackward, next }: Instruction): Outcome {
     const start = this.#registers[register] as number;
     const end = this.#registers[register + 1] as number;
-    if (start < 0 || end <= start) return next;
+    if (start < 0 || end <= start) return this.#between(next);
     const after = this.#at + (isBackward ? start - end : end - start);
     if (after < 0 || after > this.#text.length || this.#splitsCharacter(after)) return undefined;
     const shift = Math.min(this.#at, after) - start;
@@ -297,6 +297,11 @@ export class Matcher {
       if (!this.#areSame(this.#codeAt(at), this.#codeAt(at + shift))) return undefined;
     this.#at = after;
     return next;
+  }
+
+  /** In V8, even an empty reference fails inside a surrogate pair. */
+  #between(next: Instruction): Outcome {
+    return this.#splitsCharacter(this.#at) ? undefined : next;
   }
 
   #areSame(one: number, other: number): boolean {
@@ -309,6 +314,7 @@ export class Matcher {
   }
 
   #isAtBoundary({ kind, set, isNegated }: Instruction): boolean {
+    this.#steps += INSTRUCTION_STEPS;
     const at = this.#at;
     if (set !== undefined)
       return (this.#pass(set, at, true) < 0 === this.#pass(set, at, false) < 0) === isNegated;

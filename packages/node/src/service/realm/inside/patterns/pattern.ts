@@ -13,9 +13,9 @@ const SHORT_OPERATIONS = 2_048;
 const LINEAR_WIDTH_MAX = 24;
 /** Limits V8's stack, and the work that is charged only afterwards. */
 const LINEAR_OPERATIONS_MAX = 2 ** 23;
-const SEARCH_STEPS = 12;
-const MATCHER_STEPS = 80;
-const GROUP_STEPS = 12;
+const SEARCH_STEPS = 16;
+const MATCHER_STEPS = 140;
+const GROUP_STEPS = 16;
 const NAME_STEPS = 30;
 const { exec } = RegExp.prototype;
 

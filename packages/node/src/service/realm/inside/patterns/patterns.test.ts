@@ -67,9 +67,12 @@ function generator(seed: number) {
       some(random.chance(0.05) ? 0 : 1 + random.below(3), () => term(depth)).join(""),
     ).join("|");
   function regExp(): RegExp {
+    const drawn = source(2);
+    // Only Node 24 accepts two groups of one name.
+    if (drawn.split("?<n>").length > 2) return regExp();
     try {
       return new RegExp(
-        source(2),
+        drawn,
         [..."dgimsy"].filter(() => random.chance(0.3)).join("") + pick(["", "", "u", "v"]),
       );
     } catch {
@@ -214,7 +217,7 @@ test("ordinary uses cost few steps for each character", () => {
       while (priced(token, "test", words));
     },
   ])
-    expect(counted(use).steps).toBeLessThan(50 * words.length);
+    expect(counted(use).steps).toBeLessThan(100 * words.length);
 });
 
 test("the bound is constant for harmless patterns, and grows for ambiguous ones", () => {

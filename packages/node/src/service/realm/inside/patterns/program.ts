@@ -1,6 +1,6 @@
 // Translates a pattern into a graph of instructions, which the matcher runs and `native-bound.ts` analyses.
 import { type AST, RegExpParser, RegExpSyntaxError, visitRegExpAST } from "@eslint-community/regexpp";
-import { CharacterSet, StringSet } from "./character-set.ts";
+import { type CharacterSet, characterSetOf, StringSet } from "./character-set.ts";
 
 type Kind =
   | "accept"
@@ -117,7 +117,7 @@ export class Program {
   }
 
   #setOf(given: number | string): CharacterSet {
-    const set = this.sets.get(given) ?? new CharacterSet(given, this.#setFlags);
+    const set = this.sets.get(given) ?? characterSetOf(given, this.#setFlags);
     this.sets.set(given, set);
     return set;
   }
@@ -147,7 +147,9 @@ export class Program {
     if (node.type === "Quantifier") return this.#quantifier(node, next, place);
     if (node.type === "Assertion") return this.#assertion(node, next);
     if (node.type === "Backreference") {
-      const [register] = this.#registersOf(node.resolved as AST.CapturingGroup);
+      const group = node.resolved as AST.CapturingGroup;
+      if (group.start < node.start && node.end < group.end) return next;
+      const [register] = this.#registersOf(group);
       return this.#add({ kind: "reference", register, next }, place);
     }
     if (node.type === "CapturingGroup") {

@@ -97,7 +97,7 @@ function loopFlags(regExp: RegExp): string {
 function plainPattern(regExp: RegExp): Pattern | undefined {
   if (!isRegExp(regExp) || Object.getPrototypeOf(regExp) !== prototype) return undefined;
   const { length } = Reflect.ownKeys(regExp);
-  countSizeSteps(20 * length);
+  countSizeSteps(40 + 20 * length);
   return length === 1 ? patternOf(regExp) : undefined;
 }
 
@@ -127,7 +127,7 @@ function withCopy(regExp: RegExp, addedFlag: string): { lastIndex?: number } {
     flags,
     false,
   );
-  countSizeSteps(4 * CONSTRUCTION_STEPS + 2 * source.length);
+  countSizeSteps(8 * CONSTRUCTION_STEPS + 2 * source.length);
   const standIn = new StandIn(new Species(regExp, flags), flags);
   function species(): StandIn {
     return standIn;

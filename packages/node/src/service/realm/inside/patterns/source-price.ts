@@ -1,7 +1,7 @@
 // What it costs V8 and Destiny to compile a pattern, judged before either has parsed it.
 import { STRING_PROPERTY } from "./program.ts";
 
-const PATTERN_STEPS = 3_000;
+const PATTERN_STEPS = 8_000;
 const CHARACTER_STEPS = 200;
 const CLASS_STEPS = 4_000;
 /** Under the flag `i`, V8 adds the other case of each member of a class. */
