@@ -28,7 +28,9 @@ const { guardService } = await load("node/service/running/guard-service");
 
 const LEVELS = { featureLevel: level ? Number(level) : NEWEST_FEATURE_LEVEL };
 if (LEVELS.featureLevel < 7 || LEVELS.featureLevel > NEWEST_FEATURE_LEVEL)
-  throw new Error(`${checkout} counts work at levels 7 to ${NEWEST_FEATURE_LEVEL}, and not at level ${level}`);
+  throw new Error(
+    `${checkout} counts work at levels 7 to ${NEWEST_FEATURE_LEVEL}, and not at level ${level}`,
+  );
 const VERSION = { name: "prices", version: "1", rules: "0.7", allow: [] } as const;
 const CALLER = digestOf(Uint8Array.of(1));
 const OCCASION = { caller: CALLER, origin: CALLER, isScheduled: false, seq: 1, entry: 0, time: 1.8e12 };
@@ -58,7 +60,10 @@ CountedCall.prototype.run = function <Result>(this: InstanceType<typeof CountedC
     } finally {
       const limit = meter.limits.workMax * STEPS_PER_UNIT;
       ending.plainShare = (meter.steps + work.units * STEPS_PER_UNIT) / limit;
-      ending.share = Math.max(ending.plainShare, (ending.plainShare + (meter.sizeSteps ?? 0) / limit) / SIZE_MARGIN);
+      ending.share = Math.max(
+        ending.plainShare,
+        (ending.plainShare + (meter.sizeSteps ?? 0) / limit) / SIZE_MARGIN,
+      );
       ending.isAtLimit = this.failure !== undefined;
     }
   });
@@ -73,14 +78,23 @@ export function place(modules: readonly ProgramModule[]): () => Execute {
   const placed = hostingOf(VERSION).place(() => modules, VERSION as never, LEVELS);
   if (typeof placed !== "object") throw new Error(`the cases cannot be loaded: ${placed}`);
   return () => {
-    const empty = new Schedule({ get: () => undefined, put: () => false, delete: () => false, entries: () => [] }, true);
+    const empty = new Schedule(
+      { get: () => undefined, put: () => false, delete: () => false, entries: () => [] },
+      true,
+    );
     const runner = new OperationRunner({
       service: guardService(new placed.Service(placed), LEVELS, () => undefined, { isInRealm: true }),
       parameters: LEVELS,
       explainsFailures: true,
       hash: digestOf,
       onCall: ({ error }) => Object.assign(ending, { error }),
-      schedule: { lastNumber: 0, refusal: empty.refusal.bind(empty), find: empty.find.bind(empty), add() {}, remove() {} },
+      schedule: {
+        lastNumber: 0,
+        refusal: empty.refusal.bind(empty),
+        find: empty.find.bind(empty),
+        add() {},
+        remove() {},
+      },
     });
     return (operation) => {
       work = Object.assign(runner.work, { units: 0 });

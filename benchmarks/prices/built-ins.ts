@@ -54,6 +54,13 @@ function callsOf(self: string, name: string, target: string, args: string): stri
   ];
 }
 
+/** Whether Node has this member as a getter, which no case could call. */
+function isAccessor(type: string, name: string): boolean {
+  const made = Object(Reflect.get(globalThis, type));
+  const owners = type === "globalThis" ? [] : [made, Object(made.prototype)];
+  return owners.some((owner) => Object.getOwnPropertyDescriptor(owner, name)?.get !== undefined);
+}
+
 function formOf(owner: string, name: string, choose: Choose): string {
   const [type = "", inherited] = owner.split(".prototype");
   const isIterator = type === "Iterator.from";
@@ -65,8 +72,11 @@ function formOf(owner: string, name: string, choose: Choose): string {
   const calls = callsOf(self, name, target, args);
   if (inherited === undefined) calls.push(`alias(${args})`);
   const direct = `new ${target.replace("globalThis.", "")}(${args})`;
-  const made = /^[A-Z]/.test(name) ? [direct, direct, `new alias(${args})`, `Reflect.construct(alias, [${args}])`] : [];
-  const form = choose(/^\w+$/.test(name) ? [...calls, ...accesses, ...made, ...made, ...made] : accesses);
+  const made = /^[A-Z]/.test(name)
+    ? [direct, direct, `new alias(${args})`, `Reflect.construct(alias, [${args}])`]
+    : [];
+  const uses = isAccessor(type, name) ? accesses : [...calls, ...accesses, ...made, ...made, ...made];
+  const form = choose(uses);
   const declared = [
     inherited !== undefined && `const self = ${choose(itemsOf(RECEIVERS[type] ?? `new ${type}()`))}`,
     form.includes("[name]") && `const name = ${JSON.stringify(name)}`,
@@ -85,10 +95,12 @@ export function builtInsOf(checkout: string): Operation[] {
   const listed = readFileSync(join(checkout, "packages/node/src/service/realm/listed-globals.txt"), "utf8");
   return itemsOf(listed).flatMap((line) => {
     const [path = "", names = ""] = line.split(": ");
-    return names.split(" ").map((name): Operation => ({
-      family: "built-in",
-      name: `${path}.${name}`,
-      draw: (choose) => caseOf(formOf(expressionOf(path), name, choose), choose),
-    }));
+    return names.split(" ").map(
+      (name): Operation => ({
+        family: "built-in",
+        name: `${path}.${name}`,
+        draw: (choose) => caseOf(formOf(expressionOf(path), name, choose), choose),
+      }),
+    );
   });
 }

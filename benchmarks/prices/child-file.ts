@@ -5,7 +5,9 @@ import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
 
 /** Holds the children's JavaScript, and the translations of their programs. */
-export const FOLDER: string = fileURLToPath(new URL("../../node_modules/.cache/destiny-prices", import.meta.url));
+export const FOLDER: string = fileURLToPath(
+  new URL("../../node_modules/.cache/destiny-prices", import.meta.url),
+);
 /** `child-main.ts` and the files that it imports from this folder, as JavaScript. */
 export const CHILD_FILE: string = join(FOLDER, `child-${process.pid}.mjs`);
 

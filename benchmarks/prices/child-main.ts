@@ -13,7 +13,9 @@ const REQUESTS = {
     const start = place(programOf(family, cases));
     const shared = start();
     const needsEmptyState = family === "state" || family === "collection";
-    subjects = cases.map((each, at) => new Subject(each, at, needsEmptyState ? start : (): Execute => shared));
+    subjects = cases.map(
+      (each, at) => new Subject(each, at, needsEmptyState ? start : (): Execute => shared),
+    );
     return null;
   },
   result(at: number): unknown {
@@ -23,7 +25,7 @@ const REQUESTS = {
     return JSON.parse(Buffer.from(outcome.result).toString());
   },
   screen: (at: number) => screen(subjectAt(at)),
- refine: (at: number, size: number) => refine(subjectAt(at), size),
+  refine: (at: number, size: number) => refine(subjectAt(at), size),
   measure: (at: number, size: number, repetitions: number) => subjectAt(at).measure(size, repetitions),
 };
 

@@ -14,7 +14,9 @@ import { SYNTAX } from "./syntax.ts";
 import { processorSeconds } from "./watched-child.ts";
 
 type Options = Record<"seed" | "seconds" | "draws" | "margin", number> &
-  Partial<Record<"rounds" | "level" | "compare", number> & Record<"only" | "case" | "checkout" | "resume", string>>;
+  Partial<
+    Record<"rounds" | "level" | "compare", number> & Record<"only" | "case" | "checkout" | "resume", string>
+  >;
 
 function positive(text: string): number {
   if (!(Number(text) > 0)) throw new InvalidArgumentError("It must be a number above 0.");
@@ -36,13 +38,15 @@ const command: Command = new Command("bench:prices")
   .parse();
 const { seconds, rounds = Number.POSITIVE_INFINITY, resume, ...options } = command.opts<Options>();
 const checkout = resolve(options.checkout ?? fileURLToPath(new URL("../..", import.meta.url)));
-if (!existsSync(resolve(checkout, "packages/node/dist"))) command.error(`${checkout} is not a built checkout`);
+if (!existsSync(resolve(checkout, "packages/node/dist")))
+  command.error(`${checkout} is not a built checkout`);
 const settings = JSON.stringify(options, Object.keys(options).sort());
 
 function savedProgress(): Progress {
   if (resume === undefined || !existsSync(resume)) return noProgress();
   const saved = JSON.parse(readFileSync(resume, "utf8"));
-  if (saved.settings !== settings) command.error(`${resume} belongs to a search with other options: ${saved.settings}`);
+  if (saved.settings !== settings)
+    command.error(`${resume} belongs to a search with other options: ${saved.settings}`);
   return saved.progress;
 }
 
@@ -59,7 +63,9 @@ function save(): void {
 }
 
 async function chosenOperations(): Promise<Operation[]> {
-  const members = await search.child.use("collection", [{ setup: "", body: listingOf(checkout), isRepeated: false }]).ask("result", 0);
+  const members = await search.child
+    .use("collection", [{ setup: "", body: listingOf(checkout), isRepeated: false }])
+    .ask("result", 0);
   const only = new RegExp(options.only ?? "");
   return [...SYNTAX, ...builtInsOf(checkout), ...operationsOn(members as Member[]), ...SCHEMAS].filter(
     (each) => options.case?.startsWith(tagOf(titleOf(each))) ?? only.test(titleOf(each)),
@@ -86,7 +92,8 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exi
 const operations = await chosenOperations();
 if (operations[0] === undefined) command.error(`no operation matches ${options.case ?? options.only}`);
 if (options.case === undefined) {
-  while (processorSeconds() < seconds && progress.turns < rounds * operations.length) await continueRound(operations);
+  while (processorSeconds() < seconds && progress.turns < rounds * operations.length)
+    await continueRound(operations);
 } else {
   const drawn = drawCase(operations[0], options.case);
   search.child.use(drawn.family, [drawn]);
@@ -94,5 +101,5 @@ if (options.case === undefined) {
 }
 await search.stop();
 save();
-console.log(summaryOf(progress, operations.length));
+process.stdout.write(`${summaryOf(progress, operations.length)}\n`);
 process.exitCode = progress.findings.some(({ kind }) => kind !== "too dear") ? 1 : 0;

@@ -11,7 +11,10 @@ const OWNERS = ["context", "state.plain", "state.rows", 'state.rows.index("byTex
  * members, so the command tries each word of the collections' types.
  */
 export function listingOf(checkout: string): string {
-  const types = readFileSync(join(checkout, "packages/core/src/service/interface/collection-types.ts"), "utf8");
+  const types = readFileSync(
+    join(checkout, "packages/core/src/service/interface/collection-types.ts"),
+    "utf8",
+  );
   return `const words = [...${JSON.stringify(types.match(/\w+/g))}, ...Object.keys(context), ...Object.getOwnPropertyNames(Array.prototype)];
     return [${OWNERS}].flatMap((owner, at) => [...new Set(words)]
       .filter((name) => name in owner && !(name in {}))
@@ -28,7 +31,10 @@ const OF_COLLECTION = itemsOf(`
   $any ¦ $text ¦ "k0" ¦ "k" + i ¦ "k" ¦ "byText" ¦ {} ¦ { prefix: $text } ¦ { after: $text } ¦ { equals: $any }
   { from: "k" + i, limit: 1 } ¦ { reverse: true, limit: 1000 } ¦ "k", { from: $text } ¦ "k0", $data ¦ "n" + serial++, $data
   "n" + serial++, { k: serial, text: "t" } ¦ "k0", { k: 0, text: "t", more: $data } ¦ "語".repeat(300) + serial++, { k: serial, text: $text }`);
-const OF_LIST = ["", ...itemsOf("$any ¦ $callback ¦ $callback ¦ $number ¦ $number, $number ¦ 0, 1, $data ¦ ...$list")];
+const OF_LIST = [
+  "",
+  ...itemsOf("$any ¦ $callback ¦ $callback ¦ $number ¦ $number, $number ¦ 0, 1, $data ¦ ...$list"),
+];
 const FILLINGS = itemsOf(`
   @.set("k0", { k: 0, text: "t" })
   times(N / 2000, (k) => @.set("k" + k, { k, text: "t" + k })) ¦ @.set("k0", { k: 0, text: "t", more: $data })`);
@@ -70,7 +76,9 @@ export function operationsOn(members: readonly Member[]): Operation[] {
   return [
     ...members.map(ofMember),
     operationOf("context", "{ ...context }", [""], ["({ ...context })"]),
-    ...on("state.rows", OF_ROWS).map((form) => operationOf("collection", form, on("state.rows", FILLINGS), [form])),
+    ...on("state.rows", OF_ROWS).map((form) =>
+      operationOf("collection", form, on("state.rows", FILLINGS), [form]),
+    ),
     ...OF_STATE.map((form) => operationOf("state", form, ["state.x = $data"], [form])),
   ];
 }

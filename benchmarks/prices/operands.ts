@@ -29,14 +29,21 @@ const bytes = itemsOf(`
   new Uint8Array(N) ¦ Buffer.alloc(N, "aä") ¦ Buffer.alloc(N, 255) ¦ Float64Array.from(times(N / 8, (k) => (k * 7919 % 10007) / 7))
   new BigInt64Array(N >> 3)
 `);
-const bigint = itemsOf(`(1n << BigInt(N)) - 1n ¦ -(1n << BigInt(16 * N)) / 7n ¦ (1n << BigInt(N >> 1)) / 3n ¦ BigInt(N) ¦ 3n`);
-const number = itemsOf("0 ¦ 1 ¦ 3 ¦ 36 ¦ 100 ¦ -1 ¦ N ¦ N >> 1 ¦ 64 * N ¦ Math.ceil(N * N / 512) ¦ 1 / 7 ¦ 1.7e308 ¦ 5e-324 ¦ Infinity");
-const word = itemsOf(`"" ¦ "a" ¦ "ab" ¦ "," ¦ "k" ¦ "hex" ¦ "base64" ¦ "utf8" ¦ "sha256" ¦ "NFC" ¦ "NFKD" ¦ "2027-01-01"`);
+const bigint = itemsOf(
+  `(1n << BigInt(N)) - 1n ¦ -(1n << BigInt(16 * N)) / 7n ¦ (1n << BigInt(N >> 1)) / 3n ¦ BigInt(N) ¦ 3n`,
+);
+const number = itemsOf(
+  "0 ¦ 1 ¦ 3 ¦ 36 ¦ 100 ¦ -1 ¦ N ¦ N >> 1 ¦ 64 * N ¦ Math.ceil(N * N / 512) ¦ 1 / 7 ¦ 1.7e308 ¦ 5e-324 ¦ Infinity",
+);
+const word = itemsOf(
+  `"" ¦ "a" ¦ "ab" ¦ "," ¦ "k" ¦ "hex" ¦ "base64" ¦ "utf8" ¦ "sha256" ¦ "NFC" ¦ "NFKD" ¦ "2027-01-01"`,
+);
 const callback = itemsOf(`
   (x) => x ¦ () => false ¦ () => true ¦ (x, y) => x + y ¦ (x, y) => x < y ? -1 : 1 ¦ (...all) => all
   String ¦ Number ¦ Boolean ¦ Array ¦ Object.keys ¦ JSON.stringify ¦ ((all) => () => all)(Array(N).fill(1))
 `);
-const set = itemsOf(`new Set(times(N / 16, (k) => k)) ¦ new Set(times(N / 2000 + 2, (k) => "a".repeat(N / 16) + (1000 + k)))
+const set =
+  itemsOf(`new Set(times(N / 16, (k) => k)) ¦ new Set(times(N / 2000 + 2, (k) => "a".repeat(N / 16) + (1000 + k)))
   new Set(times(N / 128 + 2, (k) => BigInt(k) << 64n))`);
 const map = set.map((each) => `new Map(${each}.entries())`);
 
@@ -51,7 +58,23 @@ const KINDS: Record<string, readonly (readonly string[])[]> = {
   ...{ word: [word], callback: [callback], set: [set], map: [map], pattern: [PATTERNS], exotic: [exotic] },
   data: [[...text.filter((_, at) => at % 4 === 0), ...list, ...object]],
   iterable: [text, list, list, bytes, set, map],
-  any: [text, text, text, list, list, object, exotic, bytes, bigint, number, number, word, callback, set, PATTERNS],
+  any: [
+    text,
+    text,
+    text,
+    list,
+    list,
+    object,
+    exotic,
+    bytes,
+    bigint,
+    number,
+    number,
+    word,
+    callback,
+    set,
+    PATTERNS,
+  ],
 };
 
 /** The functions with which operands are made. */

@@ -11,7 +11,13 @@ export const titleOf = ({ family, name }: Operation): string => `${family} ${nam
 /** The case with this id, which consists of the tag of the operation's title, the seed and a number. */
 export function drawCase(operation: Operation, id: string): Drawn {
   const dot = id.lastIndexOf(".");
-  return { ...operation.draw(chooserOf(id.slice(0, dot), Number(id.slice(dot + 1)))), id, family: operation.family, operation: titleOf(operation), at: 0 };
+  return {
+    ...operation.draw(chooserOf(id.slice(0, dot), Number(id.slice(dot + 1)))),
+    id,
+    family: operation.family,
+    operation: titleOf(operation),
+    at: 0,
+  };
 }
 
 /** One turn for each operation. The families alternate, so that a short run meets all of them. */
@@ -22,14 +28,17 @@ export function batchesOf(operations: readonly Operation[], seed: string): Opera
     .map(({ operation }) => operation);
   const queues = FAMILIES.map((family) => shuffled.filter((each) => each.family === family));
   const batches: Operation[][] = [];
-  while (queues.some((queue) => queue.length > 0)) batches.push(...queues.map((queue) => queue.splice(0, BATCH_OPERATIONS)));
+  while (queues.some((queue) => queue.length > 0))
+    batches.push(...queues.map((queue) => queue.splice(0, BATCH_OPERATIONS)));
   return batches.filter((batch) => batch.length > 0);
 }
 
 /** Up to `draws` different cases for each operation of a batch. */
 export function casesOf(batch: readonly Operation[], seed: number, round: number, draws: number): Drawn[] {
   const cases = batch.flatMap((operation) =>
-    Array.from({ length: draws }, (_, at) => drawCase(operation, `${tagOf(titleOf(operation))}.${seed}.${round * draws + at}`)),
+    Array.from({ length: draws }, (_, at) =>
+      drawCase(operation, `${tagOf(titleOf(operation))}.${seed}.${round * draws + at}`),
+    ),
   );
   const different = new Map(cases.map((each) => [JSON.stringify({ ...each, id: "" }), each]));
   return [...different.values()].map((each, at) => ({ ...each, at }));

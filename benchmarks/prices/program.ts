@@ -34,7 +34,9 @@ function modulesFrom(entry: string): ProgramModule[] {
 /** The command `prepare` makes the operands of a case. `run` or `read` then runs it, or `check0` and so on if it has a schema. */
 export function programOf(family: Family, cases: readonly Case[]): ProgramModule[] {
   const library = LIBRARIES[family];
-  const functions = cases.map(({ setup, body }) => `(state, N) => { ${setup} return (state, n, context, kept) => { ${body} } }`);
+  const functions = cases.map(
+    ({ setup, body }) => `(state, N) => { ${setup} return (state, n, context, kept) => { ${body} } }`,
+  );
   const names = [...new Set(functions.join().match(/(?<=\bnode\.)\w+/g))];
   const source = `import { collection, command, defineService, refusal } from "destiny";
     ${library ? `import * as ${family.charAt(0)} from "library";` : ""}
@@ -54,5 +56,8 @@ export function programOf(family: Family, cases: readonly Case[]): ProgramModule
     });`;
   const content = Buffer.from(source).toString("latin1");
   const imports = library ? { "import library": library } : {};
-  return [{ path: "/app/service.mjs", content, exports: null, imports }, ...(library ? modulesFrom(library) : [])];
+  return [
+    { path: "/app/service.mjs", content, exports: null, imports },
+    ...(library ? modulesFrom(library) : []),
+  ];
 }

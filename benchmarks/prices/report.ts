@@ -44,14 +44,26 @@ export function noteCall(progress: Progress, call: Call): void {
 }
 
 /** A call with its cost and its source text. */
-export function describeCall({ operation, id, end, millis, megabytes, size, repetitions, source }: Call): string {
+export function describeCall({
+  operation,
+  id,
+  end,
+  millis,
+  megabytes,
+  size,
+  repetitions,
+  source,
+}: Call): string {
   const cost = `${end} after ${millis.toFixed(millis < 10 ? 1 : 0)} ms and ${megabytes.toFixed(0)} MB`;
-  return [operation, `${cost}, with N = ${size} and n = ${repetitions} (--case ${id})`, ...source].join("\n    ");
+  return [operation, `${cost}, with N = ${size} and n = ${repetitions} (--case ${id})`, ...source].join(
+    "\n    ",
+  );
 }
 
 /** The end of the output. */
 export function summaryOf({ worst, findings, fitted, ...counts }: Progress, operations: number): string {
-  const count = (kind: Finding["kind"]): string => `${findings.filter((each) => each.kind === kind).length} ${kind}`;
+  const count = (kind: Finding["kind"]): string =>
+    `${findings.filter((each) => each.kind === kind).length} ${kind}`;
   return [
     ...["\nThe worst calls by time:", ...worst.millis.map(describeCall)],
     ...["\nThe worst calls by memory:", ...worst.megabytes.map(describeCall)],

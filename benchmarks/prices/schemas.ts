@@ -5,8 +5,12 @@ import { PATTERNS, withValues } from "./operands.ts";
 const ZOD_TEXTS = [
   ...PATTERNS.map((pattern) => `z.string().max(254).regex(${pattern})`),
   ...`email url uuid emoji base64 base64url jwt ipv6 cidrv6 hostname e164 iso.datetime iso.duration
-    coerce.number coerce.bigint coerce.date stringbool`.split(/\s+/).map((name) => `z.${name}()`),
-  ...itemsOf('z.string().max(100).trim().toLowerCase() ¦ z.string().max(100).normalize() ¦ z.enum(["a", "b"])'),
+    coerce.number coerce.bigint coerce.date stringbool`
+    .split(/\s+/)
+    .map((name) => `z.${name}()`),
+  ...itemsOf(
+    'z.string().max(100).trim().toLowerCase() ¦ z.string().max(100).normalize() ¦ z.enum(["a", "b"])',
+  ),
 ];
 const ZOD_SHAPES = itemsOf(`
   z.array(z.int()).max(100) ¦ z.array(z.object({ a: z.string(), b: z.int(), c: z.email() })).max(100) ¦ z.json()
@@ -17,7 +21,9 @@ const ZOD_SHAPES = itemsOf(`
 const VALIBOT_TEXTS = [
   ...PATTERNS.map((pattern) => `regex(${pattern})`),
   ...`email rfcEmail url uuid emoji base64 ip isoTimestamp creditCard decimal slug trim toUpperCase normalize
-    parseJson`.split(/\s+/).map((name) => `${name}()`),
+    parseJson`
+    .split(/\s+/)
+    .map((name) => `${name}()`),
   "maxBytes(100)",
 ].map((action) => `v.pipe(v.string(), v.maxLength(254), v.${action})`);
 const VALIBOT_SHAPES = itemsOf(`
@@ -37,7 +43,9 @@ const SHAPES = itemsOf(`
 /** A text of about this many bytes that almost fits a format. */
 function badText(bytes: string, choose: Choose): string {
   const unit = choose(UNITS);
-  const [start, middle, end] = [choose(STARTS), unit, choose(["", "!", " ", "@"])].map((each) => JSON.stringify(each));
+  const [start, middle, end] = [choose(STARTS), unit, choose(["", "!", " ", "@"])].map((each) =>
+    JSON.stringify(each),
+  );
   return `${start} + ${middle}.repeat(${bytes} / ${Buffer.byteLength(unit)}) + ${end}`;
 }
 
@@ -46,7 +54,10 @@ function inputOfText(schema: string, choose: Choose): { schema: string; argument
   return choose([
     { schema, argument: badText("N", choose) },
     { schema: `${library}.object({ a: ${schema} })`, argument: `({ a: ${badText("N", choose)} })` },
-    { schema: `${library}.array(${schema})`, argument: `Array(1 + (N >> 8)).fill(${badText("230", choose)})` },
+    {
+      schema: `${library}.array(${schema})`,
+      argument: `Array(1 + (N >> 8)).fill(${badText("230", choose)})`,
+    },
   ]);
 }
 

@@ -24,7 +24,8 @@ export interface Drawn extends Case {
 
 type Suspect = Estimate & { readonly drawn: Drawn };
 
-const ratio = (cost: Cost, bound: Cost): number => Math.max(cost.millis / bound.millis, cost.megabytes / bound.megabytes);
+const ratio = (cost: Cost, bound: Cost): number =>
+  Math.max(cost.millis / bound.millis, cost.megabytes / bound.megabytes);
 
 /** Adds to a {@link Progress}, and prints each finding. */
 export class Search {
@@ -46,15 +47,21 @@ export class Search {
 
   /** Examines cases of one operation. `isForced` makes each case a suspect. */
   async examine(cases: readonly Drawn[], isForced = false): Promise<void> {
-    const found = (): Finding[] => this.#progress.findings.filter((each) => each.operation === cases[0]?.operation);
+    const found = (): Finding[] =>
+      this.#progress.findings.filter((each) => each.operation === cases[0]?.operation);
     const lacks = (kind: Finding["kind"]): boolean => !found().some((each) => each.kind === kind);
     // Each further case of such an operation would cost a process.
     if (found().some(({ end }) => end === "was stopped" || end === "crashed")) return;
     const all = (await this.#screen(cases)).sort((a, b) => b.millis - a.millis);
-    if (found().filter(({ kind }) => kind === "too cheap").length < 2) await this.#findCheap(all, isForced ? 0 : 0.9);
-    const refused = all.findLast((each) => (each.plainShare ?? 1) < 0.95 && each.millis < 2 * PROMISED.millis);
+    if (found().filter(({ kind }) => kind === "too cheap").length < 2)
+      await this.#findCheap(all, isForced ? 0 : 0.9);
+    const refused = all.findLast(
+      (each) => (each.plainShare ?? 1) < 0.95 && each.millis < 2 * PROMISED.millis,
+    );
     if (refused && lacks("newly refused")) await this.#confirmRefused(refused);
-    const dear = all.findLast((each) => each.plainShare !== undefined && each.repetitions <= DEAR_REPETITIONS_MAX);
+    const dear = all.findLast(
+      (each) => each.plainShare !== undefined && each.repetitions <= DEAR_REPETITIONS_MAX,
+    );
     if (dear && dear.millis < ALMOST_NOTHING.millis && lacks("too dear")) await this.#confirmDear(dear);
   }
 
@@ -70,7 +77,10 @@ export class Search {
       this.#progress[fits ? "cases" : "skipped"] += 1;
       this.#progress.fitted[drawn.operation] ||= fits;
       if ("end" in answer)
-        return [...suspects, { ...answer, millis: Number.MAX_VALUE, repetitions: drawn.isRepeated ? ENDLESS : 1, drawn }];
+        return [
+          ...suspects,
+          { ...answer, millis: Number.MAX_VALUE, repetitions: drawn.isRepeated ? ENDLESS : 1, drawn },
+        ];
       suspects.push(...answer.map((estimate) => ({ ...estimate, drawn })));
     }
     return suspects;
@@ -79,7 +89,14 @@ export class Search {
   async #measure(child: WatchedChild, { drawn, size, repetitions }: Suspect): Promise<Call> {
     if (child !== this.child) child.use(drawn.family, [drawn]);
     const measured = await child.ask("measure", child === this.child ? drawn.at : 0, size, repetitions);
-    return { ...measured, id: drawn.id, operation: drawn.operation, source: sourceOf(drawn), size, repetitions };
+    return {
+      ...measured,
+      id: drawn.id,
+      operation: drawn.operation,
+      source: sourceOf(drawn),
+      size,
+      repetitions,
+    };
   }
 
   /** Confirms the costliest estimates that are above this part of the bound, until one is a finding. */
@@ -87,12 +104,18 @@ export class Search {
     const isCostly = (cost: Cost): boolean => ratio(cost, this.#target.bound) >= part;
     const worst = (key: keyof Cost, isSingle: boolean): Suspect[] =>
       all
-        .filter((each) => each[key] >= part * this.#target.bound[key] && (each.repetitions === 1) === isSingle)
+        .filter(
+          (each) => each[key] >= part * this.#target.bound[key] && (each.repetitions === 1) === isSingle,
+        )
         .sort((a, b) => b[key] - a[key])
         .slice(0, 2);
-    const suspects = [false, true].flatMap((isSingle) => [...worst("millis", isSingle), ...worst("megabytes", isSingle)]);
+    const suspects = [false, true].flatMap((isSingle) => [
+      ...worst("millis", isSingle),
+      ...worst("megabytes", isSingle),
+    ]);
     for (const rough of new Set(suspects)) {
-      const answer = rough.plainShare === undefined ? [] : await this.child.ask("refine", rough.drawn.at, rough.size);
+      const answer =
+        rough.plainShare === undefined ? [] : await this.child.ask("refine", rough.drawn.at, rough.size);
       const suspect = "end" in answer ? rough : { ...rough, ...answer[0] };
       if (isCostly(suspect) && (await this.#confirmCheap(suspect))) return;
     }
@@ -100,17 +123,21 @@ export class Search {
 
   async #confirmCheap(suspect: Suspect): Promise<boolean> {
     const { bound } = this.#target;
-    const isAbove = (call: Call, part: number): boolean => call.end === "crashed" || ratio(call, bound) > part;
+    const isAbove = (call: Call, part: number): boolean =>
+      call.end === "crashed" || ratio(call, bound) > part;
     // A clear suspect would only end the process that has the batch.
     if (!("end" in suspect) && (suspect.repetitions === 1 || ratio(suspect, bound) < 10)) {
       const first = await this.#measure(this.child, suspect);
-      if (!isAbove(first, 0.85)) { noteCall(this.#progress, first); return false; }
+      if (!isAbove(first, 0.85)) {
+        noteCall(this.#progress, first);
+        return false;
+      }
     }
     const fresh = new WatchedChild(this.#target);
     const call = await this.#measure(fresh, suspect).finally(() => fresh.stop());
     noteCall(this.#progress, call);
     if (isAbove(call, 1)) this.#report({ ...call, kind: "too cheap" });
- return isAbove(call, 1);
+    return isAbove(call, 1);
   }
 
   async #confirmRefused(suspect: Suspect): Promise<void> {
@@ -126,11 +153,12 @@ export class Search {
     // The first call of a program also compiles.
     const first = await this.#measure(this.#second, suspect);
     const call = { ...first, ...(await this.#second.ask("measure", 0, suspect.size, suspect.repetitions)) };
-    if (call.end === "reached the limit" && ratio(call, ALMOST_NOTHING) < 1) this.#report({ ...call, kind: "too dear" });
+    if (call.end === "reached the limit" && ratio(call, ALMOST_NOTHING) < 1)
+      this.#report({ ...call, kind: "too dear" });
   }
 
   #report(finding: Finding): void {
     this.#progress.findings.push(finding);
-    console.log(`${finding.kind}: ${describeCall(finding)}`);
+    process.stdout.write(`${finding.kind}: ${describeCall(finding)}\n`);
   }
 }

@@ -71,7 +71,9 @@ export class Subject {
 
   /** Runs the prepared case. */
   run(repetitions: number): Ending {
-    const own = this.source.isQuery ? encode("read", repetitions, OperationKind.Query) : encode("run", repetitions);
+    const own = this.source.isQuery
+      ? encode("read", repetitions, OperationKind.Query)
+      : encode("run", repetitions);
     return (this.#execute as Execute)(this.#request ?? own);
   }
 
@@ -105,7 +107,10 @@ export class Subject {
     const { isAtLimit, outcome } = this.run(repetitions);
     const [elapsed, used] = [performance.now() - clock, processorMillis() - start];
     // During a short call, V8's threads may still compile for earlier calls.
-    const cost = { millis: used < 100 ? Math.min(used, elapsed) : used, megabytes: Math.max(0, peakMegabytes() - peak) };
+    const cost = {
+      millis: used < 100 ? Math.min(used, elapsed) : used,
+      megabytes: Math.max(0, peakMegabytes() - peak),
+    };
     if (isAtLimit) return { ...cost, end: "reached the limit" };
     return { ...cost, end: outcome?.ok ? "returned" : "threw" };
   }

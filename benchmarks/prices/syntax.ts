@@ -1,14 +1,22 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the texts are source code.
-import { caseOf } from "./operands.ts";
+
 import { itemsOf, type Operation } from "./case.ts";
+import { caseOf } from "./operands.ts";
 
 const ASSIGNING = "+ - * / % ** << >> >>> & | ^ && || ??".split(" ");
 const COMPARING = "== != === !== < <= > >= in instanceof".split(" ");
-const PAIRS = itemsOf("$any @ $any ¦ $any @ $same ¦ $text @ $same ¦ $bigint @ $bigint ¦ $number @ $number ¦ $text @ 1 ¦ $text @ $object");
+const PAIRS = itemsOf(
+  "$any @ $any ¦ $any @ $same ¦ $text @ $same ¦ $bigint @ $bigint ¦ $number @ $number ¦ $text @ 1 ¦ $text @ $object",
+);
 const TARGETS = itemsOf(`
   { let x = $any; x @ $any; kept[i] = x } ¦ { const o = { x: $bigint }; o.x @ $bigint; kept[i] = o }
   { kept[0] = $text; kept[0] @ 1 } ¦ let x = $any » x @ $any ¦ $object[$text] @ 1`);
-const TEMPLATES = ["`${$any}`", "`${$text}${$any}`[0]", "String.raw`a${$any}`", "((...all) => all)`a${$any}`"];
+const TEMPLATES = [
+  "`${$any}`",
+  "`${$text}${$any}`[0]",
+  "String.raw`a${$any}`",
+  "((...all) => all)`a${$any}`",
+];
 
 const FORMS = itemsOf(`
   +$any ¦ -$any ¦ ~$any ¦ !$any ¦ typeof $any ¦ void $any ¦ -$bigint ¦ ~$bigint ¦ $any ? 1 : 2
@@ -49,7 +57,10 @@ function operationOf(name: string, forms: readonly string[]): Operation {
 }
 
 const withOperator = (operator: string, forms: readonly string[]): Operation =>
-  operationOf(`operator ${operator}`, forms.map((form) => form.replace("@", operator)));
+  operationOf(
+    `operator ${operator}`,
+    forms.map((form) => form.replace("@", operator)),
+  );
 
 /** The operators, the forms of syntax, and idioms of several calls. */
 export const SYNTAX: readonly Operation[] = [

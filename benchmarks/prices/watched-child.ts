@@ -17,9 +17,15 @@ process.on("exit", () => {
 
 /** What a process has used, with its ended children. */
 function usageOf(pid: number | undefined): Cost {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").replace(/^.*\) /, "").split(" ").map(Number);
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8")
+    .replace(/^.*\) /, "")
+    .split(" ")
+    .map(Number);
   const resident = /VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0;
-  return { millis: 10 * fields.slice(11, 15).reduce((sum, ticks) => sum + ticks), megabytes: Number(resident) * 1024e-6 };
+  return {
+    millis: 10 * fields.slice(11, 15).reduce((sum, ticks) => sum + ticks),
+    megabytes: Number(resident) * 1024e-6,
+  };
 }
 
 /** The processor time of this process and all its children. */
@@ -63,7 +69,10 @@ export class WatchedChild {
       throw new Error(`the process for the cases has not started:\n${this.#lastErrors}`);
     this.#isLoaded = true;
     const { millis, megabytes } = this.#target.bound;
-    return this.#send([name, ...args], { millis: 1.5 * millis, megabytes: 2 * megabytes + 200 }) as Answer<Name>;
+    return this.#send([name, ...args], {
+      millis: 1.5 * millis,
+      megabytes: 2 * megabytes + 200,
+    }) as Answer<Name>;
   }
 
   async stop(): Promise<void> {
@@ -96,18 +105,24 @@ export class WatchedChild {
       if (child.killed) return;
       const now = usageOf(child.pid);
       start ??= now;
-      used = { ...used, millis: now.millis - start.millis, megabytes: Math.max(used.megabytes, now.megabytes - start.megabytes) };
+      used = {
+        ...used,
+        millis: now.millis - start.millis,
+        megabytes: Math.max(used.megabytes, now.megabytes - start.megabytes),
+      };
       if (used.millis > most.millis || used.megabytes > most.megabytes) child.kill("SIGKILL");
     }, 50);
     let onExit = (): void => undefined;
     return new Promise((resolve, reject) => {
       onExit = () => resolve(child.killed ? { ...used, end: "was stopped" } : used);
-      child.on("exit", onExit).on("message", ({ size, answer, failure }: { size?: number; answer?: unknown; failure?: string }) => {
-        if (child.killed) return;
-        if (failure !== undefined) reject(new Error(failure));
-        else if (size === undefined) resolve(answer);
-        else [start, used] = [undefined, { ...used, size, megabytes: 0 }];
-      });
+      child
+        .on("exit", onExit)
+        .on("message", ({ size, answer, failure }: { size?: number; answer?: unknown; failure?: string }) => {
+          if (child.killed) return;
+          if (failure !== undefined) reject(new Error(failure));
+          else if (size === undefined) resolve(answer);
+          else [start, used] = [undefined, { ...used, size, megabytes: 0 }];
+        });
       child.send(request, () => undefined);
     }).finally(() => {
       clearInterval(watchdog);
