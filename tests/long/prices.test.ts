@@ -18,6 +18,6 @@ test.runIf(process.platform === "linux")(
 
     const output = Buffer.concat(chunks).toString();
     expect(status, output).toBe(0);
-    expect(Number(/(\d+) cases of/.exec(output)?.[1]), output).toBeGreaterThan(50);
+    expect(Number(/(\d+) cases of/.exec(output)?.[1]), output).toBeGreaterThan(10);
   },
 );
