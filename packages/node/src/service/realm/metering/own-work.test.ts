@@ -55,6 +55,7 @@ const WITH_COLLECTIONS = {
   "wrong escapes in parameters": "new URLSearchParams(escapes)",
   "the removal of parameters": 'new URLSearchParams(equals).delete("a")',
   "the origin of a blob": "times(10, () => blob.origin)",
+  "the pattern of an assertion": "times(10, () => assert.doesNotMatch(lines, /\\s{1,50}x/))",
   "a loose comparison": "times(20, () => assert.notEqual(1, long))",
   "a deep comparison": "assert.deepEqual(some, others)",
   "the names of events": "times(100, () => emitter.eventNames())",

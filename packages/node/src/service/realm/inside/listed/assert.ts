@@ -1,5 +1,6 @@
 // `node:assert` with fixed messages. Node's quote the source file, and differ between its versions.
-import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
+import { test } from "../patterns/regexp-methods.ts";
 import { textOf } from "./conversions.ts";
 import { isDeepEqual, isLooselyEqual } from "./deep-equal.ts";
 import { sizeOf } from "./node-calls.ts";
@@ -24,6 +25,11 @@ function fail(details: Members): never {
   throw details["message"] instanceof Error ? details["message"] : new AssertionError(details);
 }
 
+function matches(pattern: RegExp, text: string): boolean {
+  const isCounted = meter.countsSizes && meter.call !== undefined && pattern.test === RegExp.prototype.test;
+  return isCounted ? test(pattern, text) : pattern.test(text);
+}
+
 function assertions(isStrict: boolean): object {
   const tests: [string, string, Test][] = [
     ["equal", "notEqual", isStrict ? Object.is : isLooselyEqual],
@@ -42,8 +48,8 @@ function assertions(isStrict: boolean): object {
     add(name, holds);
     add(opposite, (actual, expected) => !holds(actual, expected));
   }
-  add("match", (text, pattern) => typeof text === "string" && (pattern as RegExp).test(text));
-  add("doesNotMatch", (text, pattern) => typeof text === "string" && !(pattern as RegExp).test(text));
+  add("match", (text, pattern) => typeof text === "string" && matches(pattern as RegExp, text));
+  add("doesNotMatch", (text, pattern) => typeof text === "string" && !matches(pattern as RegExp, text));
   const ok = (actual: unknown, message: unknown): void => {
     if (!actual) fail({ message, actual, expected: true, operator: "ok" });
   };
