@@ -168,7 +168,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   get roles(): readonly string[] {
     // The list is copied, because the replica's own list must not reach the service's realm.
     const certified = [...(this.#invocationFor("roles").user?.roles ?? [])];
-    countSize(SIZE_STEPS.context * (2 + certified.length + (this.#declaredRoles?.length ?? 0)));
+    countSize(SIZE_STEPS.item * (6 + certified.length + (this.#declaredRoles?.length ?? 0)));
     return Object.freeze(this.#declaredRoles?.filter((role) => certified.includes(role)) ?? certified);
   }
 

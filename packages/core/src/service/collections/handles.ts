@@ -6,9 +6,9 @@ import type { IndexRange, Range } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { PlainDataError, StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeClass } from "../values/freeze-class.ts";
-import { countAccess } from "../values/function-guard.ts";
+import { countAccess, countSize } from "../values/function-guard.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
-import { ACCESS_STEPS } from "../values/work.ts";
+import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
 import type { StoredCollection } from "./stored-collection.ts";
 import type { StoredIndex } from "./stored-index.ts";
 
@@ -104,6 +104,7 @@ class CallIterator {
   readonly return: (value?: unknown) => IteratorResult<unknown> | undefined;
 
   constructor(inner: Iterator<unknown>, calls: Calls) {
+    countSize(SIZE_STEPS.iterator);
     const call = calls.running;
     this.next = () => {
       if (calls.running !== call) throw new StateOutsideCommandError();

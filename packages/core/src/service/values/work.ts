@@ -82,8 +82,10 @@ export const SIZE_STEPS = {
   /** An item of a plain state's list that is visited, and one that is only moved. */
   item: 8,
   movedItem: 0.0625,
-  /** A use of the context, and each role that it compares. */
-  context: 8,
+  /** A use of the context. */
+  context: 24,
+  /** An iterator of a collection or an index. */
+  iterator: 300,
   /** A reader of an event. */
   reader: 60,
   /** The lookup of a scheduled command. */
