@@ -8,22 +8,27 @@ import { formatTable, note, printLine } from "@destiny/cli/output/print";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { resultOf } from "@destiny/client/calls/operation-result";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { connect } from "destiny";
 import { BenchCluster } from "../cluster/bench-cluster.ts";
-import { cpuMillisOf } from "../cluster/processes.ts";
 import { FIRST_REQUEST, LOADS, type Load } from "./loads.ts";
+import { runServiceLoads, WAYS, type Way } from "./service-loads.ts";
+import { measureWaits, PAUSE_MILLIS, TIMEOUT_MILLIS } from "./waits.ts";
 
 const ABOUT = `
 Each load gets a new cluster on this machine. One identity opens sessions at all coordinators, and each session keeps four requests of the
 largest size in flight. Another identity puts one small value after the other, at each coordinator in turn. The exit status is 1 if a put
 takes a second or more. The last column is the most processor time that the average replica has used during one put. It depends less on
-other programs that run on this machine.`;
+other programs that run on this machine.
+
+With --function, the cluster runs a service instead. Users of one organisation repeat the given function as a command, as a query and as a
+scheduled command. Users of another organisation make small commands and queries. The function gets the collection "rows", the argument and
+the context, and may use "z". The exit status is 1 if a small call takes two seconds or more, or if a view changes. Example:
+
+  npm run bench:fairness -- --function '({ rows }, text) => { for (;;) text.toUpperCase(); }' --argument '"é".repeat(1000)'`;
 
 const GOAL_MILLIS = 1_000;
-const TIMEOUT_MILLIS = 120_000;
 const REQUESTS_IN_FLIGHT = 4;
-const PAUSE_MILLIS = 20;
 
 interface Options {
   readonly protocol: string;
@@ -32,11 +37,9 @@ interface Options {
   readonly seconds: number;
   readonly share?: string;
   readonly load?: number;
-}
-
-interface Put {
-  readonly millis: number;
-  readonly cpuMillis: number;
+  readonly function?: string;
+  readonly argument: string;
+  readonly way?: Way;
 }
 
 await new Command("bench:fairness")
@@ -47,11 +50,15 @@ await new Command("bench:fairness")
   .option("--seconds <n>", "how long each load lasts", whole(1, 100), 7)
   .option("--load <n>", "run only the load in this row", whole(1, LOADS.length))
   .option("--share <size>", "give each client this share, such as 16MiB")
+  .option("--function <source>", "the source text of a service's costly function")
+  .option("--argument <source>", "an expression for that function's argument", "null")
+  .addOption(new Option("--way <way>", "call that function only in this way").choices(WAYS))
   .addHelpText("after", ABOUT)
   .action(run)
   .parseAsync();
 
 async function run(options: Options): Promise<void> {
+  if (options.function !== undefined) return runServiceLoads({ ...options, source: options.function });
   const rows: (string | number)[][] = [];
   for (const load of LOADS.filter((_, at) => (options.load ?? at + 1) === at + 1)) {
     note(load.name);
@@ -59,11 +66,8 @@ async function run(options: Options): Promise<void> {
     const { puts, done } = await measure(cluster, load, options).finally(cluster.stop);
     const rate = (done.bytes / 2 ** 20 / options.seconds).toFixed(1);
     note(`  ${rate} MiB of its operations succeeded in a second, and ${done.failures} operations failed`);
-    const millis = puts.map((put) => put.millis).sort((a, b) => a - b);
-    const cpuMillis = Math.max(...puts.map((put) => put.cpuMillis));
-    const [median = 0, longest = 0] = [millis[millis.length >> 1], millis.at(-1)];
-    rows.push([load.name, millis.length, Math.round(median), Math.round(longest), Math.round(cpuMillis)]);
-    if (longest >= GOAL_MILLIS) process.exitCode = 1;
+    rows.push([load.name, puts.count, puts.median, puts.longest, puts.cpuMillis]);
+    if (puts.longest >= GOAL_MILLIS) process.exitCode = 1;
   }
   printLine(`${options.protocol}, ${options.replicas} replicas, ${options.sessions} sessions`);
   printLine(formatTable(["beside", "puts", "median put, ms", "longest put, ms", "processor, ms"], rows));
@@ -96,14 +100,7 @@ async function measure(cluster: BenchCluster, load: Load, options: Options) {
     }
   };
   const floods = costly.flatMap((client) => Array.from({ length: REQUESTS_IN_FLIGHT }, () => flood(client)));
-  const puts: Put[] = [];
-  do {
-    await setTimeout(PAUSE_MILLIS);
-    const [cpuBefore, begun] = [cpuMillisOf(cluster.replicaPids), performance.now()];
-    await others[puts.length % replicas]?.put("probe", "1");
-    const millis = performance.now() - begun;
-    puts.push({ millis, cpuMillis: (cpuMillisOf(cluster.replicaPids) - cpuBefore) / replicas });
-  } while (performance.now() < end);
+  const puts = await measureWaits(cluster, end, (index) => others[index % replicas]?.put("probe", "1"));
   await Promise.all([...costly, ...others].map((each) => each.close()));
   await Promise.all(floods);
   return { puts, done };

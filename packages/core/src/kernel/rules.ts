@@ -290,6 +290,10 @@ const FIRST_LEVEL = {
   lastingSignOuts: 8,
   /** Under the rules "0.7", an operation is charged by the sizes of its operands and its result, unless it takes constant time. */
   countedSizes: 8,
+  /** Other accounts wait for an account's due commands only within a budget of work. */
+  scheduledBudgets: 8,
+  /** Only rounds repay the debt of a long operation, which also counts for an identity that is alone. */
+  longDebts: 8,
 } as const;
 
 /**

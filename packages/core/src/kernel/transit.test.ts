@@ -213,3 +213,11 @@ test.each([
   secondsWhile(rate, () => transit.isAnySending);
   expect({ isFarSlower: transit.isFarSlower(1), retryDelay: transit.retryDelay }).toEqual(expected);
 });
+
+test("a long entry gives each step twice its duration, for eight times that duration", () => {
+  const { transit, secondsWhile } = stage();
+  transit.onLongEntry(transit.links.now() - 900_000);
+  transit.onLongEntry(transit.links.now() - 100_000);
+  expect(secondsWhile(0, () => transit.stepDelay === 1_800_000)).toBe(7);
+  expect(transit.stepDelay).toBe(0);
+});

@@ -18,6 +18,11 @@ const SURVEY_MICROS: Micros = 200_000;
 const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 /** An agreement waits for busy processors this many more times than a round trip: to verify, to sign and to sync. */
 const LOAD_DELAYS = 4;
+/**
+ * A peer may need `factor` times as long for an entry as this replica. That excuse lasts for `lasting` times the
+ * entry's duration, because a `DelayAccount` forgives delays that are further apart.
+ */
+const LONG_ENTRY = { factor: 2, lasting: 8 };
 /** Links are long from this round trip on. Processors have spare time while load causes at most this share of it. */
 const LONG_LINKS = { micros: 20_000, loadShare: 1 / 8 };
 /**
@@ -101,6 +106,7 @@ export class Transit {
    * Whether a state transfer is making progress, or waits for the next checkpoint. The checkpointer sets it.
    */
   isFetchingState = false;
+  #longEntry = { micros: 0, until: 0 };
 
   constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks, suspicionDelay: Micros) {
     this.durations = durationsOf(suspicionDelay);
@@ -242,7 +248,19 @@ export class Transit {
 
   /** The time that load adds to a step of an agreement. */
   get stepDelay(): Micros {
-    return LOAD_DELAYS * this.loadDelay;
+    return Math.max(LOAD_DELAYS * this.loadDelay, LONG_ENTRY.factor * this.#longEntryMicros);
+  }
+
+  /** Called after an entry with much work. Every correct peer is silent while it executes such an entry. */
+  onLongEntry(begunAt: Micros): void {
+    const now = this.links.now();
+    const micros = Math.min(now - begunAt, this.durations.timeout);
+    const until = now + LONG_ENTRY.lasting * micros;
+    if (until > this.#longEntry.until) this.#longEntry = { micros, until };
+  }
+
+  get #longEntryMicros(): Micros {
+    return this.links.now() < this.#longEntry.until ? this.#longEntry.micros : 0;
   }
 
   /** Whether links or processors are so busy that the latency of every coordinator varies. */

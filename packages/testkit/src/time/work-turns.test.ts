@@ -84,6 +84,29 @@ test("after a long operation its identity waits for several rounds, and others d
   expect(drain(stage)).toHaveLength(1);
 });
 
+test.each([
+  [7, 3],
+  [8, 1],
+])("at level %i, a hundred entries without a round run %i long operations", (level, count) => {
+  const { stage, ran } = open(level);
+  stage.execute(calls("a", Array(9).fill("long")));
+  for (let entry = 1; entry <= 100; entry += 1) stage.execute(calls("b", ["cheap"], entry));
+  expect(ran.filter((text) => text === "long")).toHaveLength(count);
+});
+
+test.each([
+  [7, 18],
+  [8, 10],
+])("at level %i, an identity that is alone runs %i long operations in 30 rounds", (level, count) => {
+  const { stage, ran } = open(level);
+  stage.execute(calls("a", Array(50).fill("long")));
+  for (let round = 0; round < 40; round += 1) {
+    if (round === 10) ran.length = 0;
+    stage.execute(...stage.readings(NOW));
+  }
+  expect(ran).toHaveLength(count);
+});
+
 test("the work of many identities is bounded together, and each gets a turn before any gets a second", () => {
   const { stage, ran } = open();
   const names = numbered("client", 24);

@@ -41,7 +41,8 @@ type OptionalOption =
   | "observer"
   | "evicted"
   | "taken"
-  | "onScheduledFailure";
+  | "onScheduledFailure"
+  | "onQueueBehind";
 
 export interface ExecutionStateOptions
   extends Pick<ExecutorOptions, RequiredOption | OptionalOption>,

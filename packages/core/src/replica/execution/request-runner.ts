@@ -21,7 +21,7 @@ import { WORK_LIMITS } from "./time/work-limits.ts";
 /** `time`, `keys` and `unfinished` are absent if the cluster has no agreed time. */
 export interface RequestRunnerOptions
   extends OperationRunnerOptions,
-    Partial<Pick<TaskParts, "time" | "keys" | "unfinished" | "turns" | "onScheduledFailure">> {
+    Partial<Pick<TaskParts, "time" | "keys" | "unfinished" | "turns" | "onScheduledFailure" | "onQueueBehind">> {
   readonly clients: Pick<ClientTable, "isWithinBudget" | "setWithinBudget">;
   readonly epoch?: Pick<EpochState, "hasEnded" | "clientChange"> | undefined;
   /**
@@ -56,6 +56,8 @@ interface RunningRequest {
   readonly results: Uint8Array[];
   /** The work that is not charged to the request's identity. */
   readonly freeWork?: number;
+  /** As in {@link Deferred}. */
+  readonly firstTime?: number | undefined;
 }
 
 const TOO_MANY_WAITING_MESSAGE = "too many requests wait for the agreed time; try again later";
@@ -94,6 +96,7 @@ export class RequestRunner {
       ...{ service, hash, parameters, epoch, quota, turns, onScheduledFailure, time, keys, unfinished },
       operations: this.#operations,
       users: this.#options.users,
+      onQueueBehind: this.#options.onQueueBehind,
       onWork: (units: number) => this.#addWork(units),
       onStep: () => {
         this.#steps += 1;
@@ -249,7 +252,9 @@ export class RequestRunner {
 
     const results = [...deferred.results];
     time.onChange();
-    const awaited = this.#runOperations({ request, results }, entry, hasTime ? time.now : null);
+    if (hasTime && time.commands.isAnyBehind) deferred.firstTime ||= time.now;
+    const { firstTime } = deferred;
+    const awaited = this.#runOperations({ request, results, firstTime }, entry, hasTime ? time.now : null);
     if (awaited !== null) {
       if (time.deferred.advance(deferred, results, awaited === "time")) return true;
       this.#finishAtOnce({ request, results }, entry);
@@ -295,7 +300,7 @@ export class RequestRunner {
 
   /** Runs operations within the allowance of their identity. */
   #runAllowed(
-    { request, results, freeWork = 0 }: RunningRequest,
+    { request, results, freeWork = 0, firstTime }: RunningRequest,
     { delivery }: RunningEntry,
     time: TimeAnswer,
   ): Awaited | "exceeded" | null {
@@ -304,8 +309,7 @@ export class RequestRunner {
     const { caller } = occasion;
     // A turn needs rounds, and so a cluster with an agreed time.
     const turns = this.#options.time?.isAvailable === true ? this.#options.turns : undefined;
-    const sequences = this.#options.quota?.sequences;
-    if (turns !== undefined && sequences?.pace.mustWait(caller) === true) turns.waiting.add(caller);
+    if (turns !== undefined && this.#mustWait(caller, firstTime)) turns.waiting.add(caller);
     turns?.onRequest(caller);
     const allowance = turns?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
     // A returned request takes room in the log, so it waits for its turn like any other.
@@ -320,6 +324,13 @@ export class RequestRunner {
     this.#addWork(units - freeWork);
     if (awaited === "turn") turns?.waiting.add(caller);
     return awaited;
+  }
+
+  /** Whether the caller has written too much lately, or must follow due commands of its own account. */
+  #mustWait(caller: Digest, firstTime: number | undefined): boolean {
+    const { quota, time } = this.#options;
+    if (quota?.sequences?.pace.mustWait(caller) === true) return true;
+    return time?.commands.isBehind(caller, firstTime || time.now) === true;
   }
 
   #callerOf({ identity }: Request): Digest {

@@ -4,7 +4,7 @@ import type { Delivery } from "../../ordering/orderer.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
 import { hasStorageAccount } from "../state/retention/retention.ts";
 import type { UserTable } from "../state/users/user-table.ts";
-import { runDueCommands, runSteps, type ScheduledParts } from "./run-scheduled.ts";
+import { runDueCommands, runQueuesBehind, runSteps, type ScheduledParts } from "./run-scheduled.ts";
 import { Ending } from "./time/agreed-time.ts";
 import type { RoundTask } from "./time/rounds.ts";
 
@@ -29,7 +29,7 @@ interface Requests<Entry> {
 /**
  * All work of rounds, in the order in which it runs. That order is replicated behaviour. Requests follow the
  * scheduled commands, so a request sees the effects of all commands that were due at its time; only checks
- * of leases may be left for later rounds.
+ * of leases and queues that are behind may be left for later rounds.
  */
 export function roundTasks<Entry extends Delivered>(
   parts: TaskParts,
@@ -44,6 +44,7 @@ export function roundTasks<Entry extends Delivered>(
     scheduledCommands(parts),
     deferredRequests(parts, requests),
     workTurns(parts, requests),
+    queuesBehind(parts),
     hasBackground && trimming(parts),
   ].filter((task) => task !== false);
 }
@@ -163,6 +164,19 @@ function workTurns<Entry>(
         turns.giveTurns((identity) => requests.runTurn(identity, entry));
       // Replicas read their clocks only after a change.
       if (turns?.wantsEarlyRound) time.onChange();
+    },
+  };
+}
+
+/** Follows the turns, so that commands that keep scheduling themselves leave their account's calls a turn. */
+function queuesBehind(parts: TaskParts): RoundTask<Delivered> {
+  const { commands } = parts.time;
+  return {
+    hasWork: () => commands.isAnyBehind,
+    due: () => 0,
+    after: Ending.Round,
+    step({ delivery }) {
+      if (commands.isAnyBehind && !commands.hasDue) runQueuesBehind(parts, delivery);
     },
   };
 }

@@ -9,7 +9,9 @@ import type { OperationRunner, OperationRunnerOptions } from "./operation-runner
 import type { AgreedTime } from "./time/agreed-time.ts";
 import { TIME_LIMITS } from "./time/limits.ts";
 import type { UnfinishedCommand } from "./time/unfinished-command.ts";
-import { WORK_LIMITS } from "./time/work-limits.ts";
+import { present } from "../../kernel/invariant.ts";
+import { accountOfQueue, type QueuedPlace } from "./time/schedule-order.ts";
+import { QUEUE_LIMITS, WORK_LIMITS } from "./time/work-limits.ts";
 import type { WorkTurns } from "./time/work-turns.ts";
 
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
@@ -25,6 +27,8 @@ export interface ScheduledParts extends OperationRunnerOptions {
   readonly onWork: (units: number) => void;
   /** Called when a scheduled command has failed. No client learns of the failure. */
   readonly onScheduledFailure?: ((scheduled: ScheduledCommand, outcome: Outcome) => void) | undefined;
+  /** Called with the first command of a queue for which other accounts have ceased to wait. */
+  readonly onQueueBehind?: ((scheduled: ScheduledCommand) => void) | undefined;
 }
 
 /** Runs a round's steps of the unfinished command. Returns whether they count towards a checkpoint. */
@@ -63,21 +67,64 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
   return !(isSmall && unfinished.isPending);
 }
 
-/** Runs the scheduled commands that are due, up to the limits of a round. Returns their number. */
+/**
+ * Runs the due commands of the common order, up to the limits of a round. Returns their number. A queue that has
+ * used up its budget needs turns of its account, and leaves that order if it would make another account wait
+ * for a turn (docs/adr/scheduled-work.md).
+ */
 export function runDueCommands(parts: ScheduledParts, delivery: Delivery): number {
-  const { time, turns, operations } = parts;
+  const { commands, deferred } = parts.time;
+  const { pending, budgets } = commands;
   let count = 0;
-  for (; time.commands.hasDue; count += 1) {
-    if (count === TIME_LIMITS.scheduledPerEntryMax) break;
-    if (turns !== undefined && operations.work.units >= WORK_LIMITS.scheduledMax) break;
-    runFirstCommand(parts, delivery);
+  while (pending !== null && commands.hasDue && hasRoom(parts, count)) {
+    const first = present(pending.order.first, "a due command");
+    const account = accountOfQueue(first.queue);
+    if (budgets?.isUsedUp(first) && parts.turns?.isAtLimit(account)) {
+      if (!(deferred.hasOtherThan(account) || pending.hasOtherThan(account))) break;
+      pending.order.setBehind(first.queue);
+      parts.onQueueBehind?.(present(pending.find(first.number), "a due command"));
+      continue;
+    }
+    commands.runningAt = first.at;
+    runCommand(parts, first, delivery);
+    commands.runningAt = null;
+    count += 1;
   }
   return count;
 }
 
-function runFirstCommand(parts: ScheduledParts, { seq, entry }: Delivery): void {
+/**
+ * Runs due commands of the queues that are behind, one of each queue in turn, as far as the debts of their
+ * accounts allow. A queue without a due command returns to the common order.
+ */
+export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void {
+  const { time, turns, operations, quota } = parts;
+  const { order } = present(time.commands.pending, "the schedule must exist");
+  operations.work.units = 0;
+  quota?.sequences?.begin();
+  let count = 0;
+  for (const queue of order.behind) {
+    const first = order.dueIn(queue, time.now);
+    if (first === undefined) order.rejoin(queue);
+    else if (hasRoom(parts, count) && !turns?.isAtLimit(accountOfQueue(queue))) {
+      runCommand(parts, first, delivery);
+      count += 1;
+      // The queue moves to the end, where this loop meets it again.
+      order.setBehind(queue);
+    }
+  }
+}
+
+/** Whether a further command may begin after `count` others. */
+function hasRoom({ turns, operations }: ScheduledParts, count: number): boolean {
+  if (count === TIME_LIMITS.scheduledPerEntryMax) return false;
+  return turns === undefined || operations.work.units < WORK_LIMITS.scheduledMax;
+}
+
+function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: Delivery): void {
   const { time, turns, operations, hash, onScheduledFailure } = parts;
-  const scheduled = time.commands.take();
+  const { budgets } = time.commands;
+  const scheduled = time.commands.take(place.number);
   // These bytes are shorter than any request, so no request has this digest.
   const origin = hash(new Writer(32).raw(SCHEDULED_PREFIX).u48(scheduled.number).finish());
   const occasion = {
@@ -86,14 +133,14 @@ function runFirstCommand(parts: ScheduledParts, { seq, entry }: Delivery): void 
   };
   const operation = encodeOperation(OperationKind.Command, scheduled.command);
   const before = operations.work.units;
-  time.commands.runningAt = scheduled.at;
   const outcome = operations.runOne(operation, occasion, 0);
-  time.commands.runningAt = null;
   const { units } = operations.work;
   parts.onWork(units - before);
   parts.quota?.sequences?.charge(scheduled.caller);
   const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
-  if (charged > before) turns?.addDebt(scheduled.caller, charged - before);
+  const debt = Math.max(charged - before, budgets?.isUsedUp(place) ? QUEUE_LIMITS.commandMin : 0);
+  if (debt > 0) turns?.addDebt(scheduled.caller, debt);
+  budgets?.spend(place, units - before);
   if (outcome?.ok !== false) return;
   if (outcome.code === OutcomeCode.QuotaExceeded)
     return time.commands.postpone(scheduled, QUOTA_LIMITS.retryMillis);

@@ -60,7 +60,7 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
   readonly clock?: (() => number) | undefined;
   readonly readCounts?: ReadCounts | undefined;
   readonly runId?: number | undefined;
-  readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time" | "quota" | "users">;
+  readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time" | "quota" | "users" | "turns">;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
 }
@@ -122,6 +122,7 @@ export class StateQueries {
           this.hasReached(START) &&
           this.admits(caller) &&
           state.users?.actsAs(caller, expected) !== false,
+        hasLongDebt: (payer) => state.turns.hasLongDebt(payer),
       },
       vouches ? new BundleRunner(this.#runner, state.events, hash, () => this.#isOverdue) : undefined,
     );
@@ -181,6 +182,7 @@ export class StateQueries {
   get #isOverdue(): boolean {
     const { clock, state } = this.#options;
     const { commands, toleranceMillis } = state.time;
+    if (commands.isAnyBehind) return true;
     return commands.hasDeadline && clock !== undefined && clock() >= commands.dueTime + toleranceMillis;
   }
 

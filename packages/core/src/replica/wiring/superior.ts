@@ -1,5 +1,7 @@
 import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import { rulesOf } from "../../kernel/rules.ts";
+import type { Transit } from "../../kernel/transit.ts";
+import { WORK_LIMITS } from "../execution/time/work-limits.ts";
 import type { Delivery, Orderer, OrdererSuperior } from "../../ordering/orderer.ts";
 import { batchBytesOf, encodeBatch, requestsOf } from "../../wire/batch.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -22,7 +24,7 @@ import type { ReplicaOptions } from "./replica-options.ts";
 
 /** The parts of a replica that act on what its orderer reports. */
 export interface SuperiorParts {
-  readonly options: ReplicaOptions;
+  readonly options: ReplicaOptions & { readonly transit: Transit | undefined };
   readonly state: ExecutionState;
   readonly orderer: Orderer;
   readonly history: HistoryObserver | undefined;
@@ -105,7 +107,9 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   const whole = withReading(ordered, options.hash);
   const delivery = fromGenesis(whole, epoch);
   const { commands, steps, chargedWork, checkpointRequests } = executor;
+  const begunAt = options.transit?.links.now() ?? 0;
   const execution = executor.execute(delivery);
+  if (executor.chargedWork - chargedWork > WORK_LIMITS.totalMax) options.transit?.onLongEntry(begunAt);
   parts.work.add(
     delivery.value.bytes.length,
     executor.commands - commands,

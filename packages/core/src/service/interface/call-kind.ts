@@ -1,5 +1,5 @@
 const NAME_BYTES_MAX = 96;
-const [LIST, LIST_END, OBJECT, COMMA] = [0x5b, 0x5d, 0x7b, 0x2c];
+const [LIST, LIST_END, OBJECT, COMMA, QUOTE] = [0x5b, 0x5d, 0x7b, 0x2c, 0x22];
 
 /** The usual `ServiceTraits.kindOf`: a hash of JSON's first member, which names the function, or else the first byte. */
 export function kindOfCall(body: Uint8Array): number {
@@ -9,4 +9,12 @@ export function kindOfCall(body: Uint8Array): number {
   for (let at = 1; at < end && body[at] !== COMMA && body[at] !== LIST_END; at += 1)
     kind = (kind * 31 + (body[at] as number)) & 0xff_ffff;
   return kind;
+}
+
+/**
+ * The kind of a call of the form `["name", …]`, and 0 for any other call, whose first bytes a client may choose.
+ * It selects a scheduled command's queue, so a change needs a feature level.
+ */
+export function kindOfNamedCall(body: Uint8Array): number {
+  return body[0] === LIST && body[1] === QUOTE ? kindOfCall(body) : 0;
 }

@@ -2,6 +2,7 @@ import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
 import { CLOCK_LIMITS } from "@destiny/core/replica/execution/time/local-clock";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import { withoutVersion } from "@destiny/core/service/interface/version-tag";
+import { toHex } from "@destiny/core/wire/hex";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { HostLog } from "../../observability/host-log.ts";
 import { shortenForMessage } from "../replay/replay-check.ts";
@@ -13,15 +14,17 @@ import { shortenForMessage } from "../replay/replay-check.ts";
 const LOGGED_FAILURES_PER_SECOND = 10;
 /** The bytes of a command that are decoded for a log line. This is more than the line shows. */
 const COMMAND_BYTES = 512;
+/** The least time between two lines about queues that are behind. */
+const BEHIND_PAUSE_MILLIS = 10_000;
 
 type TimeOptions = Pick<
   ReplicaOptions,
-  "clock" | "monotonicClock" | "onTimeStatus" | "onLeasesExtended" | "onClocksDisagree" | "onScheduledFailure"
+  "clock" | "monotonicClock" | "onTimeStatus" | "onLeasesExtended" | "onClocksDisagree" | "onScheduledFailure" | "onQueueBehind"
 >;
 
 /**
  * The replica's options for the agreed time: this machine's clocks, and callbacks that log what no client is
- * told, namely wrong clocks and failed scheduled commands.
+ * told, namely wrong clocks and scheduled commands that fail or are behind.
  */
 export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): TimeOptions {
   let [second, logged, omitted] = [0, 0, 0];
@@ -41,6 +44,7 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       const advice = "commands that need the time wait until the clocks are set right, for example by NTP";
       log("warn", "clocks disagree", { readings: shownReadings.sort().join(", "), advice });
     },
+    onQueueBehind: behindLoggerOf(log, clock),
     onScheduledFailure: ({ at, command }, outcome) => {
       // A result that is too large is no failure here: the command has run, and nobody reads a scheduled
       // command's result.
@@ -51,9 +55,7 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       omitted += Number(logged > LOGGED_FAILURES_PER_SECOND);
       if (logged > LOGGED_FAILURES_PER_SECOND) return;
       log("warn", "scheduled command failed", {
-        command: shortenForMessage(
-          Buffer.from(withoutVersion(command).subarray(0, COMMAND_BYTES)).toString("utf8"),
-        ),
+        command: formatCommand(command),
         due: formatDate(at),
         error: shortenForMessage(
           outcome.text ||
@@ -64,6 +66,24 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       omitted = 0;
     },
   };
+}
+
+function behindLoggerOf(log: HostLog, clock: () => number): TimeOptions["onQueueBehind"] {
+  let loggedAt = Number.NEGATIVE_INFINITY;
+  return ({ at, caller, user, command }) => {
+    if (Math.abs(clock() - loggedAt) < BEHIND_PAUSE_MILLIS) return;
+    loggedAt = clock();
+    log("warn", "scheduled commands are behind", {
+      account: user?.organisation ?? toHex(caller),
+      command: formatCommand(command),
+      due: formatDate(at),
+      advice: "other accounts' calls now run before them; make them cheaper, or spread their times",
+    });
+  };
+}
+
+function formatCommand(command: Uint8Array): string {
+  return shortenForMessage(Buffer.from(withoutVersion(command).subarray(0, COMMAND_BYTES)).toString("utf8"));
 }
 
 function logTimeStatus(log: HostLog, { agreed, aheadMillis = 0, jumpMillis = 0 }: TimeStatus): void {

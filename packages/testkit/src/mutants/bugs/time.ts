@@ -9,6 +9,7 @@ const READS = "docs/adr/certified-reads.md";
 const SOURCE = "docs/adr/agreed-time.md";
 const CLUSTERS = "packages/testkit/src/time/agreed-time.test.ts";
 const EXECUTION = "packages/testkit/src/time/execution.test.ts";
+const SCHEDULED_WORK = "packages/testkit/src/time/scheduled-work.test.ts";
 
 /** The agreed time, deferred requests and scheduled commands; peers that lie in certified reads. */
 export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
@@ -51,6 +52,21 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "this.#isRoundNew ? this.#round : this.#round + 1;",
     replace: "this.#round;",
     test: [EXECUTION, "a request gets no time from readings"],
+  },
+  "scheduled-work-unbounded": {
+    title: "counts no work of scheduled commands: one account's flood stops all calls",
+    source: "docs/adr/scheduled-work.md",
+    file: "packages/core/src/replica/execution/run-scheduled.ts",
+    find: "budgets?.spend(place, units - before);",
+    test: [SCHEDULED_WORK, "another account waits for one budget"],
+  },
+  "call-overtakes-own-deadline": {
+    title: "runs a call before its account's due commands: a flood postpones the own deadline",
+    source: "docs/adr/scheduled-work.md",
+    file: "packages/core/src/replica/execution/request-runner.ts",
+    find: "time?.commands.isBehind(caller, firstTime || time.now) === true",
+    replace: "false",
+    test: [SCHEDULED_WORK, "own call follows all of its due commands"],
   },
   "deferred-request-ordered-again": {
     title: "takes a deferred request for a new one when its client repeats it",

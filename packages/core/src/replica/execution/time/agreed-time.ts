@@ -233,6 +233,7 @@ export class AgreedTime implements DirectPart {
       this.elapsed.follow(clock);
     }
     this.#now = Math.max(this.#now, clock);
+    this.commands.budgets?.onTime(this.#now);
     this.#changeCount += 1;
     return true;
   }
@@ -279,6 +280,7 @@ export class AgreedTime implements DirectPart {
 
   #advance(agreed: CountedReading, demand: RoundDemand): void {
     this.#now = Math.max(this.#now, agreed.clock);
+    this.commands.budgets?.onTime(this.#now);
     if (this.hasElapsedTime) this.elapsed.advance(agreed);
     if (demand.pausesLeases) this.leaseTime?.standStill(this.elapsed.now);
     else this.leaseTime?.advance(this.elapsed.now, this.commands.pending?.due ?? Number.POSITIVE_INFINITY);
@@ -366,7 +368,8 @@ export class AgreedTime implements DirectPart {
 
   get #parts(): TimeParts {
     const { deferred, elapsed, leaseTime } = this;
-    return { readings: this.#readings, timestamps: this.#timestamps, deferred, elapsed, leaseTime };
+    const { budgets } = this.commands;
+    return { readings: this.#readings, timestamps: this.#timestamps, deferred, elapsed, leaseTime, budgets };
   }
 
   #noDeferredRequests(): DeferredRequests {

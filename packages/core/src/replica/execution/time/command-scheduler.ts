@@ -1,12 +1,15 @@
 import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
+import { kindOfNamedCall } from "../../../service/interface/call-kind.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import type { ClientChange } from "../../state/members/client-change.ts";
 import { NO_TIME } from "../invocation/running-invocation.ts";
 import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../invocation/schedule-changes.ts";
 import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import type { LeaseTime } from "./lease-time.ts";
+import { accountOf } from "../../../wire/user-id.ts";
+import { QueueBudgets } from "./queue-budgets.ts";
 import { Schedule } from "./schedule.ts";
 
 /** What the scheduler uses of `AgreedTime`. */
@@ -20,6 +23,8 @@ interface SchedulerTime {
 export class CommandScheduler implements ScheduleSink {
   /** The commands that have not run; null while the cluster has no agreed time. */
   pending: Schedule | null = null;
+  /** Present from feature level 8, if calls wait for due commands. */
+  budgets: QueueBudgets | undefined;
   /** `AgreedTime` saves and loads this number with its own state. */
   lastNumber = 0;
   /** The work of the commands that batches have made due since the last round. It is saved likewise. */
@@ -49,7 +54,7 @@ export class CommandScheduler implements ScheduleSink {
     return this.pending !== null && this.#options.traits.steps !== undefined;
   }
 
-  /** When the next command runs. None runs while a command is unfinished. */
+  /** When the next command of the common order runs. None runs while a command is unfinished. */
   get dueTime(): number {
     if (this.pending === null || this.#options.unfinished.isPending) return Number.POSITIVE_INFINITY;
     return this.pending.due;
@@ -67,12 +72,25 @@ export class CommandScheduler implements ScheduleSink {
     return this.#time.leaseTime === undefined && this.hasDue;
   }
 
+  /** Whether any queue has left the common order. */
+  get isAnyBehind(): boolean {
+    return this.pending !== null && this.pending.order.behind.size > 0;
+  }
+
+  /** Whether a queue of the caller's account is behind with a command that was due at this time. */
+  isBehind(caller: Digest, time: number): boolean {
+    if (this.pending === null || !this.isAnyBehind) return false;
+    const { order } = this.pending;
+    return [...order.behindOf(accountOf(caller))].some((queue) => order.dueIn(queue, time) !== undefined);
+  }
+
   refusal(demand: ScheduleDemand): string | null {
     return this.pending === null ? NO_TIME : this.pending.refusal(demand);
   }
 
   add(scheduled: ScheduledCommand): void {
     const at = Math.min(Math.max(scheduled.at, this.#earliestFor(scheduled)), COUNTER_MAX);
+    if (this.runningAt === null && this.pending?.size === 0) this.budgets?.onFirstCommand();
     this.lastNumber += 1;
     present(this.pending, "the schedule must exist").add({ ...scheduled, at }, this.lastNumber);
     this.#time.onChange();
@@ -109,9 +127,9 @@ export class CommandScheduler implements ScheduleSink {
     present(this.pending, "the schedule must exist").add({ ...scheduled, at }, number);
   }
 
-  /** Removes and returns the first scheduled command. */
-  take(): ReturnType<Schedule["take"]> {
-    return present(this.pending, "the schedule must exist").take();
+  /** Removes and returns a command that is about to run. */
+  take(number: number): ReturnType<Schedule["take"]> {
+    return present(this.pending, "the schedule must exist").remove(number);
   }
 
   /** Brings forward the commands of the clients from which a change takes something, if the service wants that. */
@@ -135,6 +153,9 @@ export class CommandScheduler implements ScheduleSink {
 
   open(entries: Entries): void {
     const { parameters, traits } = this.#options;
-    this.pending = new Schedule(entries, rulesOf(parameters).clientShares, traits.scheduledMax);
+    const { clientShares, scheduledBudgets } = rulesOf(parameters);
+    const kindOf = scheduledBudgets && this.#keepsDeadlines ? kindOfNamedCall : undefined;
+    this.pending = new Schedule(entries, clientShares, traits.scheduledMax, kindOf);
+    this.budgets = kindOf && new QueueBudgets(this.pending.order);
   }
 }

@@ -28,6 +28,11 @@ export interface Deferred {
    * request of its client.
    */
   needsTime: boolean;
+  /**
+   * The first time that the request could use while a queue was behind; 0 or absent before. The request waits
+   * only for those commands of its account's queues that were due then.
+   */
+  firstTime?: number;
 }
 
 /**
@@ -82,6 +87,11 @@ export class DeferredRequests {
   hasKey(key: Digest): boolean {
     for (const { request } of this.ofCaller(this.#callerOf(key))) if (request.identity === key) return true;
     return false;
+  }
+
+  /** Whether any other account has a deferred request. */
+  hasOtherThan(account: Digest): boolean {
+    return this.#counts.ofAccount(account) < this.size;
   }
 
   /** The oldest request that is of none of these callers. */

@@ -13,50 +13,38 @@ import {
   scheduledBytesOf,
 } from "../invocation/schedule-changes.ts";
 import { fits, TIME_LIMITS } from "./limits.ts";
+import { isBefore, type Place, queueIdOf, ScheduleOrder } from "./schedule-order.ts";
 
 /** First byte of the key of a scheduled command. */
 const SCHEDULED = 1;
 
-/**
- * The sort key of a scheduled command. Commands run in the order of `at`, and of `number` if the times are
- * equal.
- */
-interface Place {
-  readonly at: number;
-  /** A serial number that is unique among all commands that the cluster has scheduled. */
-  readonly number: number;
-}
-
-/** A scheduled command's place, and the index of that place in the heap. */
-interface HeapItem extends Place {
-  index: number;
-}
-
 /** The scheduled commands: one entry of the tree for each, and their order in memory. */
 export class Schedule implements PendingCommands {
+  readonly order: ScheduleOrder = new ScheduleOrder();
   readonly #entries: Entries;
-  /** A binary heap with the first command at index 0. */
-  readonly #heap: HeapItem[] = [];
-  readonly #byNumber = new Map<number, HeapItem>();
+  readonly #kindOf: ((command: Uint8Array) => number) | undefined;
   readonly #hasShares: boolean;
   readonly #countMax: number;
   readonly #counts = new Holdings();
   readonly #bytes = new Holdings();
 
-  constructor(entries: Entries, hasShares: boolean, countMax: number = TIME_LIMITS.scheduledMax) {
+  /** Without `kindOf`, all commands are in one queue. */
+  constructor(entries: Entries, hasShares: boolean, countMax: number = TIME_LIMITS.scheduledMax, kindOf?: (command: Uint8Array) => number) {
+    this.#kindOf = kindOf;
     this.#countMax = countMax;
     this.#entries = entries;
     this.#hasShares = hasShares;
     for (const { key, value } of entries.entries()) {
       if (key[0] !== SCHEDULED) continue;
       const input = new Reader(key.subarray(1));
-      this.#push({ at: input.u48(), number: input.u48() });
-      this.#account(new Reader(value).digest(), 1, value.length - DIGEST_BYTES);
+      const scheduled = decodeEntry(value);
+      this.#push({ at: input.u48(), number: input.u48() }, scheduled);
+      this.#account(scheduled.caller, 1, value.length - DIGEST_BYTES);
     }
   }
 
   get size(): number {
-    return this.#heap.length;
+    return this.order.places.size;
   }
 
   /** What the commands take in the state tree. */
@@ -64,9 +52,14 @@ export class Schedule implements PendingCommands {
     return this.#bytes.total + this.size * SCHEDULED_ENTRY_BYTES;
   }
 
-  /** The time of the first command; infinite if there is none. */
+  /** The time of the first command of the common order; infinite if there is none. */
   get due(): number {
-    return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY;
+    return this.order.first?.at ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether any other account has a scheduled command. */
+  hasOtherThan(account: Digest): boolean {
+    return this.#counts.ofAccount(account) < this.size;
   }
 
   /** The reason why the commands cannot be scheduled; null if they can. */
@@ -92,30 +85,28 @@ export class Schedule implements PendingCommands {
   add(scheduled: ScheduledCommand, number: number): void {
     const [{ at, caller }, value] = [scheduled, encodeEntry(scheduled)];
     this.#entries.put(keyOf({ at, number }), value);
-    this.#push({ at, number });
+    this.#push({ at, number }, scheduled);
     this.#account(caller, 1, value.length - DIGEST_BYTES);
   }
 
   /** Removes and returns the first command. */
   take(): ScheduledCommand & Place {
-    return this.remove(present(this.#heap[0], "a command must be scheduled").number);
+    return this.remove(present(this.order.first, "a command must be scheduled").number);
   }
 
   /** The command with this number, unless that command has run or was cancelled. */
   find(number: number): ScheduledCommand | undefined {
-    const item = this.#byNumber.get(number);
+    const item = this.order.places.get(number);
     return item && this.#read(item);
   }
 
   /** Removes and returns the command with this number, which must exist. */
   remove(number: number): ScheduledCommand & Place {
-    const item = present(this.#byNumber.get(number), "the command must be scheduled");
+    const item = present(this.order.places.get(number), "the command must be scheduled");
     const scheduled = this.#read(item);
     const key = keyOf(item);
     this.#entries.delete(key);
-    this.#byNumber.delete(number);
-    const last = this.#heap.pop() as HeapItem;
-    if (last !== item) this.#settle(last, item.index);
+    this.order.remove(number);
     this.#account(scheduled.caller, -1, -scheduledBytesOf(scheduled));
     return scheduled;
   }
@@ -131,7 +122,7 @@ export class Schedule implements PendingCommands {
       places.sort((a, b) => (isBefore(a, b) ? -1 : 1)).slice(0, count);
     let found: Place[] = [];
     let last: Place | undefined;
-    for (const place of this.#heap) {
+    for (const place of this.order.places.values()) {
       if ((after !== undefined && !isBefore(after, place)) || isBefore(last, place)) continue;
       if (found.push(place) < 2 * count) continue;
       found = firstOf(found);
@@ -164,7 +155,7 @@ export class Schedule implements PendingCommands {
    */
   bringForward(at: number, replace: (scheduled: ScheduledCommand) => Uint8Array | null): number {
     let count = 0;
-    for (const place of this.#heap.toSorted((a, b) => a.number - b.number)) {
+    for (const place of [...this.order.places.values()].sort((a, b) => a.number - b.number)) {
       const scheduled = this.#read(place);
       const command = replace(scheduled);
       if (command === null) continue;
@@ -180,28 +171,8 @@ export class Schedule implements PendingCommands {
     this.#bytes.add(caller, bytes);
   }
 
-  #push({ at, number }: Place): void {
-    const item = { at, number, index: this.#heap.length };
-    this.#byNumber.set(number, item);
-    this.#settle(item, item.index);
-  }
-
-  /** Puts an item into a free index of the heap, and moves the item up or down until the heap is in order. */
-  #settle(item: HeapItem, free: number): void {
-    const heap = this.#heap;
-    let index = free;
-    for (;;) {
-      const parent = index === 0 ? undefined : heap[(index - 1) >> 1];
-      const [left, right] = [heap[2 * index + 1], heap[2 * index + 2]];
-      const child = isBefore(right, left) ? right : left;
-      const movesUp = isBefore(item, parent);
-      if (!movesUp && !isBefore(child, item)) break;
-      const other = (movesUp ? parent : child) as HeapItem;
-      heap[index] = other;
-      [index, other.index] = [other.index, index];
-    }
-    heap[index] = item;
-    item.index = index;
+  #push(place: Place, { caller, command }: Omit<ScheduledCommand, "at">): void {
+    this.order.add(place, this.#kindOf === undefined ? "" : queueIdOf(caller, this.#kindOf(command)));
   }
 }
 
@@ -209,10 +180,6 @@ function shareRefusal(caller: Digest, held: string): string {
   return isUserOrOrganisation(caller)
     ? `this user or its organisation has used up its share of the scheduled commands: the organisation has ${held} that have not run`
     : `this client has used up its share of the scheduled commands, with ${held} that have not run`;
-}
-
-function isBefore(a: Place | undefined, b: Place | undefined): boolean {
-  return a !== undefined && b !== undefined && (a.at < b.at || (a.at === b.at && a.number < b.number));
 }
 
 function keyOf({ at, number }: Place): Uint8Array {

@@ -6,6 +6,7 @@ import type { CountedReading } from "./agreement.ts";
 import type { DeferredRequests } from "./deferred-requests.ts";
 import type { ElapsedTime } from "./elapsed-time.ts";
 import type { LeaseTime } from "./lease-time.ts";
+import type { QueueBudgets } from "./queue-budgets.ts";
 
 /** The plain fields of the agreed time's state. */
 interface TimeCounters {
@@ -25,6 +26,7 @@ export interface TimeParts {
   readonly deferred: DeferredRequests;
   readonly elapsed: ElapsedTime;
   readonly leaseTime: LeaseTime | undefined;
+  readonly budgets: QueueBudgets | undefined;
 }
 
 export function encodeTime(counters: TimeCounters, parts: TimeParts, rules: Rules): Uint8Array {
@@ -43,6 +45,10 @@ export function encodeTime(counters: TimeCounters, parts: TimeParts, rules: Rule
   if (rules.batchTime) {
     out.u48(counters.roundServiceTime).u48(counters.workInBatches);
     out.u48(parts.elapsed.atRoundStart).u48(parts.leaseTime?.ofBatches ?? 0);
+  }
+  if (parts.budgets !== undefined) {
+    parts.budgets.write(out);
+    for (const { firstTime = 0 } of parts.deferred.all()) out.u48(firstTime);
   }
   return out.finish();
 }
@@ -69,6 +75,11 @@ export function decodeTime(record: Uint8Array, parts: TimeParts): TimeCounters {
   parts.elapsed.atRoundStart = next(parts.elapsed.now);
   const ofBatches = next(0);
   if (parts.leaseTime !== undefined) parts.leaseTime.ofBatches = ofBatches;
+  // A record below feature level 8 ends here.
+  if (input.remaining > 0) {
+    parts.budgets?.read(input);
+    for (const deferred of parts.deferred.all()) deferred.firstTime = input.u48();
+  }
   input.end();
   return { now, round, agreedRound, lastNumber, isRoundRestarted, roundServiceTime, workInBatches };
 }

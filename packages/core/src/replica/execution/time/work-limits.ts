@@ -16,6 +16,11 @@ export const WORK_LIMITS = {
   /** Each entry repays this much of every debt, so that a light load needs no rounds. */
   perEntry: 4_000,
   /**
+   * From feature level 8, entries repay no debt above this. A client can have many entries ordered while its long
+   * operation runs, and they would let the next one run before anybody else's request.
+   */
+  longDebt: 80_000,
+  /**
    * A new request has one unit free for this many of its bytes, because sending and logging them has already
    * slowed the client.
    */
@@ -31,4 +36,19 @@ export const WORK_LIMITS = {
   expiryDebtMax: 20_000,
   /** The most debt for a round's steps of a deletion. The rest of the turn is for reads and renewals. */
   deletionStepMax: 30_000,
+} as const;
+
+/** From feature level 8, the limits of one account's scheduled commands of one function, in units of work. */
+export const QUEUE_LIMITS = {
+  /** Other accounts wait for the due commands until these have spent this much. */
+  budget: 250_000,
+  /** Each millisecond between the times of two commands renews this much of the budget. */
+  renewedPerMilli: 25,
+  /** What a queue has spent is cut off here. */
+  spentMax: 1_000_000,
+  /** The least work of a command. It covers taking the command from the schedule. */
+  commandMin: 80,
+  /** This much of each command's work is divided by `cheapDivisor`, so that many plain deadlines fit. */
+  cheapUnits: 500,
+  cheapDivisor: 8,
 } as const;

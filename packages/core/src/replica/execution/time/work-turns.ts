@@ -32,12 +32,14 @@ export class WorkTurns implements DirectPart {
   #turnLeft = Number.POSITIVE_INFINITY;
   #entries: Entries | null = null;
   readonly #hasEarlyTurns: boolean;
+  readonly #hasLongDebts: boolean;
   /** The identity whose request has run last, and the rounds since a request of another one. */
   #latest: { readonly identity: Digest; rounds: number } | null = null;
 
   constructor(unfinished: UnfinishedCommand, rules: Rules) {
     this.#unfinished = unfinished;
     this.#hasEarlyTurns = rules.earlyTurns;
+    this.#hasLongDebts = rules.longDebts;
   }
 
   /** Whether an identity will soon have to wait unless a round ends. */
@@ -66,6 +68,16 @@ export class WorkTurns implements DirectPart {
     return this.#divisorOf(identity) * Math.min(own, WORK_LIMITS.totalMax - this.#totalDebt, this.#turnLeft);
   }
 
+  /** Whether the debt of the caller's account lets it begin no operation. */
+  isAtLimit(caller: Digest): boolean {
+    return (this.#debts.get(accountOf(caller)) ?? 0) >= WORK_LIMITS.identityMax;
+  }
+
+  /** Whether the caller's account has a debt that only rounds repay. */
+  hasLongDebt(caller: Digest): boolean {
+    return this.#hasLongDebts && (this.#debts.get(accountOf(caller)) ?? 0) > WORK_LIMITS.longDebt;
+  }
+
   /** Counts work for the identity alone. Scheduled commands have their own total limit. */
   addDebt(caller: Digest, work: number): void {
     const identity = accountOf(caller);
@@ -75,7 +87,8 @@ export class WorkTurns implements DirectPart {
 
   /** Counts the work of a request. */
   charge(identity: Digest, work: number): void {
-    const units = Math.ceil(work / this.#divisorOf(accountOf(identity)));
+    const beyondTurn = this.#hasLongDebts ? Math.max(0, work - WORK_LIMITS.totalMax) : 0;
+    const units = Math.ceil((work - beyondTurn) / this.#divisorOf(accountOf(identity)) + beyondTurn);
     this.addDebt(identity, units);
     // One long operation must not make the other identities wait for a round.
     this.#totalDebt += Math.min(units, WORK_LIMITS.identityMax);
@@ -89,7 +102,9 @@ export class WorkTurns implements DirectPart {
     if (hasRoundEnded && this.#latest !== null)
       this.#latest.rounds = Math.min(this.#latest.rounds + 1, WORK_LIMITS.aloneRounds);
     if (this.#debts.size === 0) return;
+    const repaidMax = this.#hasLongDebts && !hasRoundEnded ? WORK_LIMITS.longDebt : WORK_LIMITS.debtMax;
     for (const [identity, debt] of this.#debts) {
+      if (debt > repaidMax) continue;
       if (debt > units) this.#debts.set(identity, debt - units);
       else this.#debts.delete(identity);
     }
@@ -127,8 +142,7 @@ export class WorkTurns implements DirectPart {
   }
 
   #mayWork(account: Digest): boolean {
-    const debt = this.#debts.get(account) ?? 0;
-    return this.#turnLeft > 0 && this.#totalDebt < WORK_LIMITS.totalMax && debt < WORK_LIMITS.identityMax;
+    return this.#turnLeft > 0 && this.#totalDebt < WORK_LIMITS.totalMax && !this.isAtLimit(account);
   }
 
   open(entries: Entries): void {

@@ -15,6 +15,12 @@ export const VOUCH_LIMITS = {
   /** No further query of a bundle begins after this much work, or these bytes of results. */
   bundleUnits: 20_000,
   bundleBytes: 2_097_152,
+  /**
+   * A bundle with more work is ordered, because the collector and the members would run it one after the other.
+   * It counts this many times for its account, whose next reads are therefore ordered without a first run.
+   */
+  longUnits: 250_000,
+  longFactor: 40,
   /** The bundles of one collector that a member remembers, and those of them that are one client's. */
   bundles: 1_024,
   clientBundles: 256,

@@ -44,12 +44,12 @@ function bundleOf(name = "caller", epoch = 0): Uint8Array {
 }
 
 /** Member 0 of three, which has executed a barrier for this run id. */
-function start(named = RUN) {
+function start(named = RUN, featureLevel = 6) {
   const effects: Effect[] = [];
   const options = {
     ...{ self: 0, faults: FaultModel.hybrid(3), hash, service: service.create(), runId: RUN },
     clock: () => 6_000,
-    parameters: defaultParameters(3, { featureLevel: 6 }),
+    parameters: defaultParameters(3, { featureLevel }),
     clientPolicy: { type: "list", clients: new Set([ALICE, BOB]) },
     replies: "proven",
   } as const;
@@ -93,13 +93,41 @@ function start(named = RUN) {
     reads.open({ client: ALICE, topic: ReadTopic.Unanimous, request, reply });
     return reply;
   };
-  return { ...parts, reads, drain, ask, open };
+  return { ...parts, reads, drain, ask, open, running: options.service };
 }
 
 test("a vouch is for one caller", () => {
   const { ask } = start();
   expect(ask(ALICE).subject).not.toBe(ask(BOB).subject);
   expect(ask(ALICE).vouch?.digests).not.toEqual(ask(BOB).vouch?.digests);
+});
+
+test("a member vouches for no result while a queue of scheduled commands is behind", () => {
+  const { ask, state } = start();
+  vi.spyOn(state.time.commands, "isAnyBehind", "get").mockReturnValue(true);
+  expect(ask().vouch?.digests).toEqual([hash(new Uint8Array(0))]);
+});
+
+test("an account with the debt of a long operation gets no vouch", () => {
+  const { ask, state } = start(RUN, 8);
+  state.turns.addDebt(ALICE, 600_000);
+  expect([ask(ALICE).vouch, ask(BOB).vouch]).toEqual([null, expect.anything()]);
+});
+
+test("a collector passes no long query on, and runs none of that account for a minute", () => {
+  const { open, drain, reads, running } = start();
+  const query = vi.spyOn(running, "query").mockImplementation((_, invocation) => {
+    present(invocation?.work, "a meter").units += 600_000;
+    return new Uint8Array(1);
+  });
+  for (let tick = 0; tick < 240; tick += 1) {
+    expect(open(bundleOf())).toHaveBeenCalledOnce();
+    reads.tick();
+  }
+  expect(drain().filter(({ type }) => type === "broadcast")).toEqual([]);
+  expect(query).toHaveBeenCalledOnce();
+  open(bundleOf());
+  expect(query).toHaveBeenCalledTimes(2);
 });
 
 test("a member vouches for no result while its clock shows that a scheduled command is overdue", () => {

@@ -29,6 +29,8 @@ export interface VoucherOptions extends Callers {
   readonly runner: BundleRunner;
   /** Whether the present state is of the bundle's epoch, and admits the key as the caller that it expects. */
   readonly serves: (caller: Digest, bundle: QueryBundle) => boolean;
+  /** Whether the payer's account has just had a long operation ordered. Its reads then wait for its turn too. */
+  readonly hasLongDebt: (payer: Digest) => boolean;
 }
 
 /** A bundle, as a member is asked about it. */
@@ -158,7 +160,7 @@ export class Voucher {
     const { runner, serves, runs, self, runId } = this.#options;
     const { way, reason } = planRead({
       "not-serving": !serves(open.caller, open.bundle),
-      busy: !this.#hasBudget(open),
+      busy: !this.#hasBudget(open) || this.#options.hasLongDebt(open.payer),
       restart: !runs.check(self, runId),
     });
     if (way === "ordered") return this.#refuse(open, reason);
@@ -170,9 +172,13 @@ export class Voucher {
     return findings === null ? this.#refuse(open, "member-late") : this.#sign(open, findings);
   }
 
-  #runFirst(open: OpenBundle): readonly Uint8Array[] {
+  #runFirst(open: OpenBundle): readonly Uint8Array[] | undefined {
     const { runner, port, faults } = this.#options;
     const { findings, results } = runner.run(open.caller, open.bundle.queries);
+    if (runner.units > VOUCH_LIMITS.longUnits) {
+      this.#spend(open, VOUCH_LIMITS.longFactor);
+      return this.#refuse(open, "busy");
+    }
     const { state } = findings;
     if (!needsConfirmation(open.bundle, state.revisions)) this.#close(open);
     // With f = 1, the collector's second vouch confirms this state. More members must hear of it directly.
@@ -183,7 +189,7 @@ export class Voucher {
   }
 
   #sign(open: OpenBundle, findings: Findings): undefined {
-    const { jobs, hash, runner } = this.#options;
+    const { jobs, hash } = this.#options;
     const { collector, subject } = open;
     const { digests } = findings;
     const { seq, entry, revisions } = findings.state;
@@ -191,15 +197,20 @@ export class Voucher {
     open.findings = findings;
     open.target = state;
     open.vouches += 1;
-    const units = runner.units + VOUCH_LIMITS.signatureUnits;
-    this.#clients[collector]?.spend(open.payer, units);
-    this.#collectors.spend(collector, units);
-    this.#total.spend(null, units);
+    this.#spend(open);
     const digest = vouchDigest(subject, state, resultsDigest(digests, hash), hash);
     jobs.certify({ type: "vouch", digest }, (result) => {
       const vouch = result.type === "certified" ? { state, digests, signature: result.certificate } : null;
       this.#send(collector, new VouchAnswer({ subject, vouch, newRun: null }));
     });
+  }
+
+  /** Counts the runner's last work. */
+  #spend({ collector, payer }: OpenBundle, payerFactor = 1): void {
+    const units = this.#options.runner.units + VOUCH_LIMITS.signatureUnits;
+    this.#clients[collector]?.spend(payer, payerFactor * units);
+    this.#collectors.spend(collector, units);
+    this.#total.spend(null, units);
   }
 
   #hasBudget(open: OpenBundle): boolean {

@@ -1,0 +1,194 @@
+import { QUEUE_LIMITS } from "@destiny/core/replica/execution/time/work-limits";
+import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { PagedMap } from "@destiny/core/service/storage/paged-map";
+import { userIdOf } from "@destiny/core/wire/user-id";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { expect, test } from "vitest";
+import { keyOf, request, Stage, timed } from "./stage.ts";
+
+const START = 1_800_000_000_000;
+const DUE = START + 60_000;
+const LATE = DUE + 5_000;
+const WORST = 600_000;
+
+/** A name, units of work, and the number of copies that the call schedules for the past. */
+type Call = readonly [name: string, units?: number, copies?: number];
+const REPORT: Call = ["report", 10_000];
+const CLOSE: Call = ["close", 60];
+/** The reports that fit into a budget, and those of a few turns. */
+const REPORTS_MAX = QUEUE_LIMITS.budget / 10_000 + 10;
+const encode = (call: Call) => Buffer.from(JSON.stringify(call));
+
+class Recorder implements Service {
+  readonly state = new PagedMap();
+  readonly ran: string[] = [];
+  readonly query = this.apply;
+
+  apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
+    const [name, units = 0, copies = 0] = JSON.parse(Buffer.from(operation).toString()) as Call;
+    for (let made = 0; made < copies; made += 1) invocation?.schedule(0, operation);
+    if (invocation?.work) invocation.work.units += units;
+    this.ran.push(name);
+    return new Uint8Array(0);
+  }
+}
+
+type Options = ConstructorParameters<typeof Stage>[1];
+
+function open(featureLevel = 8, options: Options = {}) {
+  const service = new Recorder();
+  const { ran } = service;
+  const stage = new Stage({ featureLevel }, { service, ...options });
+  let clock = LATE;
+  const schedule = (name: string, call: Call, count = 1, timeOf = (_index: number) => DUE): void => {
+    for (let index = 0; index < count; index += 1)
+      stage.state.time.commands.add({ at: timeOf(index), caller: keyOf(name), command: encode(call) });
+  };
+  const send = (name: string, call: Call, time = clock): void => {
+    clock = Math.max(clock, time);
+    stage.execute(...timed(time, request(name, time, [encodeOperation(OperationKind.Command, encode(call))])));
+  };
+  const runUntil = (isDone: () => boolean): void => {
+    for (let rounds = 0; rounds < 2_000 && !isDone(); rounds += 1) stage.agree(++clock);
+    expect(isDone()).toBe(true);
+  };
+  /** The commands that run between a call of this client and its reply. */
+  const waitOf = (name: string, time = clock + 1): string[] => {
+    ran.length = 0;
+    send(name, ["call"], time);
+    runUntil(() => ran.includes("call"));
+    return ran.slice(0, ran.indexOf("call"));
+  };
+  return { stage, ran, schedule, send, runUntil, waitOf };
+}
+
+const countOf = (names: readonly string[], name: string) => names.filter((each) => each === name).length;
+
+test.each([0, 1])("another account waits for one budget of reports that are %i ms apart", (gap) => {
+  const { stage, ran, schedule, send, waitOf, runUntil } = open();
+  schedule("flood", REPORT, 500, (index) => DUE + gap * index);
+  send("flood", ["early"], START);
+  expect(waitOf("other").length).toBeLessThan(REPORTS_MAX);
+  runUntil(() => stage.state.time.scheduled === 0);
+  expect(countOf(ran, "report")).toBe(500);
+  expect(stage.state.time.commands.isAnyBehind).toBe(false);
+});
+
+test("at level 7 a call waits for all reports, and a raise bounds those that were scheduled before", () => {
+  const [kept, raised] = [open(7), open(7)];
+  for (const { schedule } of [kept, raised]) schedule("flood", REPORT, 500);
+  expect(kept.waitOf("other")).toHaveLength(500);
+  const { waitOf } = open(8, { after: raised.stage, epoch: { number: 1, slotsBefore: 1 } });
+  expect(waitOf("other").length).toBeLessThan(REPORTS_MAX);
+});
+
+test("a flood postpones neither another account's command nor its own of another function", () => {
+  const { schedule, waitOf } = open();
+  schedule("flood", REPORT, 500);
+  schedule("flood", CLOSE, 1, () => DUE + 1);
+  schedule("seller", REPORT, 1, () => DUE + 2);
+  const before = waitOf("other");
+  expect(before.slice(-2)).toEqual(["close", "report"]);
+  expect(before.length).toBeLessThan(REPORTS_MAX);
+});
+
+test("another account's command does not wait for a flood while nobody calls", () => {
+  const { schedule, ran, runUntil } = open();
+  schedule("flood", REPORT, 500);
+  schedule("seller", CLOSE, 1, () => LATE + 5);
+  runUntil(() => ran.includes("close"));
+  expect(ran.length).toBeLessThan(REPORTS_MAX);
+});
+
+test("an account's own call follows all of its due commands", () => {
+  const { stage, schedule, waitOf } = open();
+  schedule("flood", REPORT, 500);
+  waitOf("other");
+  const left = stage.state.time.scheduled;
+  expect(left).toBeGreaterThan(400);
+  expect(waitOf("flood")).toHaveLength(left);
+});
+
+test("the commands of an account that delays nobody keep their order", () => {
+  const { schedule, waitOf } = open();
+  schedule("owner", REPORT, 100);
+  schedule("owner", CLOSE);
+  expect(waitOf("owner").indexOf("close")).toBe(100);
+});
+
+test("25,000 cheap deadlines of one moment hold, and a flood of them is bounded", () => {
+  const { schedule, waitOf } = open();
+  schedule("seller", ["close"], 27_000);
+  const { length } = waitOf("bidder");
+  expect(length).toBeGreaterThanOrEqual(25_000);
+  expect(length).toBeLessThan(27_000);
+});
+
+test("costly deadlines that an outage has gathered hold", () => {
+  const { schedule, send, waitOf } = open();
+  schedule("seller", REPORT, 500, (index) => DUE + 1_000 * index);
+  send("seller", ["early"], START);
+  expect(waitOf("bidder", DUE + 3_600_000)).toHaveLength(500);
+});
+
+test("commands that a call spreads over an idle past get one budget", () => {
+  const { schedule, send, waitOf } = open();
+  send("flood", ["early"], START);
+  schedule("flood", REPORT, 256, (index) => DUE + 1_000 * index);
+  expect(waitOf("other", DUE + 3_600_000).length).toBeLessThan(REPORTS_MAX);
+});
+
+test("the users of an organisation have one budget", () => {
+  const { stage, waitOf } = open();
+  for (let index = 0; index < 500; index += 1) {
+    const user = { organisation: "acme", user: `${index}`, roles: [] };
+    stage.state.time.commands.add({ at: DUE, caller: userIdOf("acme", user.user, digestOf), user, command: encode(REPORT) });
+  }
+  expect(waitOf("other").length).toBeLessThan(REPORTS_MAX);
+});
+
+test.each([1, 2])("beside a worst command that schedules %i copies, a call waits for no second one", (copies) => {
+  const { schedule, waitOf, ran, runUntil } = open();
+  schedule("flood", ["worst", WORST, copies]);
+  for (let call = 0; call < 10; call += 1) {
+    ran.length = 0;
+    runUntil(() => ran.length > 0);
+    expect(waitOf("other")).toEqual([]);
+  }
+});
+
+test("an account whose commands multiply is still served itself", () => {
+  const { stage, schedule, waitOf } = open();
+  schedule("flood", ["report", 10_000, 2], 100);
+  waitOf("other");
+  const { scheduled } = stage.state.time;
+  expect(waitOf("flood").length).toBeLessThan(scheduled + 10);
+});
+
+test("a replica that restarts in every round has the state of one that does not", () => {
+  const [steady, first] = [open(), open()];
+  for (const { schedule, send } of [steady, first]) {
+    for (const name of ["b", "a"]) schedule(name, ["report", 30_000, 1], 20);
+    for (const name of ["other", "a"]) send(name, [name]);
+  }
+  let { stage } = first;
+  for (let round = 0; round < 60; round += 1) {
+    ({ stage } = open(8, { after: stage }));
+    for (const each of [stage, steady.stage]) each.agree(LATE + round);
+    expect(stage.checkpoint().root).toBe(steady.stage.checkpoint().root);
+  }
+  expect(steady.ran.filter((name) => name !== "report")).toEqual(["other", "a"]);
+});
+
+test("a queue stays behind through a restore", () => {
+  const before = open();
+  before.schedule("flood", REPORT, 200);
+  before.waitOf("other");
+  const epoch = { number: 1, slotsBefore: 1, restoredAt: LATE };
+  const { stage, waitOf } = open(8, { after: before.stage, epoch });
+  expect(waitOf("third")).toEqual([]);
+  const left = stage.state.time.scheduled;
+  expect(waitOf("flood")).toHaveLength(left);
+});
