@@ -2,7 +2,7 @@
 // and each access then compares its key with all of them.
 import { wordsOf } from "./big-integers.ts";
 import { read } from "./joined-texts.ts";
-import { chargeSize, perCall, STEPS } from "./sizes.ts";
+import { chargeSize, lengthOf, perCall, STEPS } from "./sizes.ts";
 
 /** V8's `String::kMaxHashCalcLength`. */
 const HASHED_LENGTH_MAX = 16_383;
@@ -13,6 +13,8 @@ const SMALL_TABLE = 64;
 const longKeys = perCall(() => new Map<number, Set<string>>());
 /** For each large map or set, how many numbers it has taken into each bucket. */
 const bucketsByTable = new WeakMap<object, Uint32Array>();
+/** V8 keeps a table's deleted entries until it next rebuilds the table. */
+const deletionsByTable = new WeakMap<object, { count: number; lastKey: unknown; renewals: number }>();
 const bits = new DataView(new ArrayBuffer(8));
 
 /** A text that is looked up in any hash table, such as the members of an object. */
@@ -30,10 +32,28 @@ export function chargeTextKey(key: string): void {
 /** An access to a map or set, which has changed the table's size by `added`. */
 export function chargeKey(table: { readonly size: number }, key: unknown, added: number): void {
   if (added > 0) chargeSize(STEPS.entry);
+  if (added !== 0 && table.size >= SMALL_TABLE) noteChange(table, key, added);
   if (typeof key === "string") return chargeTextKey(key);
   if (typeof key !== "number" && typeof key !== "bigint") return;
   const compared = typeof key === "number" ? 1 : 2 + wordsOf(key) / 4;
   chargeSize(compared * (table.size < SMALL_TABLE ? 1 + table.size / 8 : collisions(table, key, added)));
+}
+
+/** A key that is deleted and added again collides with its own deleted entries. */
+function noteChange(table: { readonly size: number }, key: unknown, added: number): void {
+  const deletions = deletionsByTable.get(table);
+  if (added < 0) {
+    chargeSize(STEPS.object);
+    deletionsByTable.set(table, { count: (deletions?.count ?? 0) + 1, lastKey: key, renewals: deletions?.renewals ?? 0 });
+  } else if (deletions !== undefined && deletions.lastKey === key) {
+    deletions.renewals += 1;
+    chargeSize(Math.min(deletions.renewals, table.size) / 3);
+  }
+}
+
+/** Skipping the deleted entries at the beginning of a map or set. */
+export function skippingSteps(table: unknown): number {
+  return Math.min(deletionsByTable.get(table as object)?.count ?? 0, lengthOf(table)) / 6;
 }
 
 function collisions(table: { readonly size: number }, key: number | bigint, added: number): number {
@@ -52,6 +72,7 @@ function collisions(table: { readonly size: number }, key: number | bigint, adde
 /** To be called when a map or set has been emptied. */
 export function forgetKeys(table: object): void {
   bucketsByTable.delete(table);
+  deletionsByTable.delete(table);
 }
 
 /** Thomas Wang's functions for 32 and for 64 bits, which V8 uses. */

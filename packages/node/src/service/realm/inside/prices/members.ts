@@ -13,7 +13,11 @@ const DENSE_LENGTH_MAX = 0x200_0000;
 const FIRST_ROOM = 16;
 /** Adding a named member, which may make a hidden class. */
 const MEMBER_STEPS = 80;
+/** V8 has no fast path for a new index, because the prototype of lists is frozen. */
+const NEW_ITEM_STEPS = 30;
 
+/** An object that is known to be no proxy. */
+let lastOwner: object | undefined;
 /** How many items V8 has room for, for each object to which the call has assigned an item. */
 const rooms = perCall(() => new Map<object, number>());
 /** The lists whose items are in a hash table. */
@@ -28,7 +32,7 @@ export function name<Key>(key: Key): Key {
 
 /** A computed name in a new object. */
 export function defined<Key>(key: Key): Key {
-  chargeSize(MEMBER_STEPS + roomSteps(key));
+  chargeSize(3 * MEMBER_STEPS + roomSteps(key));
   return key;
 }
 
@@ -55,9 +59,8 @@ function chargeStore(owner: unknown, key: unknown, value: unknown): void {
   if (meter.call === undefined || Object(owner) !== owner) return;
   const index = indexOf(key);
   if (ArrayBuffer.isView(owner)) chargeElement(owner, value);
-  else if (index >= FIRST_ROOM) chargeItem(owner as object, index);
-  else if (index >= 0) chargeSize(index === 0 ? STEPS.object : 2);
-  else if (key !== "length") chargeSize(MEMBER_STEPS);
+  else if (index >= 0) chargeItem(owner as object, index);
+  else if (key !== "length") chargeSize(typeof key === "number" ? 2 * MEMBER_STEPS : MEMBER_STEPS);
   else if (Array.isArray(owner) && !isProxy(owner)) {
     // Converting an object here would run its method once more.
     const length = typeof value === "object" ? lengthInList(value) : Number(numeric(value));
@@ -83,14 +86,14 @@ export function newListSteps(length: number): number {
 }
 
 function chargeItem(owner: object, index: number): void {
-  let room = rooms().get(owner);
-  if (room === undefined) {
-    chargeSize(STEPS.entry);
-    room = isProxy(owner) ? Number.POSITIVE_INFINITY : 0;
-    rooms().set(owner, room);
-  }
   chargeSize(4);
-  if (index < room || index in owner) return;
+  if (owner !== lastOwner && isProxy(owner)) return;
+  lastOwner = owner;
+  if (index in owner) return;
+  chargeSize(NEW_ITEM_STEPS);
+  if (index < FIRST_ROOM) return chargeSize(index > 0 && index - 1 in owner ? 0 : STEPS.item * (1.5 * index + FIRST_ROOM));
+  const room = rooms().get(owner) ?? 0;
+  if (index < room) return;
   const length = Array.isArray(owner) && !SPARSE_LISTS.has(owner) ? owner.length : 0;
   if (index < length && length <= DENSE_LENGTH_MAX) rooms().set(owner, length);
   else if (index - Math.max(room, length) < GAP_MAX && length <= DENSE_LENGTH_MAX) {
@@ -127,12 +130,17 @@ export function chargedKeys(value: unknown): PropertyKey[] {
 /** The operand of `for…in`, for which V8 first lists all members, and the inherited ones too. */
 export function enumerated<Value>(value: Value): Value {
   if (meter.call === undefined) return value;
-  for (
-    let each = Object(indexed(value));
-    each !== null && each !== Object.prototype && !isProxy(each);
-    each = Object.getPrototypeOf(each)
-  )
-    chargeSize(8 + 2 * listingSteps(Object.keys(each).length));
+  const hasIndexes = typeof value === "string" || Array.isArray(value) || ArrayBuffer.isView(value);
+  if (hasIndexes && !SPARSE_LISTS.has(value as object)) {
+    chargeSize(100);
+    return indexed(value);
+  }
+  let each = Object(value);
+  while (each !== null && each !== Object.prototype && !isProxy(each)) {
+    const keys = Object.keys(each);
+    chargeSize(20 + (indexOf(keys[0]) >= 0 ? 100 + 60 * keys.length : 0) + 2 * listingSteps(keys.length));
+    each = Object.getPrototypeOf(each);
+  }
   return value;
 }
 

@@ -1,5 +1,5 @@
 import { isProxy } from "node:util/types";
-import { chargeKey, forgetKeys } from "./hash-keys.ts";
+import { chargeKey, forgetKeys, skippingSteps } from "./hash-keys.ts";
 import { isIterable, watched } from "./iteration.ts";
 import { read } from "./joined-texts.ts";
 import { chargedKeys, indexed, listingSteps, name, store } from "./members.ts";
@@ -107,7 +107,7 @@ const iterating = calling(0, (builtIn, self, args) => {
 
 const OF_TABLES = {
   "has delete": accessing,
-  "keys values entries": fixed(STEPS.object),
+  "keys values entries": before((self) => STEPS.object + skippingSteps(self)),
   forEach: calling(
     0,
     before((self) => 2 * lengthOf(self)),

@@ -6,12 +6,18 @@ import { chargeSize, STEPS } from "./sizes.ts";
 /** The conversion of an object. A list and a service's own method count their work themselves. */
 function objectSteps(value: unknown): number {
   if (typeof value === "function") return 3_000;
-  return typeof value === "object" && value !== null ? STEPS.object : 0;
+  return typeof value === "object" && value !== null ? 50 : 0;
+}
+
+/** V8 stops at a first character that is no digit, sign or space. */
+function mayBeNumber(text: string): boolean {
+  const first = text.charCodeAt(0);
+  return first <= 0x39 || first >= 0x7f || text.startsWith("Infinity");
 }
 
 /** A value that is converted to a number. */
 export function numeric<Value>(value: Value): Value {
-  if (typeof value === "string") chargeSize(8 + STEPS.readCharacter * read(value).length);
+  if (typeof value === "string") chargeSize(12 + (mayBeNumber(read(value)) ? value.length : 0));
   else if (typeof value !== "number")
     chargeSize(typeof value === "bigint" ? wordSteps(wordsOf(value)) : objectSteps(value));
   return value;
@@ -21,7 +27,7 @@ export function numeric<Value>(value: Value): Value {
 export function printed<Value>(value: Value): Value {
   if (typeof value === "number") chargeSize((value | 0) === value ? 6 : STEPS.fraction);
   else if (typeof value === "bigint") chargeSize(digitSteps(wordsOf(value)));
-  else if (typeof value !== "string") chargeSize(value instanceof Date ? 300 : 2 * objectSteps(value));
+  else if (typeof value !== "string") chargeSize(value instanceof Date ? 300 : objectSteps(value));
   return value;
 }
 

@@ -1,3 +1,4 @@
+import { skippingSteps } from "./hash-keys.ts";
 import { chargeListing, listed, passed, rests } from "./iteration.ts";
 import { appended, joined, read } from "./joined-texts.ts";
 import { copied, defined, enumerated, indexed, name, store } from "./members.ts";
@@ -9,7 +10,12 @@ import { chargeSize } from "./sizes.ts";
 export const PRICES_RUNTIME: object = {
   ...OPERATORS,
   ...{ size: chargeSize, priced, method, constructed, numeric, printed, joined, appended, read },
-  ...{ name, defined, store, indexed, enumerated, copied, listed, passed, rests, iterated: read },
+  ...{ name, defined, store, indexed, enumerated, copied, listed, passed, rests },
+  iterated(source: unknown): unknown {
+    if (typeof source === "string") read(source);
+ else if (!Array.isArray(source)) chargeSize(skippingSteps(source));
+    return source;
+  },
   /** The source of a list's pattern with a rest. */
   exhausted(source: unknown): unknown {
     chargeListing(source);

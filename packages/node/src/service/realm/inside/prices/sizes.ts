@@ -20,8 +20,6 @@ export const STEPS = {
   /** Of a list for which V8 has no fast path. */
   slowItem: 15,
   comparedCharacter: 1 / 16,
-  /** A character that is hashed or parsed. */
-  readCharacter: 0.5,
   /** Printing a number that is no small integer. */
   fraction: 40,
 } as const;

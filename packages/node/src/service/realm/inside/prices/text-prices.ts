@@ -211,8 +211,11 @@ export const TEXT_PRICES: PriceList = {
     Boolean: null,
     Date: dating,
     "Number isFinite isNaN": (builtIn, self, args) => withNumbers(builtIn, self, args.slice(0, 1)),
-    "parseFloat parseInt": (builtIn, self, [text, radix]) =>
-      withNumbers(builtIn, self, [textOf(text), radix]),
+    parseFloat: (builtIn, self, [text]) => withNumbers(builtIn, self, [textOf(text)]),
+    parseInt: before((_, args) => {
+      const text = numeric(firstText(args));
+      return numberAt(args, 1) > 10 ? text.length : 0;
+    }),
     String: (builtIn, self, args) =>
       typeof printed(args[0]) === "object" ? joined(apply(builtIn, self, args)) : apply(builtIn, self, args),
     BigInt: before((_, args) => {
