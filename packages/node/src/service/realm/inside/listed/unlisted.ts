@@ -8,6 +8,8 @@ export type Members = Record<string, unknown>;
 /** The language and module loaders ask any object for these. */
 const ASKED_OF_ALL = ["then", "toJSON", "__esModule"];
 const PLACEHOLDER_STEPS = 700;
+/** The read of a member through a proxy. */
+const MEMBER_STEPS = 20;
 
 /** Fails the running call, even if that call catches the error. */
 export function refuseUnlisted(name: string): never {
@@ -43,6 +45,7 @@ export function withUnlisted<Listed extends object>(
 ): Listed {
   const whole: Listed = new Proxy(listed, {
     get(_, key, receiver) {
+      if (typeof key === "string") countSizeSteps(MEMBER_STEPS);
       if (key in listed || typeof key === "symbol" || receiver !== whole)
         return Reflect.get(listed, key, receiver);
       if (key === "default") return whole;
