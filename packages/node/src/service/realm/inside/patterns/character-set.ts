@@ -9,7 +9,7 @@ const { exec } = RegExp.prototype;
 
 export class CharacterSet {
   /** 1 for each ASCII member, and at {@link ASCII} if there may be other members. */
-  readonly table: Int8Array = new Int8Array(ASCII + 1);
+  readonly table: Uint8Array = new Uint8Array(ASCII + 1);
   /** The most operations that V8 takes for one test. */
   readonly weight: number = 1;
   /** The steps of {@link hasOther}. */
@@ -49,8 +49,8 @@ export class CharacterSet {
     return "kK".includes(character) ? 0x212a : 0x17f;
   }
 
-  /** The number of consecutive ASCII members from a position. */
-  asciiMembers(text: string, from: number, countMax: number): number {
+  /** The end of the consecutive ASCII members from a position. */
+  skipAscii(text: string, from: number, countMax: number): number {
     const { table } = this;
     const end = from + Math.min(countMax, text.length - from);
     let at = from;
@@ -58,7 +58,7 @@ export class CharacterSet {
       const code = text.charCodeAt(at);
       if (code >= ASCII || table[code] === 0) break;
     }
-    return at - from;
+    return at;
   }
 
   /** Whether the character `code`, which begins at `at`, is a member. For characters that the table leaves open. */

@@ -7,14 +7,15 @@ import type { Instruction, Program } from "./program.ts";
 /** Where to go on, or undefined after a failure. */
 type Outcome = Instruction | undefined;
 
-const INSTRUCTION_STEPS = 4;
+const INSTRUCTION_STEPS = 5;
 const STEPS_PER_CHARGE = 2_000;
 /** 64 MiB, as in V8. */
 const STACK_MAX = 2 ** 24;
 /** 32 MiB. */
 const VISITS_MAX = 2 ** 28;
-/** Searches run no code of a service, so they never overlap. */
-const FIRST_STACK = new Int32Array(1_024);
+const FIRST_CAPACITY = 1_024;
+/** Searches never overlap. Node 20 is slow to write to an `Int32Array` whose prototype is frozen. */
+const FIRST_STACK = new DataView(new ArrayBuffer(4 * FIRST_CAPACITY));
 const SAME_LETTER = /^(.)-\1$/is;
 const SAME_UNICODE_LETTER = /^(.)-\1$/isu;
 
@@ -26,12 +27,13 @@ export class Matcher {
   readonly #registers: number[] = [];
   /** Pairs: an instruction to resume and a position, or the complement of a register and its earlier value. */
   #stack = FIRST_STACK;
+  #capacity = FIRST_CAPACITY;
   #top = 0;
   #at = 0;
   #steps = 0;
   #chargedSteps = 0;
   /** A bit for each row and position. It is made once the search has cost more than making it. */
-  #visits: Int32Array | undefined;
+  #visits: Uint8Array | undefined;
 
   constructor(program: Program, text: string, from: number) {
     this.#program = program;
@@ -42,7 +44,7 @@ export class Matcher {
   }
 
   /** The first match that begins at `last` or before. `first` is the table of the characters that can begin one. */
-  search(first: Int8Array, last: number): Spans | undefined {
+  search(first: Uint8Array, last: number): Spans | undefined {
     const text = this.#text;
     let found: Spans | undefined;
     for (let start = this.#from; start <= last && found === undefined; start += 1) {
@@ -72,7 +74,7 @@ export class Matcher {
     this.#steps = 0;
     const bits = this.#program.rows * (this.#text.length - this.#from + 1);
     if (bits <= Math.min(VISITS_MAX, 8 * this.#chargedSteps))
-      this.#visits ??= new Int32Array((bits >> 5) + 1);
+      this.#visits ??= new Uint8Array((bits >> 3) + 1);
   }
 
   /** Notes a visit. An earlier one has failed, or the search would have ended. */
@@ -80,15 +82,15 @@ export class Matcher {
     const visits = this.#visits;
     if (visits === undefined || row < 0) return false;
     const bit = (at - this.#from) * this.#program.rows + row;
-    const word = visits[bit >> 5] as number;
-    visits[bit >> 5] = word | (1 << bit);
-    return (word & (1 << bit)) !== 0;
+    const byte = visits[bit >> 3] as number;
+    visits[bit >> 3] = byte | (1 << (bit & 7));
+    return (byte & (1 << (bit & 7))) !== 0;
   }
 
   #push(first: number, second: number): void {
-    if (this.#top === this.#stack.length) this.#growStack();
-    this.#stack[this.#top] = first;
-    this.#stack[this.#top + 1] = second;
+    if (this.#top === this.#capacity) this.#growStack();
+    this.#stack.setInt32(4 * this.#top, first, true);
+    this.#stack.setInt32(4 * this.#top + 4, second, true);
     this.#top += 2;
   }
 
@@ -98,16 +100,21 @@ export class Matcher {
         "a regular expression needs more than 64 MiB for backtracking: use a shorter text",
       );
     this.#count(this.#top >> 1);
-    const grown = new Int32Array(4 * this.#top);
-    grown.set(this.#stack);
-    this.#stack = grown;
+    this.#capacity *= 4;
+    const grown = new Uint8Array(4 * this.#capacity);
+    grown.set(new Uint8Array(this.#stack.buffer));
+    this.#stack = new DataView(grown.buffer);
+  }
+
+  #stackAt(index: number): number {
+    return this.#stack.getInt32(4 * index, true);
   }
 
   #write(register: number, value: number): void {
     const before = this.#registers[register] as number;
     if (before !== value) this.#push(~register, before);
     this.#registers[register] = value;
-    this.#steps += 1;
+    this.#steps += 2;
   }
 
   #matches(start: Instruction): boolean {
@@ -159,8 +166,8 @@ export class Matcher {
   #backtrack(base: number): Outcome {
     while (this.#top > base) {
       this.#top -= 2;
-      const id = this.#stack[this.#top] as number;
-      const value = this.#stack[this.#top + 1] as number;
+      const id = this.#stackAt(this.#top);
+      const value = this.#stackAt(this.#top + 1);
       if (id >= 0) return this.#resume(this.#program.instructions[id] as Instruction, value);
       this.#registers[~id] = value;
     }
@@ -169,7 +176,7 @@ export class Matcher {
 
   #resume(current: Instruction, at: number): Instruction {
     this.#at = at;
-    this.#steps += 1;
+    this.#steps += 2;
     if (current.kind === "choice") return current.other;
     if (current.kind === "run") this.#shorten(current);
     return current.isLazy ? this.#repeatOnce(current) : current.next;
@@ -217,7 +224,7 @@ export class Matcher {
 
   #extend({ id, min, max, row, isBackward }: Instruction, set: CharacterSet): void {
     const isPlain = !isBackward && (row < 0 || this.#visits === undefined);
-    const skipped = isPlain ? set.asciiMembers(this.#text, this.#at, max - min) : 0;
+    const skipped = isPlain ? set.skipAscii(this.#text, this.#at, max - min) - this.#at : 0;
     this.#steps += INSTRUCTION_STEPS + (skipped >> 1);
     let at = this.#at + skipped;
     for (let count = min + skipped; count < max; count += 1) {
@@ -234,7 +241,7 @@ export class Matcher {
   }
 
   #shorten(run: Instruction): void {
-    const shortest = this.#stack[this.#top - 1];
+    const shortest = this.#stackAt(this.#top - 1);
     const direction = run.isBackward ? 1 : -1;
     do {
       this.#at += this.#splitsCharacter(this.#at + direction) ? 2 * direction : direction;
@@ -280,8 +287,8 @@ export class Matcher {
     // Backtracking does not enter a lookaround again, but restores its groups.
     this.#top = base;
     for (let pair = base; pair < top; pair += 2)
-      if ((this.#stack[pair] as number) < ~0)
-        this.#push(this.#stack[pair] as number, this.#stack[pair + 1] as number);
+      if (this.#stackAt(pair) < ~0)
+        this.#push(this.#stackAt(pair), this.#stackAt(pair + 1));
     this.#at = at;
     return hasMatched === isNegated ? undefined : next;
   }

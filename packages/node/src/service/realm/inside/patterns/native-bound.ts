@@ -174,18 +174,18 @@ function compilerPaths(instructions: readonly Instruction[]): number {
 }
 
 /** A table, as in a set, of the characters at which a match may begin. */
-export function firstCharacters({ start }: Program): Int8Array {
-  const first = new Int8Array(ASCII + 1);
+export function firstCharacters({ start }: Program): Uint8Array {
+  const first = new Uint8Array(ASCII + 1);
   const reached = new Set([start]);
   for (const { kind, set, min, next, other } of reached) {
     if (["accept", "reference", "strings"].includes(kind)) return first.fill(1);
-    if (kind === "run") addMembers(first, set?.table as Int8Array);
+    if (kind === "run") addMembers(first, set?.table as Uint8Array);
     if (kind !== "run" || min === 0) reached.add(next);
     if (kind === "choice" || kind === "repeat") reached.add(other);
   }
   return first;
 }
 
-function addMembers(to: Int8Array, table: Int8Array): void {
+function addMembers(to: Uint8Array, table: Uint8Array): void {
   for (let code = 0; code <= ASCII; code += 1) if (table[code] === 1) to[code] = 1;
 }

@@ -26,7 +26,7 @@ export class Pattern {
   readonly bound: NativeBound;
   readonly usesLastIndex: boolean;
   readonly mayBeEmpty: boolean;
-  readonly #first: Int8Array;
+  readonly #first: Uint8Array;
   readonly #native: RegExp;
   readonly #hasNames: boolean;
   readonly #hasIndices: boolean;
