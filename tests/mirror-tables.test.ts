@@ -1,5 +1,6 @@
 // What a mirror writes into each database, for states that the test makes up.
 import { createHash, randomUUID } from "node:crypto";
+import { conversionFailed } from "@destiny/core/service/collections/errors";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,9 +27,18 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
+/** Reading an entry whose value is an error throws that error. */
+class Entries extends Map<unknown, unknown> {
+  override get(key: unknown): unknown {
+    const value = super.get(key);
+    if (value instanceof Error) throw value;
+    return value;
+  }
+}
+
 function stateOf(collections: Collections, version = "1"): MirroredState {
   const views = Object.entries(collections).map(
-    ([name, { entries, ...declared }]) => [name, { ...declared, collection: new Map(entries) }] as const,
+    ([name, { entries, ...declared }]) => [name, { ...declared, collection: new Entries(entries) }] as const,
   );
   const view = () => ({ form: "collections", collections: new Map(views) });
   return new MirroredState({
@@ -261,15 +271,71 @@ describe.each(["SQLite", "PostgreSQL"])("%s", { timeout: 60_000 }, (kind) => {
   });
 });
 
-test("no message has a password", () => {
-  for (const url of ["postgres://u:secret@127.0.0.1/d", "postgresql://127.0.0.1/d?password=secret"])
-    expect(targetOf(url).label).toBe("postgres://127.0.0.1/d");
-  for (const wrong of [
-    "postgres://u:1/secret@h/d",
-    "postgres://u:se#cret@h/d",
-    "mysql://u:secret@h",
-    "host=h password=secret",
-    "u:secret@h/d",
-  ])
-    expect(() => targetOf(wrong)).toThrow(/^--to takes a file(?!.*cret)/);
+describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { timeout: 60_000 }, (kind) => {
+  const versionWith = (type: z.ZodType, values: object, member = "the sum") => {
+    const entries = Object.entries(values).map(([key, value]): [string, unknown] => [key, value instanceof Error ? value : { [member]: value }]);
+    return stateOf({ t: { schema: z.object({ [member]: type }), entries } }, randomUUID());
+  };
+  async function annotated() {
+    const database = await newDatabase(kind);
+    await database.write(versionWith(z.int(), { a: 1, b: 2, c: 3 }));
+    for (const statement of [
+      "create table remarks (who text references t (_key) on delete cascade)",
+      "insert into remarks values ('a'), ('b')",
+      'create index by_sum on t ("the sum")',
+      "alter table t add column mine text",
+      "update t set mine = 'kept'",
+    ])
+      await database.sql(statement);
+    return database;
+  }
+
+  test("stays through a new version, which writes only the rows that differ", async () => {
+    const { write, sql } = await annotated();
+    await sql("create table seen (what text)");
+    for (const [event, row] of Object.entries({ insert: "new", update: "new", delete: "old" })) {
+      const [name, body] = [`on_${event}`, `begin insert into seen values ('${event} ' || ${row}._key);`];
+      if (kind !== "SQLite") await sql(`create function ${name}() returns trigger language plpgsql as $$${body} return ${row}; end$$`);
+      await sql(`create trigger ${name} before ${event} on t for each row ${kind === "SQLite" ? `${body} end` : `execute function ${name}()`}`);
+    }
+    await write(versionWith(z.number(), { a: 1, b: 2.5, d: 4 }), [1, 2]);
+    expect(String(await sql("select * from seen order by 1"))).toBe("delete c,insert d,update b");
+    expect(String(await sql('select who, "the sum", mine from t join remarks on who = _key order by 1'))).toBe("a,1,kept,b,2.5,kept");
+  });
+
+  test("stays through other types and a failed conversion", async () => {
+    const { write, sql } = await annotated();
+    const failure = conversionFailed({ collection: "t", key: "a" } as never);
+    for (const [type, a, shown] of [
+      [z.string(), "007", "007"],
+      [z.int(), 7, "7"],
+      [z.int(), failure, null],
+      [z.array(z.int()), [7], "[7]"],
+    ] as const) {
+      await write(versionWith(type, { a }), [1, 1]);
+      expect(await sql('select "the sum", mine from t join remarks on who = _key')).toEqual([[shown, "kept"]]);
+      expect(await sql("select 1 from destiny_unreadable")).toHaveLength(a === failure ? 1 : 0);
+      if (kind === "SQLite") expect(await sql("pragma integrity_check")).toEqual([["ok"]]);
+    }
+    await sql("drop index by_sum");
+  });
+
+  test("is named if it prevents a change", async () => {
+    const { write, sql } = await annotated();
+    const rekeyed = stateOf({ t: { keyType: "number", entries: [] } });
+    await expect(write(versionWith(z.int(), {}, "other"))).rejects.toThrow(/cannot drop the column.*by_sum/);
+    for (const state of [stateOf({}), rekeyed])
+      await expect(write(state)).rejects.toThrow(/(?=.*by_sum)(?=.*remarks).*column mine/);
+    expect(await sql("select * from remarks")).toHaveLength(2);
+    await sql("create table holds (who text references t (_key))");
+    await sql("insert into holds values ('a')");
+    await expect(write(versionWith(z.int(), {}))).rejects.toThrow("foreign key");
+    for (const each of ["drop table holds", "drop table remarks", "drop index by_sum", "alter table t drop mine"]) await sql(each);
+    if (kind === "PostgreSQL") {
+      await sql("grant select on t to public");
+      await expect(write(rekeyed)).rejects.toThrow("the grant to public");
+    }
+    await write(stateOf({}));
+    expect(await sql("select 1 from destiny_tables where name = 't'")).toEqual([]);
+  });
 });

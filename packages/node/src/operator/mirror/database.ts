@@ -28,7 +28,17 @@ export interface Database {
   select(sql: string): Promise<Record<string, unknown>[]>;
   /** A text that contains the name of a table's primary key, if it has one. Undefined if the name is free. */
   definitionOf(name: string): Promise<string | undefined>;
-  /** Inserts or replaces rows with different keys. */
+  /** The names of a table's columns, also of those that a user has added. */
+  columnsOf(table: string): Promise<string[]>;
+  /** The tables that have a foreign key to this one. */
+  referrersOf(table: string): Promise<string[]>;
+  /** Describes what users have made and the database would drop with this table, or with one of its columns. */
+  dependentsOf(table: string, column?: string): Promise<string[]>;
+  /** Describes the rights that others have to a table. */
+  grantsOf(table: string): Promise<string[]>;
+  /** Gives a column another type and keeps its indexes. Its cells may become NULL. */
+  retype(table: string, column: Column, before: ColumnType): Promise<void>;
+  /** Inserts or updates rows with different keys. A row that is equal already is not written, and fires no trigger. */
   put(table: Table, rows: readonly Row[]): Promise<void>;
   remove(table: Table, keys: readonly Row[]): Promise<void>;
   /** Undoes an open transaction. */
@@ -41,6 +51,8 @@ export interface Target {
   readonly label: string;
   /** The path of a database of SQLite. */
   readonly file?: string;
+  /** The parameters of the URL that have no effect. */
+  readonly ignored?: readonly string[];
   connect(): Promise<Database>;
 }
 
@@ -64,12 +76,4 @@ export function secondMirrorError(): DatabaseError {
 /** The columns' names as a list in SQL. */
 export function namesOf(columns: readonly Column[]): string {
   return columns.map(({ name }) => quote(name)).join(", ");
-}
-
-/** The statement that inserts or replaces the rows of `source`. */
-export function upsertSql({ name, keys, columns }: Table, source: string): string {
-  const updates = columns.map((each) => `${quote(each.name)} = excluded.${quote(each.name)}`);
-  const conflict = `on conflict (${namesOf(keys)}) do update set ${updates.join(", ")}`;
-  // The alias lets a table be called "excluded".
-  return `insert into ${quote(name)} as mirrored (${namesOf([...keys, ...columns])}) ${source} ${conflict}`;
 }

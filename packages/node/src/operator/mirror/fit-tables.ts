@@ -21,7 +21,7 @@ export async function madeTables(database: Database): Promise<Map<string, Table>
 
 /**
  * Creates, alters and drops the mirror's tables until they are the wanted ones. Returns whether anything has
- * changed. A table is altered where possible, so that its indexes, views and grants stay.
+ * changed. Throws if that would remove something that a user has made.
  */
 export async function fitTables(
   database: Database,
@@ -32,14 +32,17 @@ export async function fitTables(
     return false;
   const kept = new Map<string, Table>();
   for (const [name, table] of made) {
-    if (isSame(table.keys, wanted.find((each) => each.name === name)?.keys)) kept.set(name, table);
-    else await database.run(`drop table ${quote(name)}`);
+    const next = wanted.find((each) => each.name === name);
+    if (isSame(table.keys, next?.keys)) kept.set(name, table);
+    else await dropTable(database, table, next !== undefined);
   }
   for (const table of wanted) {
     const before = kept.get(table.name);
     await (before === undefined ? createTable(database, table) : alterTable(database, before, table));
   }
-  await database.run(`delete from ${TABLES.name}`);
+  const listed = (await database.select(`select name from ${TABLES.name}`)).map(({ name }) => String(name));
+  const gone = listed.filter((name) => !wanted.some((table) => table.name === name));
+  await database.remove(TABLES, gone.map((name) => [name]));
   await database.put(
     TABLES,
     wanted.map((table) => ownRow(TABLES, { ...table, definition: JSON.stringify(table) })),
@@ -66,12 +69,53 @@ export async function createTable(
   await database.run(`create ${kind} ${quote(name)} (${parts.join(", ")})`);
 }
 
+/** The columns that users have added to a table. */
+export async function addedColumns(database: Database, { name, keys, columns }: Table): Promise<string[]> {
+  const own = new Set([...keys, ...columns].map((column) => column.name));
+  return (await database.columnsOf(name)).filter((column) => !own.has(column));
+}
+
+async function dropTable(database: Database, table: Table, isReplaced: boolean): Promise<void> {
+  const { name } = table;
+  await explained(`${isReplaced ? "change the key of" : "drop"} the table ${quote(name)}`, async () => {
+    refuseLoss([
+      ...(await database.dependentsOf(name)),
+      ...(await addedColumns(database, table)).map((column) => `column ${column}`),
+      ...(isReplaced ? await database.grantsOf(name) : []),
+    ]);
+    await database.run(`drop table ${quote(name)}`);
+  });
+}
+
 async function alterTable(database: Database, before: Table, after: Table): Promise<void> {
-  const onlyIn = (one: Table, other: Table): Column[] =>
-    one.columns.filter((column) => !other.columns.some((each) => isSame(each, column)));
-  const alter = (how: string) => database.run(`alter table ${quote(after.name)} ${how}`);
-  for (const { name } of onlyIn(before, after)) await alter(`drop column ${quote(name)}`);
-  for (const column of onlyIn(after, before)) await alter(`add column ${declarationOf(database, column)}`);
+  const table = quote(after.name);
+  const typeIn = ({ columns }: Table, name: string) => columns.find((each) => each.name === name)?.type;
+  for (const { name } of before.columns.filter((each) => typeIn(after, each.name) === undefined))
+    await explained(`drop the column ${table}.${quote(name)}`, async () => {
+      refuseLoss(await database.dependentsOf(after.name, name));
+      await database.run(`alter table ${table} drop column ${quote(name)}`);
+    });
+  for (const column of after.columns) {
+    const [type, place] = [typeIn(before, column.name), `the column ${table}.${quote(column.name)}`];
+    if (type === undefined)
+      await explained(`add ${place}`, () => database.run(`alter table ${table} add column ${declarationOf(database, column)}`));
+    else if (type !== column.type)
+      await explained(`change the type of ${place}`, () => database.retype(after.name, column, type));
+  }
+}
+
+function refuseLoss(dependents: readonly string[]): void {
+  if (dependents.length > 0) throw new DatabaseError(`it is needed by ${dependents.join(", ")}`, false);
+}
+
+async function explained(change: string, run: () => Promise<void>): Promise<void> {
+  await run().catch((error) => {
+    if (!(error instanceof DatabaseError) || error.isTemporary) throw error;
+    throw new DatabaseError(
+      `the mirror cannot ${change}: ${error.message}. Nothing was changed: remove what prevents it, and start the mirror again`,
+      false,
+    );
+  });
 }
 
 function declarationOf(database: Database, { name, type }: Column): string {

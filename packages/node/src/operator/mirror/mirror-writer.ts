@@ -42,6 +42,7 @@ export class MirrorWriter {
   /** @throws ConfigurationError if the database cannot be reached, is in use, or mirrors another cluster */
   static async open(options: WriterOptions): Promise<MirrorWriter> {
     const writer = new MirrorWriter(options);
+    for (const name of options.target.ignored ?? []) options.log(`warning: the mirror ignores the parameter ${name} of the URL`);
     await writer.#transact(false, async (database) => {
       const made = await madeTables(database);
       writer.keepsHistory ||= made.has(HISTORY.name);
@@ -55,7 +56,7 @@ export class MirrorWriter {
     this.slot = await this.#transact(this.#options.waits, (database) => this.#write(database, update));
   }
 
-  /** Makes the next run replace all rows, because this run's code has not computed the certified state. */
+  /** Makes the next run compare all rows, because this run's code has not computed the certified state. */
   async distrust(): Promise<void> {
     await this.#transact(false, (database) => database.run(`update ${STATUS.name} set code = null`));
   }

@@ -43,6 +43,11 @@ export class MirroredState {
     }
   }
 
+  /** The keys of a table's entries. No command may run until the iteration has ended. */
+  keysOf({ collection }: CollectionTable): Iterable<IndexKey> {
+    return present(this.#views().get(collection), "a declared collection").collection.keys();
+  }
+
   #views(): ReadonlyMap<string, CollectionView> {
     const view = this.epoch.view();
     if (view?.form === "collections") return view.collections;

@@ -1,5 +1,4 @@
-import { errorText } from "@destiny/core/kernel/thrown";
-import pg from "pg";
+import type pg from "pg";
 import type { ColumnType } from "./cells.ts";
 import {
   type Column,
@@ -9,19 +8,14 @@ import {
   type Row,
   secondMirrorError,
   type Table,
-  upsertSql,
 } from "./database.ts";
+import { connectPostgres, databaseErrorOf } from "./postgres-connection.ts";
+import type { PostgresUrl } from "./postgres-url.ts";
 import { quote } from "./sql-names.ts";
 
 const TYPE_NAMES: Readonly<Record<ColumnType, string>> = {
   ...{ text: "text", integer: "bigint", number: "numeric", boolean: "boolean" },
   ...{ date: "date", time: "timestamptz", json: "jsonb" },
-};
-const CONNECTION = {
-  fallback_application_name: "destiny mirror",
-  connectionTimeoutMillis: 10_000,
-  keepAlive: true,
-  keepAliveInitialDelayMillis: 10_000,
 };
 /** The server notices a lost mirror within a minute, and the mirror reports a lock that keeps it waiting. */
 const SETTINGS = [
@@ -32,16 +26,12 @@ const SETTINGS = [
   "jit = off",
 ];
 const LOCK_NOT_AVAILABLE = "55P03";
-/** The codes of lost connections, standbys, deadlocks, lacking resources, locks and shutdowns. */
-const TEMPORARY_CODES = /^(08|25006|40|53|55P03|57)/;
 
 /** Connects to PostgreSQL. The mirror uses the first schema of the search path. */
-export async function openPostgres(url: string): Promise<Database> {
-  const client = new pg.Client({ connectionString: url, ...CONNECTION });
-  client.on("error", () => undefined); // The next statement fails too.
+export async function openPostgres(url: PostgresUrl): Promise<Database> {
+  const client = await connectPostgres(url).catch(translate);
   const database = new PostgresDatabase(client);
   try {
-    await client.connect().catch(translate);
     await database.run(SETTINGS.map((setting) => `set ${setting}`).join(";"));
     const [{ server_encoding: encoding } = {}] = await database.select("show server_encoding");
     if (encoding !== "UTF8")
@@ -91,8 +81,56 @@ class PostgresDatabase implements Database {
     return found && String(found["conname"]);
   }
 
-  async put(table: Table, rows: readonly Row[]): Promise<void> {
-    await this.select(upsertSql(table, givenRows([...table.keys, ...table.columns])), JSON.stringify(rows));
+  columnsOf(table: string): Promise<string[]> {
+    return this.#texts("select attname from pg_attribute where attrelid = $1::regclass and attnum > 0 and not attisdropped", table);
+  }
+
+  referrersOf(table: string): Promise<string[]> {
+    return this.#texts("select distinct conrelid::regclass::text from pg_constraint where confrelid = $1::regclass", table);
+  }
+
+  dependentsOf(table: string, column?: string): Promise<string[]> {
+    return this.#texts(
+      `select distinct pg_describe_object(classid, objid, objsubid) from pg_depend
+       left join pg_attribute on attrelid = refobjid and attnum = refobjsubid
+       where refclassid = 'pg_class'::regclass and refobjid = $1::regclass and deptype in ('n', 'a')
+       and ($2::text is null or attname = $2) and (classid, objid) not in
+       (select tableoid, oid from pg_constraint where conrelid = refobjid and contype in ('p', 'n'))`,
+      table,
+      column,
+    );
+  }
+
+  grantsOf(table: string): Promise<string[]> {
+    return this.#texts(
+      `select distinct 'the grant to ' || case grantee when 0 then 'public' else grantee::regrole::text end
+       from pg_class c join pg_attribute on attrelid = c.oid, aclexplode(relacl || attacl)
+       where c.oid = $1::regclass and grantee <> relowner`,
+      table,
+    );
+  }
+
+  async retype(table: string, { name, type }: Column, before: ColumnType): Promise<void> {
+    const canCast = type === "text" || (before === "integer" && type === "number");
+    const cast = canCast ? quote(name) : "null";
+    const cell = type === "json" ? `to_jsonb(${quote(name)})` : cast;
+    await this.run(`alter table ${quote(table)} alter column ${quote(name)} type ${TYPE_NAMES[type]} using ${cell}`);
+  }
+
+  async put({ name, keys, columns }: Table, rows: readonly Row[]): Promise<void> {
+    const all = [...keys, ...columns];
+    const of = (alias: string, some: readonly Column[]) => `row(${some.map((each) => `${alias}.${quote(each.name)}`)})`;
+    const hasKey = `${of("stored", keys)} = ${of("given", keys)}`;
+    const update = `, destiny_updated as (update ${quote(name)} stored set (${namesOf(columns)}) = ${of("given", columns)}
+      from destiny_given given where ${hasKey} and ${of("stored", columns)} is distinct from ${of("given", columns)} returning 1)`;
+    // An update may free a value of a user's unique index, so the insert waits for its count.
+    const [first, afterIt] = columns.length === 0 ? ["", ""] : [update, "and (select count(*) from destiny_updated) >= 0"];
+    await this.select(
+      `with destiny_given (${namesOf(all)}) as (${givenRows(all)}) ${first}
+       insert into ${quote(name)} (${namesOf(all)}) select * from destiny_given given
+       where not exists (select 1 from ${quote(name)} stored where ${hasKey}) ${afterIt}`,
+      JSON.stringify(rows),
+    );
   }
 
   async remove({ name, keys }: Table, rows: readonly Row[]): Promise<void> {
@@ -105,6 +143,10 @@ class PostgresDatabase implements Database {
   close(): Promise<void> {
     return this.#client.end();
   }
+
+  async #texts(sql: string, table: string, ...values: unknown[]): Promise<string[]> {
+    return (await this.select(sql, quote(table), ...values)).flatMap(Object.values);
+  }
 }
 
 /** Selects the rows of the first parameter, which is a list of lists in JSON. */
@@ -114,11 +156,5 @@ function givenRows(columns: readonly Column[]): string {
 }
 
 function translate(error: unknown): never {
-  if (!(error instanceof pg.DatabaseError))
-    throw new DatabaseError(errorText(error) || String(Object(error).code), true);
-  const { message, detail, code = "" } = error;
-  throw new DatabaseError(
-    detail === undefined ? message : `${message} (${detail})`,
-    TEMPORARY_CODES.test(code),
-  );
+  throw databaseErrorOf(error);
 }

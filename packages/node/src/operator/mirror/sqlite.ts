@@ -10,7 +10,7 @@ import {
   type Row,
   secondMirrorError,
   type Table,
-  upsertSql,
+  type Column,
 } from "./database.ts";
 import { quote } from "./sql-names.ts";
 
@@ -23,6 +23,7 @@ const SETTINGS = [
   "busy_timeout = 2000",
   "journal_mode = wal",
   "synchronous = full",
+  "temp_store = file",
   "journal_size_limit = 67108864",
   "cache_size = -32768",
 ];
@@ -76,8 +77,52 @@ class SqliteDatabase implements Database {
     return found && String(found["sql"]);
   }
 
-  async put(table: Table, rows: readonly Row[]): Promise<void> {
-    this.#runEach(upsertSql(table, `values (${[...table.keys, ...table.columns].map(() => "?")})`), rows);
+  columnsOf(table: string): Promise<string[]> {
+    return this.#texts("select name from pragma_table_xinfo(?)", table);
+  }
+
+  referrersOf(table: string): Promise<string[]> {
+    return this.#texts(
+      `select distinct m.name from sqlite_master m, pragma_foreign_key_list(m.name) f
+       where m.type = 'table' and f."table" = ? collate nocase`,
+      table,
+    );
+  }
+
+  async dependentsOf(table: string, column?: string): Promise<string[]> {
+    // SQLite itself refuses to drop a column that anything uses.
+    if (column !== undefined) return [];
+    const attached = await this.#texts(
+      "select type || ' ' || name from sqlite_master where tbl_name = ? collate nocase and type <> 'table' and sql not null",
+      table,
+    );
+    return [...attached, ...(await this.referrersOf(table)).map((name) => `a foreign key of ${name}`)];
+  }
+
+  async grantsOf(): Promise<string[]> {
+    return [];
+  }
+
+  async retype(table: string, { name, type }: Column, before: ColumnType): Promise<void> {
+    if (TYPE_NAMES[type] === TYPE_NAMES[before]) return;
+    const column = quote(name);
+    if (before !== "integer" || type !== "number")
+      await this.run(`update ${quote(table)} set ${column} = null where ${column} not null`);
+    // This statement of libSQL changes only the declaration.
+    await this.run(`alter table ${quote(table)} alter column ${column} to ${column} ${TYPE_NAMES[type]}`);
+    await this.run(`reindex main.${quote(table)}`);
+  }
+
+  async put({ name, keys, columns }: Table, rows: readonly Row[]): Promise<void> {
+    const [table, all] = [quote(name), [...keys, ...columns]];
+    const places = all.map((_, at) => `?${at + 1}`);
+    const hasKey = `(${namesOf(keys)}) = (${places.slice(0, keys.length)})`;
+    const [stored, given] = [`(${namesOf(columns)})`, `(${places.slice(keys.length)})`];
+    const update = `update ${table} set ${stored} = ${given} where ${hasKey} and ${stored} is not ${given}`;
+    this.#runEach(
+      `insert into ${table} (${namesOf(all)}) select ${places} where not exists (select 1 from ${table} where ${hasKey})`,
+      columns.length === 0 ? rows : this.#runEach(update, rows),
+    );
   }
 
   async remove({ name, keys }: Table, rows: readonly Row[]): Promise<void> {
@@ -92,12 +137,16 @@ class SqliteDatabase implements Database {
     closeSync(this.#lock);
   }
 
-  #runEach(sql: string, rows: readonly Row[]): void {
-    translated(() => {
+  /** Returns the rows for which the statement has changed nothing. */
+  #runEach(sql: string, rows: readonly Row[]): Row[] {
+    return translated(() => {
       const statement = this.#prepared(sql);
-      for (const row of rows)
-        statement.run(row.map((cell) => (typeof cell === "boolean" ? Number(cell) : cell)));
+      return rows.filter((row) => statement.run(row.map((cell) => (typeof cell === "boolean" ? Number(cell) : cell))).changes === 0);
     });
+  }
+
+  async #texts(sql: string, table: string): Promise<string[]> {
+    return (await this.select(sql, table)).flatMap(Object.values);
   }
 
   #prepared(sql: string): Sqlite.Statement {
@@ -121,6 +170,11 @@ function translated<Result>(run: () => Result): Result {
     return run();
   } catch (error) {
     if (error instanceof DatabaseError) throw error;
+    if (Object(error).code === "SQLITE_CONSTRAINT_FOREIGNKEY")
+      throw new DatabaseError(
+        "a foreign key of your own forbids a change of the cluster: delete the rows that refer to deleted entries, or give the key an ON DELETE action",
+        false,
+      );
     throw new DatabaseError(errorText(error), /^SQLITE_(BUSY|LOCKED|FULL)/.test(Object(error).code));
   }
 }

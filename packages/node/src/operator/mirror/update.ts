@@ -4,11 +4,12 @@ import type { EventLog } from "@destiny/core/replica/state/events/event-log";
 import { textCell } from "./cells.ts";
 import { type Changes, storedEventRows, valueCells } from "./changes.ts";
 import type { Database, Table } from "./database.ts";
-import { createTable } from "./fit-tables.ts";
+import { addedColumns, createTable } from "./fit-tables.ts";
 import type { MirroredState, ReadEntry } from "./mirrored-state.ts";
 import { CALLS, EVENTS, entryCells, HISTORY, ownRow, PRESENT, UNREADABLE } from "./own-tables.ts";
 import { type RowChange, writeRows } from "./row-batches.ts";
-import { quote } from "./sql-names.ts";
+import { keepOnly } from "./kept-keys.ts";
+import type { CollectionTable } from "./collection-table.ts";
 
 /** The state after a slot, and the changes that have led to it. */
 export interface Update {
@@ -43,28 +44,45 @@ export async function writeChanges(writing: Writing, { state, changes }: Update)
   await writeCalls(writing, changes);
 }
 
-/** Replaces all rows of the collections. */
+/** Compares all rows with the collections, and writes those that differ. */
 export async function writeState(writing: Writing, { slot, state, events, changes }: Update): Promise<void> {
   const { database, signal, keepsHistory, log } = writing;
-  if (slot > 0) log(`writing all rows of the state after slot ${slot}`);
+  if (slot > 0) log(`comparing all rows with the state after slot ${slot}`);
+  const annotated = new Set<Table>();
+  for (const table of state.tables.values()) {
+    await keepOnly(database, table, (kept) => writeRows(database, kept ? keyRows(state, table, kept) : [], signal));
+    if (await isAnnotated(database, table)) annotated.add(table);
+  }
   let unreadable = 0;
-  function* rows(): Generator<RowChange> {
+  function* withoutValue({ table, key }: ReadEntry, kept: Table | undefined): Generator<RowChange> {
+    unreadable += 1;
+    // The entry still exists, so what users have attached to its row must stay.
+    yield annotated.has(table) ? ["put", table, table.rowOf(key, undefined)] : ["remove", table, table.keyCells(key)];
+    if (kept) yield ["put", kept, entryCells(table.collection, key).slice(0, 1)];
+  }
+  function* rows(keptUnreadable: Table | undefined): Generator<RowChange> {
     for (const entry of state.read()) {
       yield changeOf(entry);
-      if (entry.error !== undefined) unreadable += 1;
+      if (entry.error !== undefined) yield* withoutValue(entry, keptUnreadable);
       else if (keepsHistory) yield ["put", PRESENT, valueCells(entry)];
     }
   }
-  // TRUNCATE would show an empty table to a report that has begun earlier.
-  for (const { name } of [...state.tables.values(), UNREADABLE])
-    await database.run(`delete from ${quote(name)}`);
   if (keepsHistory) await createTable(database, PRESENT, "temporary table");
-  await writeRows(database, rows(), signal);
+  await keepOnly(database, UNREADABLE, (kept) => writeRows(database, rows(kept), signal));
   await writeRows(database, storedEventRows(events, await lastNumber(database, EVENTS)), signal);
   await writeCalls(writing, changes);
   if (keepsHistory) await keepDifferences(database, slot);
   if (unreadable > 0)
-    log(`entries that have no row because their conversion fails: ${unreadable}. See ${UNREADABLE.name}`);
+    log(`entries that have no values because their conversion fails: ${unreadable}. See ${UNREADABLE.name}`);
+}
+
+function* keyRows(state: MirroredState, table: CollectionTable, kept: Table): Generator<RowChange> {
+  for (const key of state.keysOf(table)) yield ["put", kept, table.keyCells(key)];
+}
+
+/** Whether deleting a row of the table could delete a user's data. */
+async function isAnnotated(database: Database, table: Table): Promise<boolean> {
+  return (await database.referrersOf(table.name)).length + (await addedColumns(database, table)).length > 0;
 }
 
 function changeOf({ table, key, value, error }: ReadEntry): RowChange {

@@ -1,0 +1,101 @@
+import { Socket } from "node:net";
+import { userInfo } from "node:os";
+import type { TLSSocket } from "node:tls";
+import { errorText } from "@destiny/core/kernel/thrown";
+import pg from "pg";
+import { DatabaseError } from "./database.ts";
+import { type Encryption, encryptionsOf } from "./postgres-tls.ts";
+import type { PostgresUrl, Server, UrlParameters } from "./postgres-url.ts";
+
+/** The codes of lost connections, standbys, deadlocks, lacking resources, locks and shutdowns. */
+const TEMPORARY_CODES = /^(08|25006|40|53|55P03|57)/;
+/** The code with which pg_hba.conf refuses a connection. */
+const NOT_AUTHORIZED = "28000";
+/** The server's answer to a request for TLS if it has none. */
+const NO_TLS = "N";
+const CERTIFICATE_ADVICE =
+  "use a host that the server's certificate names, and give its authority with sslrootcert=FILE in the URL";
+
+/** An error of the driver as the mirror reports it. */
+export function databaseErrorOf(error: unknown): DatabaseError {
+  if (error instanceof DatabaseError) return error;
+  if (!(error instanceof pg.DatabaseError))
+    return new DatabaseError(errorText(error) || String(Object(error).code), true);
+  const { message, detail, code = "" } = error;
+  return new DatabaseError(detail === undefined ? message : `${message} (${detail})`, TEMPORARY_CODES.test(code));
+}
+
+/** Connects to the first of the URL's servers that answers and can be written. */
+export async function connectPostgres({ servers, parameters }: PostgresUrl): Promise<pg.Client> {
+  // The driver takes this path only from the environment.
+  if (parameters["passfile"]) process.env["PGPASSFILE"] = parameters["passfile"];
+  const errors: DatabaseError[] = [];
+  for (const server of servers) {
+    const [first, second] = encryptionsOf(server, parameters);
+    let outcome = await attempt(server, parameters, first);
+    if ("error" in outcome && outcome.isRefused && second !== undefined) {
+      if (outcome.hasTls) errors.push(outcome.error);
+      outcome = await attempt(server, parameters, second);
+    }
+    if (!("error" in outcome)) return outcome;
+    errors.push(outcome.error);
+  }
+  const messages = new Set(errors.map(({ message }) => message));
+  throw new DatabaseError([...messages].join("; "), errors.some(({ isTemporary }) => isTemporary));
+}
+
+interface Failed {
+  readonly error: DatabaseError;
+  /** Whether the server may accept the other kind of connection. An outage is no reason to do without TLS. */
+  readonly isRefused: boolean;
+  readonly hasTls: boolean;
+}
+
+async function attempt(server: Server, parameters: UrlParameters, ssl: Encryption): Promise<pg.Client | Failed> {
+  let hasTls = true;
+  const socket = new Socket().once("data", (answer) => {
+    hasTls = String(answer) !== NO_TLS;
+  });
+  const client = new pg.Client({ ...configOf(server, parameters), ssl, stream: () => socket });
+  client.on("error", () => undefined); // The next statement fails too.
+  try {
+    await (parameters["channel_binding"] === "require" ? connectBound(client) : client.connect());
+    const { rows } = await client.query("show transaction_read_only");
+    if (rows[0].transaction_read_only === "off") return client;
+    throw new DatabaseError(`the server at ${server.host}:${server.port} is read-only`, true);
+  } catch (cause) {
+    const isUntrusted = ssl && ssl.rejectUnauthorized && (client.connection.stream as TLSSocket).authorizationError;
+    client.connection.stream.destroy();
+    const error = databaseErrorOf(isUntrusted ? new Error(`${errorText(cause)}: ${CERTIFICATE_ADVICE}`) : cause);
+    return { error, hasTls, isRefused: !hasTls || Object(cause).code === NOT_AUTHORIZED };
+  }
+}
+
+function configOf({ address, port }: Server, parameters: UrlParameters): pg.ClientConfig {
+  const { user = process.env["USER"] ?? userInfo().username, dbname, connect_timeout = 10 } = parameters;
+  return {
+    // The driver knows the password, the options and its own parameters under the same names.
+    ...parameters,
+    ...{ host: address, port, user, database: dbname, keepAlive: true, keepAliveInitialDelayMillis: 10_000 },
+    fallback_application_name: parameters["fallback_application_name"] ?? "destiny mirror",
+    connectionTimeoutMillis: 1_000 * Number(connect_timeout),
+    enableChannelBinding: parameters["channel_binding"] !== "disable",
+  };
+}
+
+/** The driver uses channel binding where it is offered, and cannot demand it. */
+async function connectBound(client: pg.Client): Promise<void> {
+  const { connection } = client;
+  const error = new DatabaseError("channel_binding=require needs TLS and a login by SCRAM-SHA-256", false);
+  const refuse = () => connection.stream.destroy(error);
+  let isBound = false;
+  connection.on("authenticationCleartextPassword", refuse).on("authenticationMD5Password", refuse);
+  connection.on("authenticationSASL", ({ mechanisms }) => {
+    if (!client.ssl || !mechanisms.includes("SCRAM-SHA-256-PLUS")) refuse();
+  });
+  connection.on("authenticationSASLFinal", () => {
+    isBound = true;
+  });
+  await client.connect();
+  if (!isBound) throw error;
+}
