@@ -81,7 +81,7 @@ test("each row is stored once and in order, across two kills of the importer and
   await cluster.local.kill(2);
   expect(await last.end()).toMatchObject({
     code: 1,
-    stdout: expect.stringContaining(`${ROWS} rows imported, 1 refused`),
+    stdout: expect.stringMatching(/^\d+ rows imported, \d+ imported by an earlier run, 1 refused/),
   });
   await expectEntries(ROWS);
 
@@ -105,9 +105,22 @@ test("two importers with different keys of one user give each row once to a comm
     writeFileSync(pathOf(`${name}.csv`), `number;amount\n${linesOf(count, 300)}`);
     return start(`${name}.csv`, "--command", "add", "--key", key, "--certificate", certificate).end();
   });
-  for (const ran of await Promise.all(runs))
-    expect(ran).toMatchObject({ code: 0, stdout: "300 rows imported\n" });
+  const ran = await Promise.all(runs);
+  expect(ran).toMatchObject([{ code: 0 }, { code: 0 }]);
+  expect(ran.reduce((sum, { stdout }) => sum + Number.parseInt(stdout, 10), 0)).toBe(300);
   await expectEntries(count + 300);
+});
+
+test("a colleague with another key and folder must choose, and imports only the new row", async () => {
+  const { count } = await entries(db).totals();
+  const [key, certificate, out] = [pathOf("bob.key"), pathOf("bob.cert"), mkdtempSync(pathOf("bob"))];
+  const terms = { key: createClientKey(key), subject: "bob", roles: ["clerk"], validMillis: 3_600_000 };
+  writeFileSync(certificate, await (await openIssuer(pathOf("acme"), directory)).certify(terms));
+  writeFileSync(pathOf("bob.csv"), `Amount,Number\r\n1.25,${count}\r\n1.25,${count - 1}\r\n1.25,${count - 300}`);
+  const flags = ["--command", "add", "--key", key, "--certificate", certificate, "--out", out];
+  expect(await start("bob.csv", ...flags).end()).toMatchObject({ code: 2, stderr: expect.stringContaining("2 of 3 rows were imported before") });
+  expect(await start("bob.csv", ...flags, "--skip-imported").end()).toMatchObject({ code: 0, stdout: "1 row imported, 2 skipped as imported before\n" });
+  await expectEntries(count + 1);
 });
 
 test.runIf(IS_FULL_RUN)(

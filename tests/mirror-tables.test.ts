@@ -305,7 +305,7 @@ describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { time
 
   test("stays through other types and a failed conversion", async () => {
     const { write, sql } = await annotated();
-    const failure = conversionFailed({ collection: "t", key: "a" } as never);
+    const failure = conversionFailed({ collection: "t" });
     for (const [type, a, shown] of [
       [z.string(), "007", "007"],
       [z.int(), 7, "7"],

@@ -1,5 +1,5 @@
 import { setTimeout } from "node:timers/promises";
-import { type Target, withImportTarget } from "@destiny/node/process/import-target";
+import { withImportTarget } from "@destiny/node/process/import-target";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
   type ClientOptions,
@@ -11,9 +11,8 @@ import {
 } from "../cluster/find-cluster.ts";
 import { keepClientFile } from "../cluster/keep-client-file.ts";
 import { hasDeadline } from "../cluster/use-connection.ts";
-import { type Imported, type ImportOptions, importFile, schemaOf } from "../import/import-file.ts";
-import { Argument } from "../import/reading/argument.ts";
-import { checkFile, type Reporter } from "../import/reading/check-file.ts";
+import { type Imported, type ImportOptions, importFile, previewFile } from "../import/import-file.ts";
+import type { CheckedFile, Reporter } from "../import/reading/check-file.ts";
 import type { Wait } from "../import/sending/import-calls.ts";
 import { EXIT, Failure, UsageError } from "../output/failure.ts";
 import { counted, note, printJson, printLine } from "../output/print.ts";
@@ -25,11 +24,14 @@ const EXAMPLES = `
 Examples:
   destiny import customers.csv --command add --dir cluster --key clerk.key
   destiny import kunden.csv --command add --decimal comma --dates dmy --column Nummer=id --dir cluster
+  destiny import payments.csv --command pay --identity invoice --skip-imported --dir cluster
   destiny import orders.jsonl --command addOrders --dry-run --dir cluster
 
 The command takes one row or a list of rows, and its schema gives the columns their types. After an interruption, run the same command
 again within seven days: each row executes once. The import waits for a cluster that stops answering, unless you give --deadline.
-Exit status 2 if the file has a mistake, and 1 if the service has refused rows or the import has stopped.`;
+Rows that were imported before need --skip-imported or --repeat-imported. They are recognised in the same folder for everybody. From feature
+level 8 they are also recognised anywhere for 30 days: for the same caller, keys of one name, and an organisation's users with the command's role.
+Exit status 2 if the file has a mistake or needs that choice, and 1 if rows are refused or uncertain or the import has stopped.`;
 
 const RETRY_MILLIS = 1_000;
 const LOGGED_UPDATE_MILLIS = 5_000;
@@ -46,13 +48,16 @@ export function importCommand(): Command {
     .argument("<file>", "CSV with a header, or JSON Lines")
     .option("--command <name>", "the command that gets the rows")
     .option("--dry-run", "check the file and print its rows as JSON Lines; send nothing")
+    .option("--identity <columns>", "the columns that identify a row, with commas (default: all its values)", repeated)
+    .option("--skip-imported", "leave out the rows that were imported before")
+    .addOption(new Option("--repeat-imported", "execute the rows that were imported before again").conflicts("skipImported"))
     .option("--list", "send lists of rows to a command that has no schema")
     .option(
       "--name <name>",
-      "begin or continue a separate import, which sends rows again",
+      "begin or continue a separate import, which sends rows again unless you skip them",
       matching(/^[\w-]{1,64}$/, "up to 64 letters, digits and hyphens"),
     )
-    .option("--out <folder>", "where the progress and the refused rows are kept (default: beside the file)")
+    .option("--out <folder>", "where the progress, the refused rows and the notes of imported rows are kept (default: beside the file)")
     .option(
       "--service-version <version>",
       "the version that the cluster must run; lets an import continue after an upgrade",
@@ -115,8 +120,8 @@ async function run(path: string, options: Options, command: Command): Promise<vo
   const reporter = reporterOf(progress);
   try {
     await withImportTarget(connection, async (target) => {
-      if (options.dryRun) return await printRows(path, options, target, reporter);
       const wait = waitOf(reporter, hasDeadline(command) ? deadlineMillis : Number.POSITIVE_INFINITY);
+      if (options.dryRun) return await printRows(await previewFile(path, options, { target, reporter, wait }));
       const result = await importFile(path, options, { target, reporter, wait });
       progress.clear();
       printResult(result, options);
@@ -130,18 +135,22 @@ async function run(path: string, options: Options, command: Command): Promise<vo
   }
 }
 
-async function printRows(path: string, options: Options, target: Target, reporter: Reporter): Promise<void> {
-  const file = await checkFile(path, new Argument(schemaOf(target, options)), options, reporter);
-  reporter.line(`${counted(file.count, "row")} checked: ${file.table.summary}`);
+async function printRows(file: CheckedFile): Promise<void> {
   for await (const rows of file.rows()) await write(rows.map(({ value }) => `${safeJson(value)}\n`).join(""));
 }
 
 function printResult(result: Imported, { json }: Options): void {
-  const { imported, refused, refusedFile } = result;
-  const rest = `, ${refused} refused: correct ${refusedFile}, which has the reasons, and import that file`;
+  const { imported, importedNow, skipped, uncertain, repeated, refused, refusedFile } = result;
+  const others = [
+    [imported - importedNow, "imported by an earlier run"],
+    [importedNow === imported ? repeated : 0, "sent although imported before"],
+    [skipped, "skipped as imported before"],
+    [uncertain, "skipped as perhaps imported (finish their import, or look them up in the service)"],
+    [refused, `refused: correct ${refusedFile}, which has the reasons, and import that file`],
+  ].flatMap(([count, words]) => (count === 0 ? [] : `${count} ${words}`));
   if (json) printJson(result);
-  else printLine(`${counted(imported, "row")} imported${refused > 0 ? rest : ""}`);
-  if (refused > 0) process.exitCode = EXIT.failed;
+  else printLine([`${counted(importedNow, "row")} imported`, ...others].join(", "));
+  if (refused + uncertain > 0) process.exitCode = EXIT.failed;
 }
 
 function reporterOf(progress: Progress): Reporter {

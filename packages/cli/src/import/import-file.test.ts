@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { versionOf } from "@destiny/core/service/interface/version-tag";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { Target } from "@destiny/node/process/import-target";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type ImportOptions, importFile } from "./import-file.ts";
 
 const NUMBERS = Array.from({ length: 1_500 }, (_, at) => at + 1);
@@ -31,13 +31,26 @@ class Scene implements Target {
   losesReply = (): boolean => false;
   hindrance = (): Outcome | false => false;
 
+  readonly notes = new Map<string, string>();
+  readonly lines: string[] = [];
+  note: Target["note"] = async (name, _, text) => {
+    if (!this.notes.get(name)) this.notes.set(name, text);
+    return { ok: true, result: Buffer.from(this.notes.get(name) ?? "") };
+  };
+
+  /** Imports these rows from a file, by default on another machine. */
+  load(rows: unknown[], options: ImportOptions = {}, path = new Scene().path) {
+    writeFileSync(path, rows.map((row) => JSON.stringify(row)).join("\n"));
+    return this.run(options, path);
+  }
+
   constructor() {
     writeFileSync(this.path, NUMBERS.join("\n"));
     onTestFinished(() => rmSync(this.folder, { recursive: true }));
   }
 
   run(options: ImportOptions = {}, path = this.path) {
-    const reporter = { line: () => undefined, update: () => undefined };
+    const reporter = { line: (text: string) => this.lines.push(text), update: () => undefined };
     return importFile(
       path,
       { command: "add", list: true, ...options },
@@ -58,7 +71,8 @@ class Scene implements Target {
       keepSeconds,
       outcome: this.hindrance() || this.#execute(body),
     };
-    if (record.outcome.first) this.records.set(key, record);
+    const { first } = record.outcome;
+    if (first) this.records.set(key, { ...record, outcome: { ...record.outcome, first: { seq: first.seq, entry: 0 } } });
     if (this.sent === this.killAt) throw new Error("killed");
     if (this.losesReply()) return "no reply";
     return record.body === body ? record.outcome : failed(OutcomeCode.KeyReused);
@@ -70,7 +84,7 @@ class Scene implements Target {
   }
 
   #execute(body: string): Outcome {
-    const [first, rows] = [{ seq: this.sent, entry: 0 }, JSON.parse(body)[1]];
+    const [first, rows] = [{ seq: this.sent, entry: 0, isNew: true as const }, JSON.parse(body)[1]];
     if (!Array.isArray(rows)) return { ...failed(OutcomeCode.Malformed), first };
     if (versionOf(Buffer.from(body)) !== this.service.version)
       return failed(OutcomeCode.ServiceFailed, `\n{"versions":{"service":"${this.service.version}"}}`);
@@ -92,7 +106,7 @@ test("rows execute once and in order across kills, an older progress file and a 
   await scene.killAfter(260);
   appendFileSync(join(scene.folder, "rows.refused.jsonl.part"), "torn".repeat(100));
   const { refusedFile, ...counts } = await scene.run();
-  expect(counts).toEqual({ imported: 1_498, refused: 2 });
+  expect(counts).toMatchObject({ imported: 1_498, refused: 2 });
   scene.refuses = [];
   await scene.run({}, String(refusedFile));
   expect(scene.stored).toEqual([...NUMBERS.filter((row) => row !== 300 && row !== 1_400), 300, 1_400]);
@@ -124,9 +138,9 @@ test("a complete import sends nothing again, even after its keys have expired, u
   const scene = new Scene();
   const result = await scene.run();
   scene.records.clear();
-  expect(await scene.run()).toEqual(result);
+  expect(await scene.run()).toEqual({ ...result, importedNow: 0 });
   appendFileSync(scene.path, "\n1501");
-  await expect(scene.run()).rejects.toThrow(/of other values.* is complete/);
+  await expect(scene.run()).rejects.toThrow("1500 of 1501 rows were imported before");
   await scene.run({ name: "more", fromRow: 1_501 });
   expect(scene.stored).toEqual([...NUMBERS, 1_501]);
 });
@@ -182,7 +196,7 @@ test("a version that does not run is named before the file's mistakes, unless th
   const scene = new Scene();
   const result = await scene.run({ serviceVersion: "1" });
   scene.service.version = "2";
-  expect(await scene.run({ serviceVersion: "1" })).toEqual(result);
+  expect(await scene.run({ serviceVersion: "1" })).toEqual({ ...result, importedNow: 0 });
   appendFileSync(scene.path, "\n{");
   await expect(scene.run({ serviceVersion: "1", name: "next" })).rejects.toThrow("runs version 2");
 });
@@ -197,4 +211,85 @@ test("a mistake in the last row keeps all rows from being sent", async () => {
 test("a mistyped folder is reported as a missing file", async () => {
   const scene = new Scene();
   await expect(scene.run({}, join(scene.folder, "other/rows.csv"))).rejects.toThrow("rows.csv is missing");
+});
+
+const SKIP = { skipImported: true };
+
+test.for(["cluster", "folder"])("the %s alone knows the rows of a corrected, sorted and longer file", async (place) => {
+  const scene = Object.assign(new Scene(), { refuses: [300, 1_400] });
+  if (place === "folder") scene.note = undefined;
+  await scene.killAfter(20);
+  await scene.run();
+  Object.assign(scene, { caller: "bob", refuses: [] });
+  const [rows, path] = [[...NUMBERS, 1_501].reverse(), place === "folder" ? scene.path : undefined];
+  await expect(scene.load(rows, {}, path)).rejects.toThrow("1498 of 1501 rows were imported before");
+  expect(await scene.load(rows, SKIP, path)).toMatchObject({ importedNow: 3, skipped: 1_498, refused: 0 });
+  expect(scene.stored.slice(1_498)).toEqual([1_501, 1_400, 300]);
+  expect(readdirSync(scene.folder).includes("rows.refused.1.jsonl")).toBe(place === "folder");
+});
+
+test("equal rows all run, a further one is new, and a repetition runs once", async () => {
+  const scene = new Scene();
+  await scene.load([5, 5], {}, scene.path);
+  expect(await scene.load([5, 5])).toMatchObject({ imported: 2, importedNow: 0 });
+  expect(await scene.load([5, 5, 5], SKIP, scene.path)).toMatchObject({ importedNow: 1, skipped: 2 });
+  for (const importedNow of [3, 0]) expect(await scene.run({ repeatImported: true })).toMatchObject({ importedNow, repeated: 3 });
+  await expect(scene.load([6], {}, scene.path)).rejects.toThrow(/of other values.* is complete/);
+  expect(scene.stored).toHaveLength(6);
+});
+
+test("a row that was saved in another way is the same row", async () => {
+  const scene = new Scene();
+  await scene.load([{ a: "é\nx", b: 1 }]);
+  await expect(scene.load([{ b: 1, c: null, a: "e\u0301\r\nx " }])).rejects.toThrow("1 of 1 row was");
+});
+
+test("an identity finds a changed row, also for a colleague who does not name it", async () => {
+  const [scene, byId] = [new Scene(), { identity: ["id"] }];
+  await expect(scene.load([{ id: 1 }, { id: 1, sum: 2 }], byId)).rejects.toThrow('rows 1 and 2 have the same "id"');
+  await expect(scene.load([{ sum: 2 }], byId)).rejects.toThrow('row 1 has no "id"');
+  await scene.load([{ id: 1, sum: 1 }], byId);
+  expect(await scene.load([{ id: 2 }, { id: 1, sum: 2 }], SKIP)).toMatchObject({ imported: 1, skipped: 1 });
+  expect(scene.lines).toContain("1 row imported before with other values: row 2");
+  await expect(scene.load([{ id: 2 }], byId)).rejects.toThrow("imported before");
+  expect(scene.lines.join()).toContain("imported without this --identity");
+});
+
+test.for([2, 5])("an import that is killed at call %i and overtaken by a colleague repeats no row", async (calls) => {
+  const [scene, rows, { path }] = [new Scene(), NUMBERS.toReversed(), new Scene()];
+  await scene.killAfter(calls);
+  expect(await scene.load(rows, SKIP, path)).toMatchObject({ imported: 500, uncertain: calls === 2 ? 1_000 : 750 });
+  await expect(scene.run()).rejects.toThrow("were imported before");
+  await scene.run(SKIP);
+  expect(await scene.run(SKIP, path)).toMatchObject({ skipped: 1_500, uncertain: 0 });
+  expect(scene.stored.sort((a, b) => a - b)).toEqual(NUMBERS);
+});
+
+test("a killed import that skips rows continues with the same rows", async () => {
+  const scene = new Scene();
+  await scene.load([2, 700]);
+  scene.killAt = scene.sent + 5;
+  await expect(scene.run(SKIP)).rejects.toThrow("killed");
+  scene.killAt = Number.POSITIVE_INFINITY;
+  expect(await scene.run()).toMatchObject({ imported: 1_498, importedNow: 966, skipped: 2 });
+  expect(scene.stored.sort((a, b) => a - b)).toEqual(NUMBERS);
+});
+
+test("of two simultaneous imports with a common row, one stops", async () => {
+  const scene = new Scene();
+  const send = scene.send.bind(scene);
+  vi.spyOn(scene, "send").mockImplementationOnce((...marker) => scene.load([3, 4]).then(() => send(...marker)));
+  await expect(scene.load([2, 3])).rejects.toThrow("another import is sending row 2 too");
+  expect(scene.stored).toEqual([3, 4]);
+});
+
+test("the cluster's notes are read for 30 days, past a note of nonsense", async () => {
+  const scene = new Scene();
+  const now = vi.spyOn(Date, "now").mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  scene.notes.set("0 0 add", '{"run":1}');
+  await scene.load([2]);
+  scene.records.clear();
+  now.mockReturnValue(30 * 86_400_000);
+  await expect(scene.load([2])).rejects.toThrow("imported before");
 });

@@ -1,22 +1,24 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { JsonSchema } from "@destiny/core/service/values/standard-schema";
 import type { Target } from "@destiny/node/process/import-target";
 import { Failure, UsageError } from "../output/failure.ts";
 import { counted } from "../output/print.ts";
 import { Argument } from "./reading/argument.ts";
-import { checkFile, type Reporter } from "./reading/check-file.ts";
+import { type CheckedFile, checkFile } from "./reading/check-file.ts";
 import { checkIsFile } from "./reading/source-file.ts";
 import type { ReadingOptions } from "./reading/table.ts";
-import { ForgottenError, ImportCalls, type Wait } from "./sending/import-calls.ts";
-import { ProgressFile } from "./sending/progress-file.ts";
-import { sendRows } from "./sending/send-rows.ts";
-import { firstLength } from "./sending/steps.ts";
+import { ImportRun, type Job, type Surroundings, type Wishes } from "./import-run.ts";
+import { countMarked, marksOf, reportKnown, withoutMarked } from "./recognising/choice.ts";
+import { checkIdentities, identityOf } from "./recognising/identity.ts";
+import { Mark } from "./recognising/known-rows.ts";
+import { ForgottenError } from "./sending/import-calls.ts";
+import { ProgressFile, type Saved } from "./sending/progress-file.ts";
 
 /** What the user chooses of an import. */
-export interface ImportOptions extends ReadingOptions {
+export interface ImportOptions extends ReadingOptions, Wishes {
   readonly command?: string;
   readonly list?: boolean;
-  readonly name?: string;
+  readonly identity?: readonly string[];
   readonly out?: string;
   readonly serviceVersion?: string;
 }
@@ -26,12 +28,14 @@ export interface Imported {
   readonly imported: number;
   readonly refused: number;
   readonly refusedFile: string | null;
-}
-
-interface Surroundings {
-  readonly target: Target;
-  readonly reporter: Reporter;
-  readonly wait: Wait;
+  /** Those of the imported rows that this run has executed. */
+  readonly importedNow: number;
+  /** The rows that other imports had executed, and that this one has left out. */
+  readonly skipped: number;
+  /** The rows that were left out because an unfinished import may have executed them. */
+  readonly uncertain: number;
+  /** The rows that were sent although other imports had sent them. */
+  readonly repeated: number;
 }
 
 /** Checks a file, and begins or continues its import. */
@@ -43,17 +47,32 @@ export async function importFile(
   checkIsFile(path);
   const progress = new ProgressFile(path, options);
   try {
-    await checkAndSend(path, options, progress, around);
+    const importedNow = await checkAndSend(path, options, progress, around);
     progress.finish();
-    const { settled = 0, refused = 0 } = progress.saved ?? {};
-    return { imported: settled - refused, refused, refusedFile: refused > 0 ? progress.refusedPath : null };
+    const { settled = 0, refused = 0, choice } = progress.saved ?? {};
+    const marks = marksOf(choice);
+    const [known, uncertain] = [countMarked(marks), countMarked(marks, Mark.Uncertain)];
+    return {
+      ...{ imported: settled - refused, refused, refusedFile: refused > 0 ? progress.refusedPath : null },
+      ...{ importedNow, skipped: 0, uncertain: 0, repeated: 0 },
+      ...(choice?.repeats ? { repeated: known } : { skipped: known - uncertain, uncertain }),
+    };
   } finally {
     progress.close();
   }
 }
 
+/** Checks a file, and returns the rows that a new import would send. */
+export async function previewFile(path: string, options: ImportOptions, around: Surroundings): Promise<CheckedFile> {
+  const job = await checkedJob(path, options, around);
+  if (!options.skipImported) return job.file;
+  const known = await new ImportRun(job, around).knownRows();
+  reportKnown(known, around.reporter);
+  return withoutMarked(job.file, known.marks);
+}
+
 /** The schema of the chosen command's argument. Throws if the caller cannot call such a command. */
-export function schemaOf({ service, roles }: Target, { command, list }: ImportOptions): JsonSchema {
+function schemaOf({ service, roles }: Target, { command, list }: ImportOptions): JsonSchema {
   const commands = service.functions.filter(({ kind }) => kind === "command");
   const found = commands.find(({ name }) => name === command);
   if (found === undefined)
@@ -67,40 +86,57 @@ export function schemaOf({ service, roles }: Target, { command, list }: ImportOp
   return found.arguments ?? (list ? { type: "array" } : {});
 }
 
-async function checkAndSend(
-  path: string,
-  options: ImportOptions,
-  progress: ProgressFile,
-  { target, reporter, wait }: Surroundings,
-): Promise<void> {
-  const [{ saved }, { cluster, caller, service }] = [progress, target];
-  const { command = saved?.command ?? "", name = "" } = options;
-  const isComplete = saved?.open.length === 0;
-  const versions = isComplete ? [] : versionsOf(saved?.versions ?? [service.version], options, target);
+/** With `saved`, the file is read as that import has read it. */
+async function checkedJob(path: string, options: ImportOptions, { target, reporter }: Surroundings, saved?: Saved): Promise<Job> {
+  const { command = saved?.command ?? "", name = "", out } = options;
+  const versions = saved?.open.length === 0 ? [] : versionsOf(saved?.versions ?? [target.service.version], options, target);
   const schema = saved?.command === command ? saved.schema : schemaOf(target, options);
   const argument = new Argument(schema);
+  const identity = options.identity ? identityOf(options.identity, argument.row, options) : (saved?.choice?.identity ?? []);
   const file = await checkFile(path, argument, options, reporter);
-  const id = createHash("sha256")
-    .update(JSON.stringify([file.digest, command, name]))
-    .digest("hex");
-  refuseOtherImport(progress, id, target);
-  if (isComplete) return reporter.line("this import was complete already, so nothing is sent");
+  await checkIdentities(file, identity);
   reporter.line(`${counted(file.count, "row")} checked: ${file.table.summary}`);
-  if (file.count === 0) return;
+  const fileId = hash("sha256", JSON.stringify([file.digest, command, name]));
+  return { path, out, file, fileId, command, schema, versions, argument, identity };
+}
 
-  const terms = { id, command, versions, marker: saved?.marker };
-  const calls = new ImportCalls(target, terms, wait);
-  const { settled = 0, refused = 0, length = firstLength(argument.rowsMax) } = saved ?? {};
-  try {
-    const marker = await calls.mark();
-    if (saved !== undefined) reporter.line(`continuing at row ${saved.open[0]}`);
-    else if (!calls.isFirst)
-      reporter.line("the cluster knows this import: rows that it has had do not execute again");
-    const start = { ...terms, marker, cluster, caller, schema, total: file.count, settled, refused, length };
-    await sendRows(start, { file, argument, calls, progress, reporter });
-  } catch (error) {
-    throw withAdvice(error as Error, progress);
+/** Returns the number of rows that this run has executed. */
+async function checkAndSend(path: string, options: ImportOptions, progress: ProgressFile, around: Surroundings): Promise<number> {
+  const { saved } = progress;
+  if (saved?.open.length === 0 && (await isComplete(path, options, progress, around))) {
+    around.reporter.line("this import was complete already, so nothing is sent");
+    return 0;
   }
+  const open = saved?.open.length ? saved : undefined;
+  const job = await checkedJob(path, options, around, open);
+  if (open) refuseOtherImport(progress, job.fileId, around.target);
+  const [resumed, begun] = [new ImportRun(job, around), new ImportRun(job, around)];
+  try {
+    if (open ? await resumed.resume(open, progress) : job.file.count === 0 && !saved) return resumed.executed;
+    const known = await begun.knownRows();
+    // Every row of a corrected file may have changed.
+    if (!(options.skipImported || options.repeatImported) && (options.name || countMarked(known.marks) === 0))
+      refuseOtherImport(progress, job.fileId, around.target);
+    await begun.begin(known, options, progress);
+    return resumed.executed + begun.executed;
+  } catch (error) {
+    throw withAdvice(error as Error, progress, resumed.executed);
+  }
+}
+
+/** Whether the complete import of the progress file is the one that the user asks for. */
+async function isComplete(path: string, options: ImportOptions, progress: ProgressFile, { target, wait }: Surroundings): Promise<boolean> {
+  const { saved } = progress;
+  const silent = { target, wait, reporter: { line: () => undefined, update: () => undefined } };
+  // A changed file need not fit the schema of its earlier import, and is checked again.
+  const job = await checkedJob(path, options, silent, saved).catch(() => undefined);
+  if (saved?.choice === undefined || saved.cluster !== target.cluster) {
+    refuseOtherImport(progress, job?.fileId, target);
+    return !options.repeatImported;
+  }
+  const { fileId, repeats } = saved.choice;
+  const isFinal = repeats || !(options.repeatImported || marksOf(saved.choice).includes(Mark.Uncertain));
+  return fileId === job?.fileId && isFinal;
 }
 
 function versionsOf(
@@ -116,14 +152,14 @@ function versionsOf(
   );
 }
 
-function refuseOtherImport(progress: ProgressFile, id: string, { cluster, caller }: Target): void {
+function refuseOtherImport(progress: ProgressFile, fileId: string | undefined, { cluster, caller }: Target): void {
   const { saved, path } = progress;
   if (saved === undefined) return;
   const refuse = (what: string): never => {
     throw new UsageError(`${path} records an import ${what}. ${stateOf(progress)}. Nothing was sent`);
   };
   if (saved.cluster !== cluster) refuse("into another cluster");
-  if (saved.id !== id)
+  if ((saved.choice?.fileId ?? saved.id) !== fileId)
     refuse("of other values, which needs the file, the --command and the flags that it began with");
   if (saved.caller !== caller && saved.open.length > 0)
     refuse(`by the caller ${saved.caller}, and only that key or user can continue it`);
@@ -136,14 +172,17 @@ function stateOf({ saved, draftPath }: ProgressFile): string {
     return "That import is complete. To send all rows of this file as a new import, add --name NAME";
   return (
     `The rows before row ${first} are done${saved?.refused ? ` (${draftPath} has the refused ones)` : ""}, and rows ${first} to ${last} may have executed. ` +
-    "To send the rest as a new import, look those rows up in the service, and add --name NAME --from-row ROW"
+    `To send the rest as a new import, look those rows up in the service, and add --name NAME ${saved?.choice ? "--skip-imported" : "--from-row ROW"}`
   );
 }
 
-function withAdvice(cause: Error, progress: ProgressFile): Error {
+function withAdvice(cause: Error, progress: ProgressFile, executed: number): Error {
+  if (cause instanceof UsageError)
+    return executed === 0 ? cause : new UsageError(`${cause.message} after the interrupted step, which has now imported ${counted(executed, "row")}`);
+  const done = progress.saved?.open.length ? progress.saved.settled : 0;
   const message =
     cause instanceof ForgottenError
       ? `the cluster no longer has this import's idempotency keys, which last seven days. ${stateOf(progress)}`
-      : `${cause.message}. ${counted(progress.saved?.settled ?? 0, "row")} done: run the command again to continue`;
+      : `${cause.message}. ${counted(done, "row")} done: run the command again to continue`;
   return new Failure(message, { cause });
 }

@@ -11,6 +11,7 @@ import {
   LIBRARY_FINGERPRINT,
 } from "@destiny/core/replica/state/idempotency/keyed-command";
 import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
+import { encodeNote } from "@destiny/core/replica/state/idempotency/note";
 import { toHex } from "@destiny/core/wire/hex";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { askFacts } from "./ask-facts.ts";
@@ -26,6 +27,11 @@ export interface Target {
    * it. A text says why there is no outcome yet.
    */
   send(key: string, body: string, keepSeconds: number): Promise<Outcome | string>;
+  /**
+   * Makes one attempt to read a note that the caller shares with colleagues. A `text` sets the note if there is
+   * none. Absent below feature level 8.
+   */
+  readonly note?: ((name: string, roles: readonly string[], text: string) => Promise<Outcome | string>) | undefined;
 }
 
 /**
@@ -49,26 +55,32 @@ async function targetOf(client: Client, seed: Uint8Array, deadlineMillis: number
   const { key } = client;
   const salt = key.user === undefined ? saltOf(seed) : saltOfCaller(callerOf(key));
   let clockLag = 0;
+  const attempt = async (operation: Uint8Array): Promise<Outcome | string> => {
+    try {
+      const { reply, position } = await client.calls.execute(operation, { deadlineMillis });
+      return present(reply.outcomes[position], "a reply has an outcome for each command");
+    } catch (error) {
+      if (canPass(error)) return error.message;
+      throw error;
+    }
+  };
+  const note: Target["note"] = (name, roles, text) =>
+    attempt(encodeNote({ key: digestOfKey("destiny import", name), roles: [...roles].sort(), content: Buffer.from(text) }));
   return {
     service: await serviceOf(client, deadlineMillis),
     cluster: toHex(client.cluster.cluster),
     caller: toHex(callerOf(key)),
     roles: key.user?.registration.certificate.roles ?? [],
+    note: rulesOf(client.cluster).sharedNotes ? note : undefined,
     async send(name, body, keepSeconds) {
       const command = encodeKeyedCommand({
         ...{ key: digestOfKey(salt, name), former: [], fingerprint: LIBRARY_FINGERPRINT, asksPosition: true },
         ...{ keepSeconds, notAfter: Date.now() + clockLag + deadlineMillis, body: Buffer.from(body) },
       });
-      try {
-        const { reply, position } = await client.calls.execute(command, { deadlineMillis });
-        const outcome = present(reply.outcomes[position], "a reply has an outcome for each command");
-        if (outcome.ok || outcome.code !== OutcomeCode.AttemptTooOld) return outcome;
-        clockLag = Math.max(0, Number(outcome.text) - Date.now());
-        return "a call was late by the replicas' clocks";
-      } catch (error) {
-        if (canPass(error)) return error.message;
-        throw error;
-      }
+      const outcome = await attempt(command);
+      if (typeof outcome === "string" || outcome.ok || outcome.code !== OutcomeCode.AttemptTooOld) return outcome;
+      clockLag = Math.max(0, Number(outcome.text) - Date.now());
+      return "a call was late by the replicas' clocks";
     },
   };
 }

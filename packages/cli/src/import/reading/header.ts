@@ -82,7 +82,8 @@ function headingOf(cell: string): string {
   return markedText(cell) ?? cell.trim();
 }
 
-function memberOf(heading: string, row: Shape, { column }: ReadingOptions) {
+/** The member that a heading names, if any. */
+export function memberOf(heading: string, row: Shape, { column }: ReadingOptions): { path: string[]; shape: Shape } | undefined {
   const name = column?.get(heading) ?? heading;
   const path: string[] = [];
   let shape: Shape | undefined = row;

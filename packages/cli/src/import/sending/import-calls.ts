@@ -38,6 +38,9 @@ interface Terms {
 export class ImportCalls {
   /** Whether this process has made the marker's record. */
   isFirst = false;
+  /** The rows that this process has executed. A call whose first reply was lost counts too. */
+  executed = 0;
+  readonly #unanswered = new WeakSet<RowCall>();
   readonly #target: Target;
   readonly #terms: Terms;
   readonly #wait: Wait;
@@ -78,13 +81,20 @@ export class ImportCalls {
     const since = Date.now();
     if (since - this.#markedAt > MARKER_TRUSTED_MILLIS) await this.mark();
     for (let known: (Outcome | undefined)[] = []; ; ) {
-      const outcomes = await Promise.all(calls.map((call, at) => known[at] ?? this.#attempt(call)));
+      const outcomes = await Promise.all(calls.map((call, at) => known[at] ?? this.#counted(call)));
       known = outcomes.map((each) => (isFinal(each) ? each : undefined));
       const open = outcomes[known.indexOf(undefined)];
       if (open === undefined) return outcomes.filter(isFinal).map(refusalOf);
       await this.#wait(reasonToWait(open), since);
       await this.mark(since);
     }
+  }
+
+  async #counted(call: RowCall): Promise<Outcome | string> {
+    const outcome = await this.#attempt(call);
+    if (typeof outcome === "string") this.#unanswered.add(call);
+    else if (hasExecuted(outcome) && (outcome.first?.isNew || this.#unanswered.has(call))) this.executed += call.count;
+    return outcome;
   }
 
   /** A record answers only a call of the version that has made it. */
@@ -114,7 +124,7 @@ function refusalOf(outcome: Outcome): string | null {
 }
 
 /** Why a call has no recorded outcome. Throws if somebody must act before it can get one. */
-function reasonToWait(outcome: Outcome | string): string {
+export function reasonToWait(outcome: Outcome | string): string {
   if (typeof outcome === "string") return outcome;
   const { code, text = "" } = outcome.ok ? {} : outcome;
   if (code === OutcomeCode.KeyReused) throw new Failure(OTHER_IMPORTER);

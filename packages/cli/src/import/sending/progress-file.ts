@@ -1,4 +1,4 @@
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, unlinkSync } from "node:fs";
+import { closeSync, constants, fstatSync, ftruncateSync, openSync, rmSync, unlinkSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { tryLockFile } from "@destiny/node/store/file/directory-lock";
 import { readJson } from "@destiny/system/files/read-json";
@@ -7,11 +7,14 @@ import { removeDraftsOf, renameDurably, replaceFile } from "@destiny/system/file
 import { syncDirectory, syncNow, writeAll } from "@destiny/system/files/writing";
 import { z } from "zod";
 import { Failure, UsageError } from "../../output/failure.ts";
+import type { Choice } from "../recognising/choice.ts";
 
 /** What an import has done. It is durable before the next rows are sent. */
 export interface Saved {
-  /** A digest of the rows, the command and `--name`. */
+  /** A digest of the rows, the command, `--name` and the choice. */
   readonly id: string;
+  /** Absent if version 0.7.0 has begun the import. */
+  readonly choice?: Choice | undefined;
   readonly command: string;
   readonly cluster: string;
   readonly caller: string;
@@ -37,6 +40,7 @@ const SAVED = z.strictObject({
   ...{ id: text, command: text, cluster: text, caller: text, marker: text, versions: z.array(text).min(1) },
   ...{ total: count, settled: count, refused: count, refusedBytes: count, length: count.min(1) },
   ...{ schema: z.record(text, z.unknown()), open: z.array(count) },
+  choice: z.object({ fileId: text, identity: z.array(z.array(text)), repeats: z.boolean(), marks: z.base64() }).optional(),
 });
 
 /** The progress and the refused rows of one import, which only one process has open. */
@@ -75,6 +79,18 @@ export class ProgressFile {
   /** Gives the refused rows their final name. The user may edit them from then on. */
   finish(): void {
     if (this.saved?.refused && isThere(this.draftPath)) renameDurably(this.draftPath, this.refusedPath);
+  }
+
+  /** Makes room for another import of the file. Earlier refused rows get a number, because the user may have edited them. */
+  forget(): void {
+    if (this.saved === undefined) return;
+    const ending = extname(this.refusedPath);
+    const numbered = (number: number) => `${this.refusedPath.slice(0, -ending.length)}.${number}${ending}`;
+    let free = 1;
+    while (isThere(numbered(free))) free += 1;
+    if (isThere(this.refusedPath)) renameDurably(this.refusedPath, numbered(free));
+    for (const path of [this.path, this.draftPath]) rmSync(path, { force: true });
+    this.saved = undefined;
   }
 
   close(): void {

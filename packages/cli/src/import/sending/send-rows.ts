@@ -2,6 +2,8 @@ import { counted } from "../../output/print.ts";
 import type { Argument } from "../reading/argument.ts";
 import type { CheckedFile, Reporter } from "../reading/check-file.ts";
 import { reasonHeadingOf } from "../reading/table.ts";
+import type { ImportNotes } from "../recognising/import-notes.ts";
+import { runOf } from "../recognising/step-note.ts";
 import type { ImportCalls, RowCall } from "./import-calls.ts";
 import type { ProgressFile, Saved } from "./progress-file.ts";
 import { nextLength, type QueuedRow, RowQueue } from "./steps.ts";
@@ -10,20 +12,32 @@ interface Parts {
   readonly file: CheckedFile;
   readonly argument: Argument;
   readonly calls: ImportCalls;
+  readonly notes: ImportNotes;
   readonly progress: ProgressFile;
   readonly reporter: Reporter;
 }
 
-/** Sends the rows that are not settled, one step at a time, and saves the progress before each step. */
-export async function sendRows(start: Omit<Saved, "refusedBytes" | "open">, parts: Parts): Promise<void> {
-  const { file, argument, calls, progress, reporter } = parts;
+/** Where the sending begins. */
+export type Start = Omit<Saved, "refusedBytes" | "open">;
+
+/**
+ * Sends the rows that are not settled, one step at a time. Each step is first announced to other imports, and then
+ * saved as the progress. An import that `isOvertaken` sends only the step that it had announced before.
+ */
+export async function sendRows(start: Start, parts: Parts, isOvertaken: boolean): Promise<void> {
+  const { file, argument, calls, progress, reporter, notes } = parts;
+  const terms = { run: runOf(start), repeats: start.choice?.repeats !== false };
+  let positions: number[] = [];
+  const announce = (rows: readonly QueuedRow[]) =>
+    notes.announce({ ...terms, settled, refused: positions.splice(0), rows: rows.map(({ row }) => row) });
   const [queue, heading] = [new RowQueue(file.rows(), start.settled), reasonHeadingOf(start.id)];
   const began = performance.now();
   let { settled, refused, length } = start;
   let lines: string[] = [];
   try {
-    for (;;) {
+    do {
       const rows = await queue.step(length);
+      await announce(rows);
       const open = [...rows.slice(0, 1), ...rows.slice(-1)].map(({ row }) => row.number);
       const header = refused === 0 && lines.length > 0 ? file.table.refusedHeader(heading) : "";
       refused += lines.length;
@@ -43,11 +57,14 @@ export async function sendRows(start: Omit<Saved, "refusedBytes" | "open">, part
       // A refused list has changed nothing, and its rows are sent again in shorter lists.
       if (length === 1 || !hasRefusal) {
         lines = refusedLinesOf(rows, reasons, heading);
+        positions = refusedPositionsOf(reasons, settled);
         settled += rows.length;
         queue.drop(rows.length);
       }
       length = nextLength(length, hasRefusal, argument.rowsMax);
-    }
+    } while (!isOvertaken);
+    await announce([]);
+    progress.forget();
   } finally {
     await queue.close();
   }
@@ -57,6 +74,10 @@ function callsOf(rows: readonly QueuedRow[], first: number, length: number, argu
   const texts = rows.map(({ json }) => json);
   const lists = length === 1 ? texts.map((text) => [text]) : [texts];
   return lists.map((list, at) => ({ first: first + at, count: length, argument: argument.jsonOf(list) }));
+}
+
+function refusedPositionsOf(reasons: readonly (string | null)[], first: number): number[] {
+  return reasons.flatMap((reason, at) => (reason === null ? [] : first + at));
 }
 
 function refusedLinesOf(

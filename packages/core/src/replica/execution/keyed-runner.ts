@@ -8,9 +8,11 @@ import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { CallMark } from "../state/idempotency/call-mark.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
-import { decodeKeyedCommand, type KeyedCommand } from "../state/idempotency/keyed-command.ts";
+import { decodeKeyedCommand, KEY_DIGEST_BYTES, type KeyedCommand } from "../state/idempotency/keyed-command.ts";
+import { decodeNote, isNote, type NoteOperation } from "../state/idempotency/note.ts";
+import { encodeUtf8 } from "../../wire/utf8.ts";
 import { KEY_LIMITS } from "../state/retention/key-limits.ts";
-import type { Occasion } from "./invocation/running-invocation.ts";
+import type { InvocationOptions, Occasion } from "./invocation/running-invocation.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
 
 /**
@@ -25,7 +27,7 @@ const DISKS_FULL: Outcome = {
   text: "the replicas' disks have no room for idempotency keys: delete data without such a key, or give the replicas more disk space",
 };
 
-interface Context {
+interface Context extends Pick<InvocationOptions, "clientPolicy"> {
   readonly hash: Hash;
   readonly traits: ServiceTraits;
   readonly rules: Rules;
@@ -53,8 +55,10 @@ export class KeyedRunner {
   readonly #hash: Hash;
   readonly #traits: ServiceTraits;
   readonly #rules: Rules;
+  readonly #policy: Context["clientPolicy"];
 
-  constructor(table: KeyTable, time: Time, { hash, traits, rules }: Context) {
+  constructor(table: KeyTable, time: Time, { hash, traits, rules, clientPolicy }: Context) {
+    this.#policy = clientPolicy;
     this.#traits = traits;
     this.#rules = rules;
     this.#table = table;
@@ -72,6 +76,7 @@ export class KeyedRunner {
     areDisksFull: boolean,
     execute: (plain: Uint8Array) => Outcome | null,
   ): Outcome | null {
+    if (this.#rules.sharedNotes && isNote(operation)) return this.#runNote(operation, occasion, areDisksFull);
     const isForReceipt = operation[0] === OperationKind.Receipt;
     const command = this.#commandOf(operation, isForReceipt);
     if (command === null) return { ok: false, code: OutcomeCode.Malformed };
@@ -82,8 +87,7 @@ export class KeyedRunner {
       const record = this.#table.get(each);
       if (record !== undefined) return repeatOf(record, mark, each === own);
     }
-    if (areDisksFull && this.#table.usage.bytes >= KEY_LIMITS.bytesOnFullDisksMax) return DISKS_FULL;
-    const refusal = this.#refusalOf(command, occasion);
+    const refusal = this.#refusalOf(command.notAfter, occasion, areDisksFull);
     if (refusal !== undefined) return refusal;
 
     const plain = encodeOperation(OperationKind.Command, body);
@@ -99,6 +103,29 @@ export class KeyedRunner {
     return command.asksPosition ? { ...outcome, first: { seq, entry, isNew: true } } : outcome;
   }
 
+  #runNote(operation: Uint8Array, occasion: Occasion, areDisksFull: boolean): Outcome | null {
+    const note = unlessMalformed(() => decodeNote(operation));
+    if (note === null || !this.#time.isAvailable) return { ok: false, code: OutcomeCode.Malformed };
+    const colleagues = encodeUtf8(JSON.stringify(this.#colleaguesOf(note, occasion)));
+    const digest = this.#hash(new Writer(64).raw(note.key).raw(colleagues).finish());
+    const key = new Writer(32).digest(digest).finish().subarray(0, KEY_DIGEST_BYTES);
+    const stored = this.#table.note(key);
+    if (stored.length > 0 || note.content.length === 0) return { ok: true, result: stored };
+    const refusal = this.#refusalOf(Number.POSITIVE_INFINITY, occasion, areDisksFull);
+    if (refusal !== undefined) return refusal;
+
+    const result = new Uint8Array(note.content);
+    this.#table.add({ identity: occasion.caller, key }, result, KEY_LIMITS.noteSeconds);
+    return { ok: true, result };
+  }
+
+  /** Names those who share a note: an organisation's users with one of the roles, the keys of one name, or the caller alone. */
+  #colleaguesOf({ roles }: NoteOperation, { caller, user }: Occasion): readonly string[] {
+    if (user?.roles.some((role) => roles.includes(role))) return ["users", user.organisation, ...roles];
+    const name = user ? undefined : this.#policy?.names?.get(caller);
+    return name === undefined ? ["caller", caller] : ["keys", name];
+  }
+
   /** Null if the command is malformed, or needs what this cluster lacks. */
   #commandOf(operation: Uint8Array, isForReceipt: boolean): KeyedCommand | null {
     const command = unlessMalformed(() => decodeKeyedCommand(operation.subarray(isForReceipt ? 1 : 0)));
@@ -111,7 +138,8 @@ export class KeyedRunner {
   }
 
   /** Undefined if the command may execute. */
-  #refusalOf({ notAfter }: KeyedCommand, { caller, time }: Occasion): Outcome | null | undefined {
+  #refusalOf(notAfter: number, { caller, time }: Occasion, areDisksFull: boolean): Outcome | null | undefined {
+    if (areDisksFull && this.#table.usage.bytes >= KEY_LIMITS.bytesOnFullDisksMax) return DISKS_FULL;
     const { now, serviceTime } = this.#time;
     if (now > notAfter) return { ok: false, code: OutcomeCode.AttemptTooOld, text: String(now) };
     if (this.#table.hasRoom(caller)) return undefined;

@@ -3,7 +3,7 @@ import { Writer } from "../../../wire/writer.ts";
 import type { OwnedKey } from "./keyed-command.ts";
 
 /** The first byte of each kind of entry in `Part.Idempotency`. */
-const Tag = { Marks: 0, Record: 1, Account: 2, Group: 3, Heap: 4, Retention: 5 } as const;
+const Tag = { Marks: 0, Record: 1, Account: 2, Group: 3, Heap: 4, Retention: 5, Note: 6 } as const;
 
 /** The entry with the counters of the whole part. */
 export const MARKS_KEY: Uint8Array = Uint8Array.of(Tag.Marks);
@@ -14,6 +14,11 @@ export const RETENTION_KEY: Uint8Array = Uint8Array.of(Tag.Retention);
 /** The entry with the outcome for an idempotency key. */
 export function recordKey({ identity, key }: OwnedKey): Uint8Array {
   return Writer.pooled(49).u8(Tag.Record).digest(identity).raw(key).finish();
+}
+
+/** The entry of a note. Its key covers who may read it. */
+export function noteKey(key: Uint8Array): Uint8Array {
+  return Writer.pooled(17).u8(Tag.Note).raw(key).finish();
 }
 
 /** The entry with what an identity holds. */

@@ -8,7 +8,7 @@ import { Writer } from "../../../wire/writer.ts";
 import { KEY_LIMITS } from "../retention/key-limits.ts";
 import type { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
-import { MARKS_KEY, RETENTION_KEY, recordKey } from "./entry-keys.ts";
+import { MARKS_KEY, noteKey, RETENTION_KEY, recordKey } from "./entry-keys.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
 import { type Group, KeyGroups } from "./key-groups.ts";
 import { KEY_DIGEST_BYTES, type OwnedKey } from "./keyed-command.ts";
@@ -119,7 +119,12 @@ export class KeyTable implements DirectPart {
     return record && new Uint8Array(record);
   }
 
-  /** Adds the record of a key that has none. */
+  /** A copy of a note; empty if there is none. */
+  note(key: Uint8Array): Uint8Array {
+    return new Uint8Array(this.#open.entries.get(noteKey(key)) ?? []);
+  }
+
+  /** Adds the record of a key that has none, or a note. Either counts against its writer's room. */
   add(owned: OwnedKey, record: Uint8Array, keepSeconds: number): void {
     const { entries, groups } = this.#open;
     this.#noteRetention();
@@ -134,7 +139,7 @@ export class KeyTable implements DirectPart {
       if (number === 1) this.flush();
     }
     groups.addKey(number, owned.key, bytes);
-    entries.put(recordKey(owned), record);
+    entries.put(entryKeyOf(owned, keepSeconds), record);
     this.#keys += 1;
     this.#bytes += bytes;
   }
@@ -226,9 +231,9 @@ export class KeyTable implements DirectPart {
   }
 
   /** Returns the number of the deleted keys. */
-  #deleteKeys({ identity, keys, bytes }: Group): number {
+  #deleteKeys({ identity, keys, bytes, keepSeconds }: Group): number {
     for (let at = 0; at < keys.length; at += KEY_DIGEST_BYTES)
-      this.#open.entries.delete(recordKey({ identity, key: keys.subarray(at, at + KEY_DIGEST_BYTES) }));
+      this.#open.entries.delete(entryKeyOf({ identity, key: keys.subarray(at, at + KEY_DIGEST_BYTES) }, keepSeconds));
     const count = keys.length / KEY_DIGEST_BYTES;
     this.#keys -= count;
     this.#bytes -= bytes;
@@ -254,6 +259,10 @@ export class KeyTable implements DirectPart {
   get #open() {
     return present(this.#stored, "the state must be a tree");
   }
+}
+
+function entryKeyOf(owned: OwnedKey, keepSeconds: number): Uint8Array {
+  return keepSeconds === KEY_LIMITS.noteSeconds ? noteKey(owned.key) : recordKey(owned);
 }
 
 function takesKey(group: Group, keepSeconds: number): boolean {

@@ -14,6 +14,10 @@ export const KEY_LIMITS = {
   keyBytes: 128,
   /** The longest time for which a command may ask its key to be kept: eight days. */
   keepSecondsMax: 691_200,
+  /** How long a note is kept: 31 days. No key is kept that long, so this time also marks a group of notes. */
+  noteSeconds: 2_678_400,
+  /** The maximum size of an operation on a note. */
+  noteBytesMax: 65_536,
   /** The maximum number of former identities that one command names. */
   formerMax: 4,
   /** A round of the agreed time deletes about this many expired keys. Further rounds follow at once. */

@@ -1,0 +1,123 @@
+import { hash } from "node:crypto";
+import type { Target } from "@destiny/node/process/import-target";
+import type { Argument } from "./reading/argument.ts";
+import type { CheckedFile, Reporter } from "./reading/check-file.ts";
+import { reasonHeadingOf } from "./reading/table.ts";
+import { choiceNeeded, countMarked, marksOf, packMarks, reportKnown, withoutMarked } from "./recognising/choice.ts";
+import { ImportNotes } from "./recognising/import-notes.ts";
+import { type KnownRows, Mark, RowMatcher } from "./recognising/known-rows.ts";
+import type { Identity } from "./recognising/row-digests.ts";
+import { runOf } from "./recognising/step-note.ts";
+import { ImportCalls, type Wait } from "./sending/import-calls.ts";
+import type { ProgressFile, Saved } from "./sending/progress-file.ts";
+import { type Start, sendRows } from "./sending/send-rows.ts";
+import { firstLength } from "./sending/steps.ts";
+
+/** What an import gets from the command line's process. */
+export interface Surroundings {
+  readonly target: Target;
+  readonly reporter: Reporter;
+  readonly wait: Wait;
+}
+
+/** A checked file, and the command that gets its rows. */
+export interface Job extends Pick<Saved, "command" | "schema" | "versions"> {
+  readonly path: string;
+  readonly out?: string | undefined;
+  readonly file: CheckedFile;
+  readonly fileId: string;
+  readonly argument: Argument;
+  readonly identity: Identity;
+}
+
+/** What the user has said about rows that were imported before. */
+export interface Wishes {
+  readonly skipImported?: boolean;
+  readonly repeatImported?: boolean;
+  readonly name?: string;
+}
+
+/** Compares a file with other imports, and then begins or continues its import. */
+export class ImportRun {
+  /** The rows that this process has executed. */
+  executed = 0;
+  readonly #job: Job;
+  readonly #around: Surroundings;
+  readonly #notes: ImportNotes;
+
+  constructor(job: Job, around: Surroundings) {
+    this.#job = job;
+    this.#around = around;
+    this.#notes = new ImportNotes(job, around.target, around.wait);
+  }
+
+  async knownRows(exceptRun?: string): Promise<KnownRows> {
+    const { file, identity } = this.#job;
+    const matcher = new RowMatcher(file, identity);
+    for await (const note of this.#notes.read()) {
+      // A refused row has not run, even if an equal row of its import has.
+      const hasRefusedFile = note.identity.length === 0 && reasonHeadingOf(note.run) === file.table.reasonHeading;
+      if (note.run !== exceptRun && !hasRefusedFile) await matcher.add(note);
+    }
+    return matcher.finish();
+  }
+
+  /** Throws if the user must choose what happens to the `known` rows. */
+  async begin(known: KnownRows, wishes: Wishes, progress: ProgressFile): Promise<void> {
+    const { fileId, identity, command, schema, versions, argument } = this.#job;
+    const { target, reporter } = this.#around;
+    const { skipImported = false, repeatImported = false, name } = wishes;
+    const repeats = repeatImported || (name !== undefined && !skipImported);
+    const mayJoin = skipImported ? known.marks.includes(Mark.Uncertain) : !repeatImported;
+    const joins = mayJoin && (await this.#isSameImport(known));
+    const marks = joins ? new Uint8Array() : known.marks;
+    if (!joins) reportKnown(known, reporter);
+    if (!(repeats || skipImported) && countMarked(marks) > 0) throw choiceNeeded(marks, identity);
+
+    // Under the file's own id, calls would get the outcomes of an earlier import of that file.
+    const isSeparate = repeatImported || (skipImported && !joins && known.sources.length > 0);
+    const runs = known.sources.map(({ run }) => run).sort();
+    const id = isSeparate ? hash("sha256", `${fileId} ${repeats} ${hash("sha256", marks)} ${runs}`) : fileId;
+    const calls = this.#callsOf({ id });
+    const marker = await calls.mark();
+    if (joins || !calls.isFirst) reporter.line("the cluster knows this import: rows that it has had do not execute again");
+    progress.forget();
+    const start = {
+      ...{ id, command, versions, marker, schema, cluster: target.cluster, caller: target.caller },
+      ...{ settled: 0, refused: 0, length: firstLength(argument.rowsMax) },
+      choice: { fileId, identity, repeats, marks: packMarks(marks) },
+    };
+    await this.#send(start, calls, progress);
+  }
+
+  /** Returns false if another import has sent rows of this one meanwhile. This one then ends after its open step. */
+  async resume(saved: Saved, progress: ProgressFile): Promise<boolean> {
+    const [calls, { line }] = [this.#callsOf(saved), this.#around.reporter];
+    await calls.mark();
+    const [{ marks }, skipped] = [await this.knownRows(runOf(saved)), marksOf(saved.choice)];
+    const isOvertaken = saved.choice?.repeats === false && marks.some((mark, at) => mark > 0 && !skipped[at]);
+    line(`continuing at row ${saved.open[0]}`);
+    await this.#send({ ...saved, versions: this.#job.versions }, calls, progress, isOvertaken);
+    if (isOvertaken) line("another import has sent rows of this file meanwhile, so the file is compared again");
+    return !isOvertaken;
+  }
+
+  /** Whether only this very import has sent the rows, and its idempotency keys still exist. */
+  async #isSameImport({ sources }: KnownRows): Promise<boolean> {
+    const own = { id: this.#job.fileId, caller: this.#around.target.caller, marker: "" };
+    if (sources.length !== 1 || !sources[0]?.run.startsWith(runOf(own))) return false;
+    return sources[0].run === runOf({ ...own, marker: await this.#callsOf({ id: own.id }).mark() });
+  }
+
+  #callsOf({ id, marker }: { id: string; marker?: string }): ImportCalls {
+    return new ImportCalls(this.#around.target, { ...this.#job, id, marker }, this.#around.wait);
+  }
+
+  async #send(start: Omit<Start, "total">, calls: ImportCalls, progress: ProgressFile, isOvertaken = false): Promise<void> {
+    const { file: whole, argument } = this.#job;
+    const file = start.choice?.repeats ? whole : withoutMarked(whole, marksOf(start.choice));
+    const parts = { file, argument, calls, progress, notes: this.#notes, reporter: this.#around.reporter };
+    await sendRows({ ...start, total: file.count }, parts, isOvertaken);
+    this.executed += calls.executed;
+  }
+}
