@@ -252,6 +252,7 @@ test("an identity finds a changed row, also for a colleague who does not name it
   expect(await scene.load([{ id: 2 }, { id: 1, sum: 2 }], SKIP)).toMatchObject({ imported: 1, skipped: 1 });
   expect(scene.lines).toContain("1 row imported before with other values: row 2");
   await expect(scene.load([{ id: 2 }], byId)).rejects.toThrow("imported before");
+  await expect(scene.load([{ id: 2, sum: 3 }], byId)).rejects.toThrow("earlier imports lack this --identity");
   expect(scene.lines.join()).toContain("imported without this --identity");
 });
 

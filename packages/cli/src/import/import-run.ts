@@ -3,7 +3,7 @@ import type { Target } from "@destiny/node/process/import-target";
 import type { Argument } from "./reading/argument.ts";
 import type { CheckedFile, Reporter } from "./reading/check-file.ts";
 import { reasonHeadingOf } from "./reading/table.ts";
-import { choiceNeeded, countMarked, marksOf, packMarks, reportKnown, withoutMarked } from "./recognising/choice.ts";
+import { refuseKnown, marksOf, packMarks, reportKnown, withoutMarked } from "./recognising/choice.ts";
 import { ImportNotes } from "./recognising/import-notes.ts";
 import { type KnownRows, Mark, RowMatcher } from "./recognising/known-rows.ts";
 import type { Identity } from "./recognising/row-digests.ts";
@@ -53,6 +53,8 @@ export class ImportRun {
 
   async knownRows(exceptRun?: string): Promise<KnownRows> {
     const { file, identity } = this.#job;
+    if (this.#around.target.note === undefined)
+      this.#around.reporter.line("below feature level 8, only rows that were imported from this folder are recognised");
     const matcher = new RowMatcher(file, identity);
     for await (const note of this.#notes.read()) {
       // A refused row has not run, even if an equal row of its import has.
@@ -72,7 +74,7 @@ export class ImportRun {
     const joins = mayJoin && (await this.#isSameImport(known));
     const marks = joins ? new Uint8Array() : known.marks;
     if (!joins) reportKnown(known, reporter);
-    if (!(repeats || skipImported) && countMarked(marks) > 0) throw choiceNeeded(marks, identity);
+    if (!(joins || repeats || skipImported)) refuseKnown(known, identity);
 
     // Under the file's own id, calls would get the outcomes of an earlier import of that file.
     const isSeparate = repeatImported || (skipImported && !joins && known.sources.length > 0);

@@ -56,12 +56,15 @@ export function reportKnown(known: KnownRows, { line }: Reporter): void {
     if (marks.includes(mark)) line(`${counted(countMarked(marks, mark), "row")} ${words}: ${rangesOf(known, mark)}`);
 }
 
-/** The error of an import that has marked rows and no choice. */
-export function choiceNeeded(marks: Uint8Array, identity: Identity): UsageError {
+/** For an import without a choice: throws if a row may execute twice. */
+export function refuseKnown({ marks, withOtherIdentity }: KnownRows, identity: Identity): void {
   const known = countMarked(marks);
+  if (known === 0 && withOtherIdentity.size === 0) return;
+  if (known === 0)
+    throw new UsageError("earlier imports lack this --identity: if this file has no changed rows of theirs, add --skip-imported. Nothing was sent");
   const was = known === 1 ? "was" : "were";
   const caveat = identity.length > 0 ? "" : " Without --identity, a row with any changed value counts as new.";
-  return new UsageError(
+  throw new UsageError(
     `${known} of ${counted(marks.length, "row")} ${marks.includes(Mark.Uncertain) ? "may have been" : was} imported before: ` +
       `add --skip-imported to send ${counted(marks.length - known, "new row")}, or --repeat-imported to send all.${caveat} Nothing was sent`,
   );

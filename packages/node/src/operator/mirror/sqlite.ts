@@ -118,11 +118,16 @@ class SqliteDatabase implements Database {
     const places = all.map((_, at) => `?${at + 1}`);
     const hasKey = `(${namesOf(keys)}) = (${places.slice(0, keys.length)})`;
     const [stored, given] = [`(${namesOf(columns)})`, `(${places.slice(keys.length)})`];
-    const update = `update ${table} set ${stored} = ${given} where ${hasKey} and ${stored} is not ${given}`;
-    this.#runEach(
-      `insert into ${table} (${namesOf(all)}) select ${places} where not exists (select 1 from ${table} where ${hasKey})`,
-      columns.length === 0 ? rows : this.#runEach(update, rows),
-    );
+    const isEqual = columns.length === 0 ? "1" : `${stored} is ${given}`;
+    // An upsert would fire a user's triggers for inserts, also for a row that stays as it is.
+    const found = translated(() => {
+      const statement = this.#prepared(`select ${isEqual} from ${table} where ${hasKey}`).raw(true);
+      return rows.map((row) => (statement.get(bound(row)) as [number] | undefined)?.[0]);
+    });
+    const changed = rows.filter((_, at) => found[at] === 0);
+    const added = rows.filter((_, at) => found[at] === undefined);
+    if (changed.length > 0) this.#runEach(`update ${table} set ${stored} = ${given} where ${hasKey}`, changed);
+    this.#runEach(`insert into ${table} (${namesOf(all)}) values (${places})`, added);
   }
 
   async remove({ name, keys }: Table, rows: readonly Row[]): Promise<void> {
@@ -137,11 +142,10 @@ class SqliteDatabase implements Database {
     closeSync(this.#lock);
   }
 
-  /** Returns the rows for which the statement has changed nothing. */
-  #runEach(sql: string, rows: readonly Row[]): Row[] {
-    return translated(() => {
+  #runEach(sql: string, rows: readonly Row[]): void {
+    translated(() => {
       const statement = this.#prepared(sql);
-      return rows.filter((row) => statement.run(row.map((cell) => (typeof cell === "boolean" ? Number(cell) : cell))).changes === 0);
+      for (const row of rows) statement.run(bound(row));
     });
   }
 
@@ -154,6 +158,10 @@ class SqliteDatabase implements Database {
     this.#statements.set(sql, statement);
     return statement;
   }
+}
+
+function bound(row: Row): Row {
+  return row.map((cell) => (typeof cell === "boolean" ? Number(cell) : cell));
 }
 
 /** Never opens an existing file, because closing it would release SQLite's locks of this process. */
