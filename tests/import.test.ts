@@ -116,10 +116,19 @@ test("a colleague with another key and folder must choose, and imports only the 
   const [key, certificate, out] = [pathOf("bob.key"), pathOf("bob.cert"), mkdtempSync(pathOf("bob"))];
   const terms = { key: createClientKey(key), subject: "bob", roles: ["clerk"], validMillis: 3_600_000 };
   writeFileSync(certificate, await (await openIssuer(pathOf("acme"), directory)).certify(terms));
-  writeFileSync(pathOf("bob.csv"), `Amount,Number\r\n1.25,${count}\r\n1.25,${count - 1}\r\n1.25,${count - 300}`);
+  writeFileSync(
+    pathOf("bob.csv"),
+    `Amount,Number\r\n1.25,${count}\r\n1.25,${count - 1}\r\n1.25,${count - 300}`,
+  );
   const flags = ["--command", "add", "--key", key, "--certificate", certificate, "--out", out];
-  expect(await start("bob.csv", ...flags).end()).toMatchObject({ code: 2, stderr: expect.stringContaining("2 of 3 rows were imported before") });
-  expect(await start("bob.csv", ...flags, "--skip-imported").end()).toMatchObject({ code: 0, stdout: "1 row imported, 2 skipped as imported before\n" });
+  expect(await start("bob.csv", ...flags).end()).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("2 of 3 rows were imported before"),
+  });
+  expect(await start("bob.csv", ...flags, "--skip-imported").end()).toMatchObject({
+    code: 0,
+    stdout: "1 row imported, 2 skipped as imported before\n",
+  });
   await expectEntries(count + 1);
 });
 

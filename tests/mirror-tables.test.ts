@@ -1,10 +1,10 @@
 // What a mirror writes into each database, for states that the test makes up.
 import { createHash, randomUUID } from "node:crypto";
-import { conversionFailed } from "@destiny/core/service/collections/errors";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EventLog } from "@destiny/core/replica/state/events/event-log";
+import { conversionFailed } from "@destiny/core/service/collections/errors";
 import type { ReplayedCall, ReplayedEpoch } from "@destiny/node/operator/history/replay-observer";
 import { Changes } from "@destiny/node/operator/mirror/changes";
 import { MirrorWriter } from "@destiny/node/operator/mirror/mirror-writer";
@@ -273,7 +273,10 @@ describe.each(["SQLite", "PostgreSQL"])("%s", { timeout: 60_000 }, (kind) => {
 
 describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { timeout: 60_000 }, (kind) => {
   const versionWith = (type: z.ZodType, values: object, member = "the sum") => {
-    const entries = Object.entries(values).map(([key, value]): [string, unknown] => [key, value instanceof Error ? value : { [member]: value }]);
+    const entries = Object.entries(values).map(([key, value]): [string, unknown] => [
+      key,
+      value instanceof Error ? value : { [member]: value },
+    ]);
     return stateOf({ t: { schema: z.object({ [member]: type }), entries } }, randomUUID());
   };
   async function annotated() {
@@ -295,12 +298,19 @@ describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { time
     await sql("create table seen (what text)");
     for (const [event, row] of Object.entries({ insert: "new", update: "new", delete: "old" })) {
       const [name, body] = [`on_${event}`, `begin insert into seen values ('${event} ' || ${row}._key);`];
-      if (kind !== "SQLite") await sql(`create function ${name}() returns trigger language plpgsql as $$${body} return ${row}; end$$`);
-      await sql(`create trigger ${name} before ${event} on t for each row ${kind === "SQLite" ? `${body} end` : `execute function ${name}()`}`);
+      if (kind !== "SQLite")
+        await sql(
+          `create function ${name}() returns trigger language plpgsql as $$${body} return ${row}; end$$`,
+        );
+      await sql(
+        `create trigger ${name} before ${event} on t for each row ${kind === "SQLite" ? `${body} end` : `execute function ${name}()`}`,
+      );
     }
     await write(versionWith(z.number(), { a: 1, b: 2.5, d: 4 }), [1, 2]);
     expect(String(await sql("select * from seen order by 1"))).toBe("delete c,insert d,update b");
-    expect(String(await sql('select who, "the sum", mine from t join remarks on who = _key order by 1'))).toBe("a,1,kept,b,2.5,kept");
+    expect(
+      String(await sql('select who, "the sum", mine from t join remarks on who = _key order by 1')),
+    ).toBe("a,1,kept,b,2.5,kept");
   });
 
   test("stays through other types and a failed conversion", async () => {
@@ -313,7 +323,9 @@ describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { time
       [z.array(z.int()), [7], "[7]"],
     ] as const) {
       await write(versionWith(type, { a }), [1, 1]);
-      expect(await sql('select "the sum", mine from t join remarks on who = _key')).toEqual([[shown, "kept"]]);
+      expect(await sql('select "the sum", mine from t join remarks on who = _key')).toEqual([
+        [shown, "kept"],
+      ]);
       expect(await sql("select 1 from destiny_unreadable")).toHaveLength(a === failure ? 1 : 0);
       if (kind === "SQLite") expect(await sql("pragma integrity_check")).toEqual([["ok"]]);
     }
@@ -330,7 +342,13 @@ describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { time
     await sql("create table holds (who text references t (_key))");
     await sql("insert into holds values ('a')");
     await expect(write(versionWith(z.int(), {}))).rejects.toThrow("foreign key");
-    for (const each of ["drop table holds", "drop table remarks", "drop index by_sum", "alter table t drop mine"]) await sql(each);
+    for (const each of [
+      "drop table holds",
+      "drop table remarks",
+      "drop index by_sum",
+      "alter table t drop mine",
+    ])
+      await sql(each);
     if (kind === "PostgreSQL") {
       await sql("grant select on t to public");
       await expect(write(rekeyed)).rejects.toThrow("the grant to public");

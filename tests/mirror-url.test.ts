@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { PostgresCluster } from "../benchmarks/applications/postgres-cluster.ts";
 import { until } from "./support/until.ts";
 
-const QUESTION = "select case when ssl then 'TLS' else 'clear' end as way from pg_stat_ssl where pid = pg_backend_pid()";
+const QUESTION =
+  "select case when ssl then 'TLS' else 'clear' end as way from pg_stat_ssl where pid = pg_backend_pid()";
 let postgres: PostgresCluster;
 beforeAll(async () => {
   postgres = await PostgresCluster.start([]);
@@ -33,8 +34,11 @@ test("a server without TLS is refused if the URL or the environment demands TLS"
 
 test("a server with a private certificate", { timeout: 60_000 }, async () => {
   for (const name of ["server", "other"])
-    await postgres.run(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout 0/${name}.key -out 0/${name}.crt`);
-  for (const statement of ["alter system set ssl = on", "select pg_reload_conf()"]) await postgres.sql(statement);
+    await postgres.run(
+      `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout 0/${name}.key -out 0/${name}.crt`,
+    );
+  for (const statement of ["alter system set ssl = on", "select pg_reload_conf()"])
+    await postgres.sql(statement);
   await until("TLS is on", async () => (await postgres.sql(QUESTION)) === "TLS");
   await expectWays({
     "": "TLS",

@@ -48,16 +48,27 @@ export function importCommand(): Command {
     .argument("<file>", "CSV with a header, or JSON Lines")
     .option("--command <name>", "the command that gets the rows")
     .option("--dry-run", "check the file and print its rows as JSON Lines; send nothing")
-    .option("--identity <columns>", "the columns that identify a row, with commas (default: all its values)", repeated)
+    .option(
+      "--identity <columns>",
+      "the columns that identify a row, with commas (default: all its values)",
+      repeated,
+    )
     .option("--skip-imported", "leave out the rows that were imported before")
-    .addOption(new Option("--repeat-imported", "execute the rows that were imported before again").conflicts("skipImported"))
+    .addOption(
+      new Option("--repeat-imported", "execute the rows that were imported before again").conflicts(
+        "skipImported",
+      ),
+    )
     .option("--list", "send lists of rows to a command that has no schema")
     .option(
       "--name <name>",
       "begin or continue a separate import, which sends rows again unless you skip them",
       matching(/^[\w-]{1,64}$/, "up to 64 letters, digits and hyphens"),
     )
-    .option("--out <folder>", "where the progress, the refused rows and the notes of imported rows are kept (default: beside the file)")
+    .option(
+      "--out <folder>",
+      "where the progress, the refused rows and the notes of imported rows are kept (default: beside the file)",
+    )
     .option(
       "--service-version <version>",
       "the version that the cluster must run; lets an import continue after an upgrade",
@@ -121,7 +132,8 @@ async function run(path: string, options: Options, command: Command): Promise<vo
   try {
     await withImportTarget(connection, async (target) => {
       const wait = waitOf(reporter, hasDeadline(command) ? deadlineMillis : Number.POSITIVE_INFINITY);
-      if (options.dryRun) return await printRows(await previewFile(path, options, { target, reporter, wait }));
+      if (options.dryRun)
+        return await printRows(await previewFile(path, options, { target, reporter, wait }));
       const result = await importFile(path, options, { target, reporter, wait });
       progress.clear();
       printResult(result, options);

@@ -72,7 +72,11 @@ class Scene implements Target {
       outcome: this.hindrance() || this.#execute(body),
     };
     const { first } = record.outcome;
-    if (first) this.records.set(key, { ...record, outcome: { ...record.outcome, first: { seq: first.seq, entry: 0 } } });
+    if (first)
+      this.records.set(key, {
+        ...record,
+        outcome: { ...record.outcome, first: { seq: first.seq, entry: 0 } },
+      });
     if (this.sent === this.killAt) throw new Error("killed");
     if (this.losesReply()) return "no reply";
     return record.body === body ? record.outcome : failed(OutcomeCode.KeyReused);
@@ -215,25 +219,29 @@ test("a mistyped folder is reported as a missing file", async () => {
 
 const SKIP = { skipImported: true };
 
-test.for(["cluster", "folder"])("the %s alone knows the rows of a corrected, sorted and longer file", async (place) => {
-  const scene = Object.assign(new Scene(), { refuses: [300, 1_400] });
-  if (place === "folder") scene.note = undefined;
-  await scene.killAfter(20);
-  await scene.run();
-  Object.assign(scene, { caller: "bob", refuses: [] });
-  const [rows, path] = [[...NUMBERS, 1_501].reverse(), place === "folder" ? scene.path : undefined];
-  await expect(scene.load(rows, {}, path)).rejects.toThrow("1498 of 1501 rows were imported before");
-  expect(await scene.load(rows, SKIP, path)).toMatchObject({ importedNow: 3, skipped: 1_498, refused: 0 });
-  expect(scene.stored.slice(1_498)).toEqual([1_501, 1_400, 300]);
-  expect(readdirSync(scene.folder).includes("rows.refused.1.jsonl")).toBe(place === "folder");
-});
+test.for(["cluster", "folder"])(
+  "the %s alone knows the rows of a corrected, sorted and longer file",
+  async (place) => {
+    const scene = Object.assign(new Scene(), { refuses: [300, 1_400] });
+    if (place === "folder") scene.note = undefined;
+    await scene.killAfter(20);
+    await scene.run();
+    Object.assign(scene, { caller: "bob", refuses: [] });
+    const [rows, path] = [[...NUMBERS, 1_501].reverse(), place === "folder" ? scene.path : undefined];
+    await expect(scene.load(rows, {}, path)).rejects.toThrow("1498 of 1501 rows were imported before");
+    expect(await scene.load(rows, SKIP, path)).toMatchObject({ importedNow: 3, skipped: 1_498, refused: 0 });
+    expect(scene.stored.slice(1_498)).toEqual([1_501, 1_400, 300]);
+    expect(readdirSync(scene.folder).includes("rows.refused.1.jsonl")).toBe(place === "folder");
+  },
+);
 
 test("equal rows all run, a further one is new, and a repetition runs once", async () => {
   const scene = new Scene();
   await scene.load([5, 5], {}, scene.path);
   expect(await scene.load([5, 5])).toMatchObject({ imported: 2, importedNow: 0 });
   expect(await scene.load([5, 5, 5], SKIP, scene.path)).toMatchObject({ importedNow: 1, skipped: 2 });
-  for (const importedNow of [3, 0]) expect(await scene.run({ repeatImported: true })).toMatchObject({ importedNow, repeated: 3 });
+  for (const importedNow of [3, 0])
+    expect(await scene.run({ repeatImported: true })).toMatchObject({ importedNow, repeated: 3 });
   await expect(scene.load([6], {}, scene.path)).rejects.toThrow(/of other values.* is complete/);
   expect(scene.stored).toHaveLength(6);
 });
@@ -246,7 +254,9 @@ test("a row that was saved in another way is the same row", async () => {
 
 test("an identity finds a changed row, also for a colleague who does not name it", async () => {
   const [scene, byId] = [new Scene(), { identity: ["id"] }];
-  await expect(scene.load([{ id: 1 }, { id: 1, sum: 2 }], byId)).rejects.toThrow('rows 1 and 2 have the same "id"');
+  await expect(scene.load([{ id: 1 }, { id: 1, sum: 2 }], byId)).rejects.toThrow(
+    'rows 1 and 2 have the same "id"',
+  );
   await expect(scene.load([{ sum: 2 }], byId)).rejects.toThrow('row 1 has no "id"');
   await scene.load([{ id: 1, sum: 1 }], byId);
   expect(await scene.load([{ id: 2 }, { id: 1, sum: 2 }], SKIP)).toMatchObject({ imported: 1, skipped: 1 });
@@ -256,15 +266,21 @@ test("an identity finds a changed row, also for a colleague who does not name it
   expect(scene.lines.join()).toContain("imported without this --identity");
 });
 
-test.for([2, 5])("an import that is killed at call %i and overtaken by a colleague repeats no row", async (calls) => {
-  const [scene, rows, { path }] = [new Scene(), NUMBERS.toReversed(), new Scene()];
-  await scene.killAfter(calls);
-  expect(await scene.load(rows, SKIP, path)).toMatchObject({ imported: 500, uncertain: calls === 2 ? 1_000 : 750 });
-  await expect(scene.run()).rejects.toThrow("were imported before");
-  await scene.run(SKIP);
-  expect(await scene.run(SKIP, path)).toMatchObject({ skipped: 1_500, uncertain: 0 });
-  expect(scene.stored.sort((a, b) => a - b)).toEqual(NUMBERS);
-});
+test.for([2, 5])(
+  "an import that is killed at call %i and overtaken by a colleague repeats no row",
+  async (calls) => {
+    const [scene, rows, { path }] = [new Scene(), NUMBERS.toReversed(), new Scene()];
+    await scene.killAfter(calls);
+    expect(await scene.load(rows, SKIP, path)).toMatchObject({
+      imported: 500,
+      uncertain: calls === 2 ? 1_000 : 750,
+    });
+    await expect(scene.run()).rejects.toThrow("were imported before");
+    await scene.run(SKIP);
+    expect(await scene.run(SKIP, path)).toMatchObject({ skipped: 1_500, uncertain: 0 });
+    expect(scene.stored.sort((a, b) => a - b)).toEqual(NUMBERS);
+  },
+);
 
 test("a killed import that skips rows continues with the same rows", async () => {
   const scene = new Scene();
@@ -279,7 +295,9 @@ test("a killed import that skips rows continues with the same rows", async () =>
 test("of two simultaneous imports with a common row, one stops", async () => {
   const scene = new Scene();
   const send = scene.send.bind(scene);
-  vi.spyOn(scene, "send").mockImplementationOnce((...marker) => scene.load([3, 4]).then(() => send(...marker)));
+  vi.spyOn(scene, "send").mockImplementationOnce((...marker) =>
+    scene.load([3, 4]).then(() => send(...marker)),
+  );
   await expect(scene.load([2, 3])).rejects.toThrow("another import is sending row 2 too");
   expect(scene.stored).toEqual([3, 4]);
 });

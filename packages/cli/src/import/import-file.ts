@@ -3,11 +3,11 @@ import type { JsonSchema } from "@destiny/core/service/values/standard-schema";
 import type { Target } from "@destiny/node/process/import-target";
 import { Failure, UsageError } from "../output/failure.ts";
 import { counted } from "../output/print.ts";
+import { ImportRun, type Job, type Surroundings, type Wishes } from "./import-run.ts";
 import { Argument } from "./reading/argument.ts";
 import { type CheckedFile, checkFile } from "./reading/check-file.ts";
 import { checkIsFile } from "./reading/source-file.ts";
 import type { ReadingOptions } from "./reading/table.ts";
-import { ImportRun, type Job, type Surroundings, type Wishes } from "./import-run.ts";
 import { countMarked, marksOf, reportKnown, withoutMarked } from "./recognising/choice.ts";
 import { checkIdentities, identityOf } from "./recognising/identity.ts";
 import { Mark } from "./recognising/known-rows.ts";
@@ -63,7 +63,11 @@ export async function importFile(
 }
 
 /** Checks a file, and returns the rows that a new import would send. */
-export async function previewFile(path: string, options: ImportOptions, around: Surroundings): Promise<CheckedFile> {
+export async function previewFile(
+  path: string,
+  options: ImportOptions,
+  around: Surroundings,
+): Promise<CheckedFile> {
   const job = await checkedJob(path, options, around);
   if (!options.skipImported) return job.file;
   const known = await new ImportRun(job, around).knownRows();
@@ -87,12 +91,20 @@ function schemaOf({ service, roles }: Target, { command, list }: ImportOptions):
 }
 
 /** With `saved`, the file is read as that import has read it. */
-async function checkedJob(path: string, options: ImportOptions, { target, reporter }: Surroundings, saved?: Saved): Promise<Job> {
+async function checkedJob(
+  path: string,
+  options: ImportOptions,
+  { target, reporter }: Surroundings,
+  saved?: Saved,
+): Promise<Job> {
   const { command = saved?.command ?? "", name = "", out } = options;
-  const versions = saved?.open.length === 0 ? [] : versionsOf(saved?.versions ?? [target.service.version], options, target);
+  const versions =
+    saved?.open.length === 0 ? [] : versionsOf(saved?.versions ?? [target.service.version], options, target);
   const schema = saved?.command === command ? saved.schema : schemaOf(target, options);
   const argument = new Argument(schema);
-  const identity = options.identity ? identityOf(options.identity, argument.row, options) : (saved?.choice?.identity ?? []);
+  const identity = options.identity
+    ? identityOf(options.identity, argument.row, options)
+    : (saved?.choice?.identity ?? []);
   const file = await checkFile(path, argument, options, reporter);
   await checkIdentities(file, identity);
   reporter.line(`${counted(file.count, "row")} checked: ${file.table.summary}`);
@@ -101,7 +113,12 @@ async function checkedJob(path: string, options: ImportOptions, { target, report
 }
 
 /** Returns the number of rows that this run has executed. */
-async function checkAndSend(path: string, options: ImportOptions, progress: ProgressFile, around: Surroundings): Promise<number> {
+async function checkAndSend(
+  path: string,
+  options: ImportOptions,
+  progress: ProgressFile,
+  around: Surroundings,
+): Promise<number> {
   const { saved } = progress;
   if (saved?.open.length === 0 && (await isComplete(path, options, progress, around))) {
     around.reporter.line("this import was complete already, so nothing is sent");
@@ -114,9 +131,7 @@ async function checkAndSend(path: string, options: ImportOptions, progress: Prog
   try {
     if (open ? await resumed.resume(open, progress) : job.file.count === 0 && !saved) return resumed.executed;
     const known = await begun.knownRows();
-    // Every row of a corrected file may have changed.
-    if (!(options.skipImported || options.repeatImported) && (options.name || countMarked(known.marks) === 0))
-      refuseOtherImport(progress, job.fileId, around.target);
+    if (!mayReplace(options, known.marks)) refuseOtherImport(progress, job.fileId, around.target);
     await begun.begin(known, options, progress);
     return resumed.executed + begun.executed;
   } catch (error) {
@@ -124,8 +139,21 @@ async function checkAndSend(path: string, options: ImportOptions, progress: Prog
   }
 }
 
+/**
+ * A complete import is replaced only after a choice, because every row of a corrected file may have changed.
+ * Marked rows lead to that choice, unless the import has a name.
+ */
+function mayReplace({ skipImported, repeatImported, name }: Wishes, marks: Uint8Array): boolean {
+  return skipImported || repeatImported || (name === undefined && countMarked(marks) > 0);
+}
+
 /** Whether the complete import of the progress file is the one that the user asks for. */
-async function isComplete(path: string, options: ImportOptions, progress: ProgressFile, { target, wait }: Surroundings): Promise<boolean> {
+async function isComplete(
+  path: string,
+  options: ImportOptions,
+  progress: ProgressFile,
+  { target, wait }: Surroundings,
+): Promise<boolean> {
   const { saved } = progress;
   const silent = { target, wait, reporter: { line: () => undefined, update: () => undefined } };
   // A changed file need not fit the schema of its earlier import, and is checked again.
@@ -152,7 +180,11 @@ function versionsOf(
   );
 }
 
-function refuseOtherImport(progress: ProgressFile, fileId: string | undefined, { cluster, caller }: Target): void {
+function refuseOtherImport(
+  progress: ProgressFile,
+  fileId: string | undefined,
+  { cluster, caller }: Target,
+): void {
   const { saved, path } = progress;
   if (saved === undefined) return;
   const refuse = (what: string): never => {
@@ -178,7 +210,11 @@ function stateOf({ saved, draftPath }: ProgressFile): string {
 
 function withAdvice(cause: Error, progress: ProgressFile, executed: number): Error {
   if (cause instanceof UsageError)
-    return executed === 0 ? cause : new UsageError(`${cause.message} after the interrupted step, which has now imported ${counted(executed, "row")}`);
+    return executed === 0
+      ? cause
+      : new UsageError(
+          `${cause.message} after the interrupted step, which has now imported ${counted(executed, "row")}`,
+        );
   const done = progress.saved?.open.length ? progress.saved.settled : 0;
   const message =
     cause instanceof ForgottenError

@@ -3,7 +3,7 @@ import type { Target } from "@destiny/node/process/import-target";
 import type { Argument } from "./reading/argument.ts";
 import type { CheckedFile, Reporter } from "./reading/check-file.ts";
 import { reasonHeadingOf } from "./reading/table.ts";
-import { refuseKnown, marksOf, packMarks, reportKnown, withoutMarked } from "./recognising/choice.ts";
+import { marksOf, packMarks, refuseKnown, reportKnown, withoutMarked } from "./recognising/choice.ts";
 import { ImportNotes } from "./recognising/import-notes.ts";
 import { type KnownRows, Mark, RowMatcher } from "./recognising/known-rows.ts";
 import type { Identity } from "./recognising/row-digests.ts";
@@ -37,6 +37,11 @@ export interface Wishes {
   readonly name?: string;
 }
 
+/** A separate import sends all its rows, unless it is told to skip some. */
+function wantsRepeats({ skipImported, repeatImported, name }: Wishes): boolean {
+  return repeatImported === true || (name !== undefined && !skipImported);
+}
+
 /** Compares a file with other imports, and then begins or continues its import. */
 export class ImportRun {
   /** The rows that this process has executed. */
@@ -54,11 +59,14 @@ export class ImportRun {
   async knownRows(exceptRun?: string): Promise<KnownRows> {
     const { file, identity } = this.#job;
     if (this.#around.target.note === undefined)
-      this.#around.reporter.line("below feature level 8, only rows that were imported from this folder are recognised");
+      this.#around.reporter.line(
+        "below feature level 8, only rows that were imported from this folder are recognised",
+      );
     const matcher = new RowMatcher(file, identity);
     for await (const note of this.#notes.read()) {
       // A refused row has not run, even if an equal row of its import has.
-      const hasRefusedFile = note.identity.length === 0 && reasonHeadingOf(note.run) === file.table.reasonHeading;
+      const hasRefusedFile =
+        note.identity.length === 0 && reasonHeadingOf(note.run) === file.table.reasonHeading;
       if (note.run !== exceptRun && !hasRefusedFile) await matcher.add(note);
     }
     return matcher.finish();
@@ -68,8 +76,8 @@ export class ImportRun {
   async begin(known: KnownRows, wishes: Wishes, progress: ProgressFile): Promise<void> {
     const { fileId, identity, command, schema, versions, argument } = this.#job;
     const { target, reporter } = this.#around;
-    const { skipImported = false, repeatImported = false, name } = wishes;
-    const repeats = repeatImported || (name !== undefined && !skipImported);
+    const { skipImported = false, repeatImported = false } = wishes;
+    const repeats = wantsRepeats(wishes);
     const mayJoin = skipImported ? known.marks.includes(Mark.Uncertain) : !repeatImported;
     const joins = mayJoin && (await this.#isSameImport(known));
     const marks = joins ? new Uint8Array() : known.marks;
@@ -82,7 +90,8 @@ export class ImportRun {
     const id = isSeparate ? hash("sha256", `${fileId} ${repeats} ${hash("sha256", marks)} ${runs}`) : fileId;
     const calls = this.#callsOf({ id });
     const marker = await calls.mark();
-    if (joins || !calls.isFirst) reporter.line("the cluster knows this import: rows that it has had do not execute again");
+    if (joins || !calls.isFirst)
+      reporter.line("the cluster knows this import: rows that it has had do not execute again");
     progress.forget();
     const start = {
       ...{ id, command, versions, marker, schema, cluster: target.cluster, caller: target.caller },
@@ -100,7 +109,8 @@ export class ImportRun {
     const isOvertaken = saved.choice?.repeats === false && marks.some((mark, at) => mark > 0 && !skipped[at]);
     line(`continuing at row ${saved.open[0]}`);
     await this.#send({ ...saved, versions: this.#job.versions }, calls, progress, isOvertaken);
-    if (isOvertaken) line("another import has sent rows of this file meanwhile, so the file is compared again");
+    if (isOvertaken)
+      line("another import has sent rows of this file meanwhile, so the file is compared again");
     return !isOvertaken;
   }
 
@@ -115,7 +125,12 @@ export class ImportRun {
     return new ImportCalls(this.#around.target, { ...this.#job, id, marker }, this.#around.wait);
   }
 
-  async #send(start: Omit<Start, "total">, calls: ImportCalls, progress: ProgressFile, isOvertaken = false): Promise<void> {
+  async #send(
+    start: Omit<Start, "total">,
+    calls: ImportCalls,
+    progress: ProgressFile,
+    isOvertaken = false,
+  ): Promise<void> {
     const { file: whole, argument } = this.#job;
     const file = start.choice?.repeats ? whole : withoutMarked(whole, marksOf(start.choice));
     const parts = { file, argument, calls, progress, notes: this.#notes, reporter: this.#around.reporter };

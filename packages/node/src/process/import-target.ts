@@ -10,8 +10,8 @@ import {
   encodeKeyedCommand,
   LIBRARY_FINGERPRINT,
 } from "@destiny/core/replica/state/idempotency/keyed-command";
-import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 import { encodeNote } from "@destiny/core/replica/state/idempotency/note";
+import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 import { toHex } from "@destiny/core/wire/hex";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { askFacts } from "./ask-facts.ts";
@@ -31,7 +31,9 @@ export interface Target {
    * Makes one attempt to read a note that the caller shares with colleagues. A `text` sets the note if there is
    * none. Absent below feature level 8.
    */
-  readonly note?: ((name: string, roles: readonly string[], text: string) => Promise<Outcome | string>) | undefined;
+  readonly note?:
+    | ((name: string, roles: readonly string[], text: string) => Promise<Outcome | string>)
+    | undefined;
 }
 
 /**
@@ -65,7 +67,13 @@ async function targetOf(client: Client, seed: Uint8Array, deadlineMillis: number
     }
   };
   const note: Target["note"] = (name, roles, text) =>
-    attempt(encodeNote({ key: digestOfKey("destiny import", name), roles: [...roles].sort(), content: Buffer.from(text) }));
+    attempt(
+      encodeNote({
+        key: digestOfKey("destiny import", name),
+        roles: [...roles].sort(),
+        content: Buffer.from(text),
+      }),
+    );
   return {
     service: await serviceOf(client, deadlineMillis),
     cluster: toHex(client.cluster.cluster),
@@ -78,7 +86,8 @@ async function targetOf(client: Client, seed: Uint8Array, deadlineMillis: number
         ...{ keepSeconds, notAfter: Date.now() + clockLag + deadlineMillis, body: Buffer.from(body) },
       });
       const outcome = await attempt(command);
-      if (typeof outcome === "string" || outcome.ok || outcome.code !== OutcomeCode.AttemptTooOld) return outcome;
+      if (typeof outcome === "string" || outcome.ok || outcome.code !== OutcomeCode.AttemptTooOld)
+        return outcome;
       clockLag = Math.max(0, Number(outcome.text) - Date.now());
       return "a call was late by the replicas' clocks";
     },

@@ -20,7 +20,12 @@ test("a note is shared by an organisation's users with its role, by keys of one 
   expect(firstWriters(["clerk"], ANN, BOB, RIVAL, "acme/guest")).toEqual([ANN, ANN, RIVAL, "acme/guest"]);
   expect(firstWriters(["clerk", "guest"], "acme/guest")).toEqual(["acme/guest"]);
   expect(firstWriters([], PHONE, ANN, BOB)).toEqual([PHONE, PHONE, BOB]);
-  expect(firstWriters([], "desk", "laptop", "other", "gateway")).toEqual(["desk", "desk", "other", "gateway"]);
+  expect(firstWriters([], "desk", "laptop", "other", "gateway")).toEqual([
+    "desk",
+    "desk",
+    "other",
+    "gateway",
+  ]);
 });
 
 test("reading sets no note, and a note is deleted after 31 days", () => {
@@ -35,7 +40,11 @@ test("reading sets no note, and a note is deleted after 31 days", () => {
 
 test("a note needs level 8, a valid form, and room of its writer", () => {
   const codesOf = (stage: Stage, ...operations: Uint8Array[]) =>
-    stage.execute(...timed(START, request("ada", 1, operations))).flat().map(decodeOutcome).map((outcome) => outcome.ok || outcome.code);
+    stage
+      .execute(...timed(START, request("ada", 1, operations)))
+      .flat()
+      .map(decodeOutcome)
+      .map((outcome) => outcome.ok || outcome.code);
   const { Malformed, KeysFull } = OutcomeCode;
   expect(codesOf(new Stage({ featureLevel: 7 }), note("a"))).toEqual([Malformed]);
   const wrong = [note("a".repeat(KEY_LIMITS.noteBytesMax)), note("").subarray(0, -1), note("").fill(255, 20)];

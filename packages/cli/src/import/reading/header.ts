@@ -83,7 +83,11 @@ function headingOf(cell: string): string {
 }
 
 /** The member that a heading names, if any. */
-export function memberOf(heading: string, row: Shape, { column }: ReadingOptions): { path: string[]; shape: Shape } | undefined {
+export function memberOf(
+  heading: string,
+  row: Shape,
+  { column }: ReadingOptions,
+): { path: string[]; shape: Shape } | undefined {
   const name = column?.get(heading) ?? heading;
   const path: string[] = [];
   let shape: Shape | undefined = row;

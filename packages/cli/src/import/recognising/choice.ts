@@ -45,15 +45,20 @@ export function withoutMarked(file: CheckedFile, marks: Uint8Array): CheckedFile
 export function reportKnown(known: KnownRows, { line }: Reporter): void {
   const { marks, sources, withOtherIdentity } = known;
   if (withOtherIdentity.size > 0)
-    line(`warning: changed rows of ${listOf(withOtherIdentity)} count as new, because they were imported without this --identity`);
+    line(
+      `warning: changed rows of ${listOf(withOtherIdentity)} count as new, because they were imported without this --identity`,
+    );
   if (countMarked(marks) === 0) return;
-  line(`earlier imports with rows of this file: ${listOf(new Set(sources.map(({ file, day }) => `${file} on ${day}`)))}`);
+  line(
+    `earlier imports with rows of this file: ${listOf(new Set(sources.map(({ file, day }) => `${file} on ${day}`)))}`,
+  );
   for (const [mark, words] of [
     [Mark.Imported, "imported before"],
     [Mark.ImportedWithOtherValues, "imported before with other values"],
     [Mark.Uncertain, "perhaps imported by an unfinished import"],
   ] as const)
-    if (marks.includes(mark)) line(`${counted(countMarked(marks, mark), "row")} ${words}: ${rangesOf(known, mark)}`);
+    if (marks.includes(mark))
+      line(`${counted(countMarked(marks, mark), "row")} ${words}: ${rangesOf(known, mark)}`);
 }
 
 /** For an import without a choice: throws if a row may execute twice. */
@@ -61,9 +66,12 @@ export function refuseKnown({ marks, withOtherIdentity }: KnownRows, identity: I
   const known = countMarked(marks);
   if (known === 0 && withOtherIdentity.size === 0) return;
   if (known === 0)
-    throw new UsageError("earlier imports lack this --identity: if this file has no changed rows of theirs, add --skip-imported. Nothing was sent");
+    throw new UsageError(
+      "earlier imports lack this --identity: if this file has no changed rows of theirs, add --skip-imported. Nothing was sent",
+    );
   const was = known === 1 ? "was" : "were";
-  const caveat = identity.length > 0 ? "" : " Without --identity, a row with any changed value counts as new.";
+  const caveat =
+    identity.length > 0 ? "" : " Without --identity, a row with any changed value counts as new.";
   throw new UsageError(
     `${known} of ${counted(marks.length, "row")} ${marks.includes(Mark.Uncertain) ? "may have been" : was} imported before: ` +
       `add --skip-imported to send ${counted(marks.length - known, "new row")}, or --repeat-imported to send all.${caveat} Nothing was sent`,

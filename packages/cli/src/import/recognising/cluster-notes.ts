@@ -30,7 +30,9 @@ export class ClusterNotes {
       while (!texts.includes("")) {
         yield texts;
         seen += texts.length;
-        texts = await Promise.all(Array.from({ length: READS_MAX }, (_, more) => this.#ask(day, seen + more)));
+        texts = await Promise.all(
+          Array.from({ length: READS_MAX }, (_, more) => this.#ask(day, seen + more)),
+        );
       }
       yield texts.slice(0, texts.indexOf(""));
       this.#lengths.set(day, seen + texts.indexOf(""));

@@ -1,5 +1,13 @@
 import { hash } from "node:crypto";
-import { appendFileSync, closeSync, constants, createReadStream, openSync, readdirSync, statSync } from "node:fs";
+import {
+  appendFileSync,
+  closeSync,
+  constants,
+  createReadStream,
+  openSync,
+  readdirSync,
+  statSync,
+} from "node:fs";
 import { join } from "node:path";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { syncDirectory, syncNow } from "@destiny/system/files/writing";
@@ -26,11 +34,16 @@ export class FolderNotes {
   /** Reads the notes that this process has not read yet, some at a time. */
   async *read(exceptRun?: string): AsyncGenerator<string[]> {
     const own = exceptRun && this.#pathOf(exceptRun);
-    const names = readdirSync(this.#folder).filter((name) => name.startsWith(this.#prefix) && name.endsWith(ENDING));
+    const names = readdirSync(this.#folder).filter(
+      (name) => name.startsWith(this.#prefix) && name.endsWith(ENDING),
+    );
     try {
-      for (const path of names.map((name) => join(this.#folder, name))) if (path !== own) yield* this.#linesOf(path);
+      for (const path of names.map((name) => join(this.#folder, name)))
+        if (path !== own) yield* this.#linesOf(path);
     } catch (error) {
-      throw new Failure(`the rows of an earlier import cannot be read (${errorText(error)}): make that file readable`);
+      throw new Failure(
+        `the rows of an earlier import cannot be read (${errorText(error)}): make that file readable`,
+      );
     }
   }
 

@@ -9,9 +9,12 @@ import { type Identity, lacksIdentity, RowIndex } from "./row-digests.ts";
 export function identityOf(names: readonly string[], row: Shape, options: ReadingOptions): Identity {
   const headings = names.flatMap((name) => (options.column?.has(name) ? name : name.split(",")));
   const paths = headings.map((heading) => {
-    const path = row.memberNames.length === 0 ? heading.trim().split(".") : memberOf(heading.trim(), row, options)?.path;
+    const path =
+      row.memberNames.length === 0 ? heading.trim().split(".") : memberOf(heading.trim(), row, options)?.path;
     if (path !== undefined) return JSON.stringify(path);
-    throw new UsageError(`--identity ${quoted(heading)}: the command takes only ${row.memberNames.join(", ")}`);
+    throw new UsageError(
+      `--identity ${quoted(heading)}: the command takes only ${row.memberNames.join(", ")}`,
+    );
   });
   return [...new Set(paths)].sort().map((path) => JSON.parse(path));
 }
@@ -21,11 +24,14 @@ export async function checkIdentities(file: CheckedFile, identity: Identity): Pr
   if (identity.length === 0) return;
   const refuse = (mistake: string): never => {
     const columns = identity.map((path) => quoted(file.table.columnOf(path) ?? "")).join(" and ");
-    throw new UsageError(`${mistake} ${columns}: correct that, or give --identity further columns. Nothing was sent`);
+    throw new UsageError(
+      `${mistake} ${columns}: correct that, or give --identity further columns. Nothing was sent`,
+    );
   };
   async function* rows() {
     for await (const some of file.rows()) {
-      for (const { value, number } of some) if (lacksIdentity(value, identity)) refuse(`row ${number} has no`);
+      for (const { value, number } of some)
+        if (lacksIdentity(value, identity)) refuse(`row ${number} has no`);
       yield some;
     }
   }

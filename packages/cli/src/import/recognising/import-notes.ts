@@ -39,7 +39,8 @@ export class ImportNotes {
 
   /** All notes, in no order, and many of them twice. */
   async *read(): AsyncGenerator<StepNote> {
-    for (const store of [this.#folder, this.#cluster]) for await (const texts of store.read()) yield* notesIn(texts);
+    for (const store of [this.#folder, this.#cluster])
+      for await (const texts of store.read()) yield* notesIn(texts);
   }
 
   /** To be called before a step, and without rows at the end. Throws if another import has announced one of the rows meanwhile. */

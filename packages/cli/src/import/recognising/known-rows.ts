@@ -43,7 +43,12 @@ export class RowMatcher {
   }
 
   async add(note: StepNote): Promise<void> {
-    const run: Run = this.#runs.get(note.run) ?? { notes: new Map(), refused: new Set(), settled: 0, endedAt: -1 };
+    const run: Run = this.#runs.get(note.run) ?? {
+      notes: new Map(),
+      refused: new Set(),
+      settled: 0,
+      endedAt: -1,
+    };
     this.#runs.set(note.run, run);
     run.settled = Math.max(run.settled, note.settled);
     if (note.isLast) run.endedAt = Math.max(run.endedAt, note.settled);
@@ -74,7 +79,8 @@ export class RowMatcher {
     const byValues = await this.#indexBy([]);
     const markRow = (index: RowIndex, digest: string, values: string): void => {
       const equal = byValues.find(values, marks);
-      const [at, mark] = equal >= 0 ? [equal, Mark.Imported] : [index.find(digest, marks), Mark.ImportedWithOtherValues];
+      const [at, mark] =
+        equal >= 0 ? [equal, Mark.Imported] : [index.find(digest, marks), Mark.ImportedWithOtherValues];
       if (at >= 0) marks[at] = start < run.settled ? mark : Mark.Uncertain;
     };
     // The notes of a continued import overlap.
@@ -83,7 +89,8 @@ export class RowMatcher {
       const { identity, digests } = comparedOf(note, this.#identity);
       const index = await this.#indexBy(identity);
       for (next = Math.max(next, from); next < Math.min(end, from + digests.length); next += 1) {
-        if (!run.refused.has(next)) markRow(index, digests[next - from] as string, digestIn(note.values, next - from));
+        if (!run.refused.has(next))
+          markRow(index, digests[next - from] as string, digestIn(note.values, next - from));
       }
     }
   }
@@ -91,6 +98,8 @@ export class RowMatcher {
   async #indexBy(identity: Identity): Promise<RowIndex> {
     const index = this.#indexes.get(JSON.stringify(identity)) ?? (await RowIndex.of(this.#file, identity));
     if (this.#indexes.set(JSON.stringify(identity), index).size <= IDENTITIES_MAX) return index;
-    throw new Failure(`earlier imports have over ${IDENTITIES_MAX} different identities: choose one with --identity`);
+    throw new Failure(
+      `earlier imports have over ${IDENTITIES_MAX} different identities: choose one with --identity`,
+    );
   }
 }

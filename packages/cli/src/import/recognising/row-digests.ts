@@ -20,7 +20,10 @@ export function lacksIdentity(row: unknown, identity: Identity): boolean {
 }
 
 function memberAt(row: unknown, path: readonly string[]): unknown {
-  return path.reduce((parent, name) => (Object.hasOwn(Object(parent), name) ? Object(parent)[name] : null), row);
+  return path.reduce(
+    (parent, name) => (Object.hasOwn(Object(parent), name) ? Object(parent)[name] : null),
+    row,
+  );
 }
 
 /** Leaves out what saving a sheet may change: the order of columns, empty cells, padding, line ends and Unicode's forms. */

@@ -24,11 +24,13 @@ export interface StepNote {
 
 const [text, count] = [z.string(), z.int().min(0)];
 const digests = text.regex(/^[A-Za-z\d+/]*$/).refine(({ length }) => length % DIGEST_LENGTH === 0);
-const NOTE = z.object({
-  ...{ run: text, file: text.max(255), day: z.iso.date(), identity: z.array(z.array(text)) },
-  ...{ from: count, values: digests, identities: digests, settled: count, refused: z.array(count) },
-  isLast: z.boolean(),
-}).refine(({ identities, values }) => identities.length <= values.length);
+const NOTE = z
+  .object({
+    ...{ run: text, file: text.max(255), day: z.iso.date(), identity: z.array(z.array(text)) },
+    ...{ from: count, values: digests, identities: digests, settled: count, refused: z.array(count) },
+    isLast: z.boolean(),
+  })
+  .refine(({ identities, values }) => identities.length <= values.length);
 
 /** The `run` of an import's notes. */
 export function runOf({ id, marker, caller }: Record<"id" | "marker" | "caller", string>): string {
@@ -48,7 +50,8 @@ export function notesIn(texts: readonly string[]): StepNote[] {
 
 /** The identity by which an import with the identity `own` recognises a note's rows, and their digests. */
 export function comparedOf(note: StepNote, own: Identity): { identity: Identity; digests: string[] } {
-  const identity = own.length === 0 || JSON.stringify(own) === JSON.stringify(note.identity) ? note.identity : [];
+  const identity =
+    own.length === 0 || JSON.stringify(own) === JSON.stringify(note.identity) ? note.identity : [];
   const all = identity.length > 0 ? note.identities : note.values;
   const length = all.length / DIGEST_LENGTH;
   return { identity, digests: Array.from({ length }, (_, at) => digestIn(all, at)) };

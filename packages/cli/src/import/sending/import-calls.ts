@@ -93,7 +93,8 @@ export class ImportCalls {
   async #counted(call: RowCall): Promise<Outcome | string> {
     const outcome = await this.#attempt(call);
     if (typeof outcome === "string") this.#unanswered.add(call);
-    else if (hasExecuted(outcome) && (outcome.first?.isNew || this.#unanswered.has(call))) this.executed += call.count;
+    else if (hasExecuted(outcome) && (outcome.first?.isNew || this.#unanswered.has(call)))
+      this.executed += call.count;
     return outcome;
   }
 

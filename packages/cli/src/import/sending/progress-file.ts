@@ -40,7 +40,9 @@ const SAVED = z.strictObject({
   ...{ id: text, command: text, cluster: text, caller: text, marker: text, versions: z.array(text).min(1) },
   ...{ total: count, settled: count, refused: count, refusedBytes: count, length: count.min(1) },
   ...{ schema: z.record(text, z.unknown()), open: z.array(count) },
-  choice: z.object({ fileId: text, identity: z.array(z.array(text)), repeats: z.boolean(), marks: z.base64() }).optional(),
+  choice: z
+    .object({ fileId: text, identity: z.array(z.array(text)), repeats: z.boolean(), marks: z.base64() })
+    .optional(),
 });
 
 /** The progress and the refused rows of one import, which only one process has open. */

@@ -151,7 +151,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     ...options,
     ...{ quota, traits, keys, unfinished, users, userRunner, turns: rules.workLimits ? turns : undefined },
     ...{ n: faults.n, clients, members, epoch, time, events, schedule: time.commands },
-    keyed: rules.idempotencyKeys ? new KeyedRunner(keys, time, { ...options, hash, traits, rules }) : undefined,
+    keyed: rules.idempotencyKeys
+      ? new KeyedRunner(keys, time, { ...options, hash, traits, rules })
+      : undefined,
     get partitioned() {
       return isPartitioned();
     },

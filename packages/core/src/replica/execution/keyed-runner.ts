@@ -4,13 +4,17 @@ import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { Reader, unlessMalformed } from "../../wire/reader.ts";
 import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import { isUserOrOrganisation } from "../../wire/user-id.ts";
+import { encodeUtf8 } from "../../wire/utf8.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { CallMark } from "../state/idempotency/call-mark.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
-import { decodeKeyedCommand, KEY_DIGEST_BYTES, type KeyedCommand } from "../state/idempotency/keyed-command.ts";
+import {
+  decodeKeyedCommand,
+  KEY_DIGEST_BYTES,
+  type KeyedCommand,
+} from "../state/idempotency/keyed-command.ts";
 import { decodeNote, isNote, type NoteOperation } from "../state/idempotency/note.ts";
-import { encodeUtf8 } from "../../wire/utf8.ts";
 import { KEY_LIMITS } from "../state/retention/key-limits.ts";
 import type { InvocationOptions, Occasion } from "./invocation/running-invocation.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
@@ -138,7 +142,11 @@ export class KeyedRunner {
   }
 
   /** Undefined if the command may execute. */
-  #refusalOf(notAfter: number, { caller, time }: Occasion, areDisksFull: boolean): Outcome | null | undefined {
+  #refusalOf(
+    notAfter: number,
+    { caller, time }: Occasion,
+    areDisksFull: boolean,
+  ): Outcome | null | undefined {
     if (areDisksFull && this.#table.usage.bytes >= KEY_LIMITS.bytesOnFullDisksMax) return DISKS_FULL;
     const { now, serviceTime } = this.#time;
     if (now > notAfter) return { ok: false, code: OutcomeCode.AttemptTooOld, text: String(now) };

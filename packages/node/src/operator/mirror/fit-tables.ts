@@ -42,7 +42,10 @@ export async function fitTables(
   }
   const listed = (await database.select(`select name from ${TABLES.name}`)).map(({ name }) => String(name));
   const gone = listed.filter((name) => !wanted.some((table) => table.name === name));
-  await database.remove(TABLES, gone.map((name) => [name]));
+  await database.remove(
+    TABLES,
+    gone.map((name) => [name]),
+  );
   await database.put(
     TABLES,
     wanted.map((table) => ownRow(TABLES, { ...table, definition: JSON.stringify(table) })),
@@ -98,7 +101,9 @@ async function alterTable(database: Database, before: Table, after: Table): Prom
   for (const column of after.columns) {
     const [type, place] = [typeIn(before, column.name), `the column ${table}.${quote(column.name)}`];
     if (type === undefined)
-      await explained(`add ${place}`, () => database.run(`alter table ${table} add column ${declarationOf(database, column)}`));
+      await explained(`add ${place}`, () =>
+        database.run(`alter table ${table} add column ${declarationOf(database, column)}`),
+      );
     else if (type !== column.type)
       await explained(`change the type of ${place}`, () => database.retype(after.name, column, type));
   }

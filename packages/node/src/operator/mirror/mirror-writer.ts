@@ -42,7 +42,8 @@ export class MirrorWriter {
   /** @throws ConfigurationError if the database cannot be reached, is in use, or mirrors another cluster */
   static async open(options: WriterOptions): Promise<MirrorWriter> {
     const writer = new MirrorWriter(options);
-    for (const name of options.target.ignored ?? []) options.log(`warning: the mirror ignores the parameter ${name} of the URL`);
+    for (const name of options.target.ignored ?? [])
+      options.log(`warning: the mirror ignores the parameter ${name} of the URL`);
     await writer.#transact(false, async (database) => {
       const made = await madeTables(database);
       writer.keepsHistory ||= made.has(HISTORY.name);

@@ -22,7 +22,10 @@ export function databaseErrorOf(error: unknown): DatabaseError {
   if (!(error instanceof pg.DatabaseError))
     return new DatabaseError(errorText(error) || String(Object(error).code), true);
   const { message, detail, code = "" } = error;
-  return new DatabaseError(detail === undefined ? message : `${message} (${detail})`, TEMPORARY_CODES.test(code));
+  return new DatabaseError(
+    detail === undefined ? message : `${message} (${detail})`,
+    TEMPORARY_CODES.test(code),
+  );
 }
 
 /** Connects to the first of the URL's servers that answers and can be written. */
@@ -41,7 +44,10 @@ export async function connectPostgres({ servers, parameters }: PostgresUrl): Pro
     errors.push(outcome.error);
   }
   const messages = new Set(errors.map(({ message }) => message));
-  throw new DatabaseError([...messages].join("; "), errors.some(({ isTemporary }) => isTemporary));
+  throw new DatabaseError(
+    [...messages].join("; "),
+    errors.some(({ isTemporary }) => isTemporary),
+  );
 }
 
 interface Failed {
@@ -51,7 +57,11 @@ interface Failed {
   readonly hasTls: boolean;
 }
 
-async function attempt(server: Server, parameters: UrlParameters, ssl: Encryption): Promise<pg.Client | Failed> {
+async function attempt(
+  server: Server,
+  parameters: UrlParameters,
+  ssl: Encryption,
+): Promise<pg.Client | Failed> {
   let hasTls = true;
   const socket = new Socket().once("data", (answer) => {
     hasTls = String(answer) !== NO_TLS;
@@ -64,9 +74,12 @@ async function attempt(server: Server, parameters: UrlParameters, ssl: Encryptio
     if (rows[0].transaction_read_only === "off") return client;
     throw new DatabaseError(`the server at ${server.host}:${server.port} is read-only`, true);
   } catch (cause) {
-    const isUntrusted = ssl && ssl.rejectUnauthorized && (client.connection.stream as TLSSocket).authorizationError;
+    const isUntrusted =
+      ssl !== false && ssl.rejectUnauthorized && (client.connection.stream as TLSSocket).authorizationError;
     client.connection.stream.destroy();
-    const error = databaseErrorOf(isUntrusted ? new Error(`${errorText(cause)}: ${CERTIFICATE_ADVICE}`) : cause);
+    const error = databaseErrorOf(
+      isUntrusted ? new Error(`${errorText(cause)}: ${CERTIFICATE_ADVICE}`) : cause,
+    );
     return { error, hasTls, isRefused: !hasTls || Object(cause).code === NOT_AUTHORIZED };
   }
 }

@@ -11,9 +11,13 @@ import type { Server, UrlParameters } from "./postgres-url.ts";
 export type Encryption = ConnectionOptions | false;
 
 /** What libpq's `sslmode` tries first, and what it tries if the server does not accept that. */
-export function encryptionsOf({ host, address }: Server, parameters: UrlParameters): [Encryption, Encryption?] {
+export function encryptionsOf(
+  { host, address }: Server,
+  parameters: UrlParameters,
+): [Encryption, Encryption?] {
   const { sslrootcert, sslnegotiation, sslmode } = parameters;
-  const mode = sslmode ?? (sslrootcert === "system" || sslnegotiation === "direct" ? "verify-full" : "prefer");
+  const mode =
+    sslmode ?? (sslrootcert === "system" || sslnegotiation === "direct" ? "verify-full" : "prefer");
   if (mode === "disable" || address.startsWith("/")) return [false];
   const tls = optionsOf(host, mode, parameters);
   if (mode === "allow") return [false, tls];
@@ -34,7 +38,8 @@ function optionsOf(host: string, mode: string, parameters: UrlParameters): Conne
     ...(cert && { cert, key: read("sslkey", "postgresql.key"), passphrase: sslpassword }),
     ...(isIP(host) === 0 && { servername: host }),
     rejectUnauthorized: mode.startsWith("verify") || (hasAuthority && mode !== "no-verify"),
-    checkServerIdentity: (_, certificate) => (checksName ? checkServerIdentity(host, certificate) : undefined),
+    checkServerIdentity: (_, certificate) =>
+      checksName ? checkServerIdentity(host, certificate) : undefined,
   };
 }
 

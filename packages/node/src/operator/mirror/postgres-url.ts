@@ -74,10 +74,14 @@ function decoded(text: string): string {
   return text.replace(/(%[\da-f]{2})+/gi, (run) => Buffer.from(run.replaceAll("%", ""), "hex").toString());
 }
 
-function parametersOf(given: ReadonlyMap<string, string>): UrlParameters {
+function refuseUnsupported(given: ReadonlyMap<string, string>): void {
   const unsupported = UNSUPPORTED.find((name) => given.has(name));
   if (unsupported !== undefined)
     throw new ConfigurationError(`--to: the mirror does not support the parameter ${unsupported}`);
+}
+
+function parametersOf(given: ReadonlyMap<string, string>): UrlParameters {
+  refuseUnsupported(given);
   const parameters: Record<string, string | undefined> = {};
   for (const [name, variable] of Object.entries(VARIABLES)) {
     const value = (given.get(name) ?? process.env[variable]) || undefined;
@@ -96,7 +100,10 @@ function parametersOf(given: ReadonlyMap<string, string>): UrlParameters {
 function serversOf({ host = "", hostaddr = "", port = "" }: UrlParameters): Server[] {
   const [hosts, addresses, ports] = [host.split(","), hostaddr.split(","), port.split(",")];
   const length = Math.max(hosts.length, addresses.length);
-  if (![1, length].includes(ports.length) || ports.some((each) => !/^\d*$/.test(each) || Number(each) > 65_535))
+  if (
+    ![1, length].includes(ports.length) ||
+    ports.some((each) => !/^\d*$/.test(each) || Number(each) > 65_535)
+  )
     throw new ConfigurationError("--to: give one port up to 65535, or one for each host");
   return Array.from({ length }, (_, at) => {
     const address = addresses[at] || hosts[at] || "localhost";

@@ -82,11 +82,17 @@ class PostgresDatabase implements Database {
   }
 
   columnsOf(table: string): Promise<string[]> {
-    return this.#texts("select attname from pg_attribute where attrelid = $1::regclass and attnum > 0 and not attisdropped", table);
+    return this.#texts(
+      "select attname from pg_attribute where attrelid = $1::regclass and attnum > 0 and not attisdropped",
+      table,
+    );
   }
 
   referrersOf(table: string): Promise<string[]> {
-    return this.#texts("select distinct conrelid::regclass::text from pg_constraint where confrelid = $1::regclass", table);
+    return this.#texts(
+      "select distinct conrelid::regclass::text from pg_constraint where confrelid = $1::regclass",
+      table,
+    );
   }
 
   dependentsOf(table: string, column?: string): Promise<string[]> {
@@ -114,17 +120,21 @@ class PostgresDatabase implements Database {
     const canCast = type === "text" || (before === "integer" && type === "number");
     const cast = canCast ? quote(name) : "null";
     const cell = type === "json" ? `to_jsonb(${quote(name)})` : cast;
-    await this.run(`alter table ${quote(table)} alter column ${quote(name)} type ${TYPE_NAMES[type]} using ${cell}`);
+    await this.run(
+      `alter table ${quote(table)} alter column ${quote(name)} type ${TYPE_NAMES[type]} using ${cell}`,
+    );
   }
 
   async put({ name, keys, columns }: Table, rows: readonly Row[]): Promise<void> {
     const all = [...keys, ...columns];
-    const of = (alias: string, some: readonly Column[]) => `row(${some.map((each) => `${alias}.${quote(each.name)}`)})`;
+    const of = (alias: string, some: readonly Column[]) =>
+      `row(${some.map((each) => `${alias}.${quote(each.name)}`)})`;
     const hasKey = `${of("stored", keys)} = ${of("given", keys)}`;
     const update = `, destiny_updated as (update ${quote(name)} stored set (${namesOf(columns)}) = ${of("given", columns)}
       from destiny_given given where ${hasKey} and ${of("stored", columns)} is distinct from ${of("given", columns)} returning 1)`;
     // An update may free a value of a user's unique index, so the insert waits for its count.
-    const [first, afterIt] = columns.length === 0 ? ["", ""] : [update, "and (select count(*) from destiny_updated) >= 0"];
+    const [first, afterIt] =
+      columns.length === 0 ? ["", ""] : [update, "and (select count(*) from destiny_updated) >= 0"];
     await this.select(
       `with destiny_given (${namesOf(all)}) as (${givenRows(all)}) ${first}
        insert into ${quote(name)} (${namesOf(all)}) select * from destiny_given given

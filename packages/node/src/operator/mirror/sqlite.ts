@@ -4,13 +4,13 @@ import Sqlite from "libsql";
 import { tryLockFile } from "../../store/file/directory-lock.ts";
 import type { ColumnType } from "./cells.ts";
 import {
+  type Column,
   type Database,
   DatabaseError,
   namesOf,
   type Row,
   secondMirrorError,
   type Table,
-  type Column,
 } from "./database.ts";
 import { quote } from "./sql-names.ts";
 
@@ -126,7 +126,8 @@ class SqliteDatabase implements Database {
     });
     const changed = rows.filter((_, at) => found[at] === 0);
     const added = rows.filter((_, at) => found[at] === undefined);
-    if (changed.length > 0) this.#runEach(`update ${table} set ${stored} = ${given} where ${hasKey}`, changed);
+    if (changed.length > 0)
+      this.#runEach(`update ${table} set ${stored} = ${given} where ${hasKey}`, changed);
     this.#runEach(`insert into ${table} (${namesOf(all)}) values (${places})`, added);
   }
 

@@ -13,7 +13,7 @@ export function targetOf(text: string): Target {
     );
   return {
     label: url.label,
- ignored: url.ignored,
+    ignored: url.ignored,
     connect: async () => (await import("./postgres.ts")).openPostgres(url),
   };
 }

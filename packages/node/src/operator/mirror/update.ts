@@ -3,13 +3,13 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import type { EventLog } from "@destiny/core/replica/state/events/event-log";
 import { textCell } from "./cells.ts";
 import { type Changes, storedEventRows, valueCells } from "./changes.ts";
+import type { CollectionTable } from "./collection-table.ts";
 import type { Database, Table } from "./database.ts";
 import { addedColumns, createTable } from "./fit-tables.ts";
+import { keepOnly } from "./kept-keys.ts";
 import type { MirroredState, ReadEntry } from "./mirrored-state.ts";
 import { CALLS, EVENTS, entryCells, HISTORY, ownRow, PRESENT, UNREADABLE } from "./own-tables.ts";
 import { type RowChange, writeRows } from "./row-batches.ts";
-import { keepOnly } from "./kept-keys.ts";
-import type { CollectionTable } from "./collection-table.ts";
 
 /** The state after a slot, and the changes that have led to it. */
 export interface Update {
@@ -50,14 +50,18 @@ export async function writeState(writing: Writing, { slot, state, events, change
   if (slot > 0) log(`comparing all rows with the state after slot ${slot}`);
   const annotated = new Set<Table>();
   for (const table of state.tables.values()) {
-    await keepOnly(database, table, (kept) => writeRows(database, kept ? keyRows(state, table, kept) : [], signal));
+    await keepOnly(database, table, (kept) =>
+      writeRows(database, kept ? keyRows(state, table, kept) : [], signal),
+    );
     if (await isAnnotated(database, table)) annotated.add(table);
   }
   let unreadable = 0;
   function* withoutValue({ table, key }: ReadEntry, kept: Table | undefined): Generator<RowChange> {
     unreadable += 1;
     // The entry still exists, so what users have attached to its row must stay.
-    yield annotated.has(table) ? ["put", table, table.rowOf(key, undefined)] : ["remove", table, table.keyCells(key)];
+    yield annotated.has(table)
+      ? ["put", table, table.rowOf(key, undefined)]
+      : ["remove", table, table.keyCells(key)];
     if (kept) yield ["put", kept, entryCells(table.collection, key).slice(0, 1)];
   }
   function* rows(keptUnreadable: Table | undefined): Generator<RowChange> {

@@ -233,7 +233,9 @@ export class KeyTable implements DirectPart {
   /** Returns the number of the deleted keys. */
   #deleteKeys({ identity, keys, bytes, keepSeconds }: Group): number {
     for (let at = 0; at < keys.length; at += KEY_DIGEST_BYTES)
-      this.#open.entries.delete(entryKeyOf({ identity, key: keys.subarray(at, at + KEY_DIGEST_BYTES) }, keepSeconds));
+      this.#open.entries.delete(
+        entryKeyOf({ identity, key: keys.subarray(at, at + KEY_DIGEST_BYTES) }, keepSeconds),
+      );
     const count = keys.length / KEY_DIGEST_BYTES;
     this.#keys -= count;
     this.#bytes -= bytes;
