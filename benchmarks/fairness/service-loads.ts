@@ -65,7 +65,9 @@ export async function runServiceLoads(options: Options): Promise<void> {
   symlinkSync(realpathSync(join(import.meta.dirname, "../../node_modules")), join(folder, "node_modules"));
   const program = join(folder, "service.mjs");
   writeFileSync(program, programOf(options.source));
-  const initOptions = Object.entries(ISSUING_KEYS).map(([name, key]) => `--issuer=${name}=${publicKeyOf(key)}`);
+  const initOptions = Object.entries(ISSUING_KEYS).map(
+    ([name, key]) => `--issuer=${name}=${publicKeyOf(key)}`,
+  );
   const rows: (string | number)[][] = [];
   for (const way of options.way === undefined ? WAYS : [options.way]) {
     note(way);
@@ -110,11 +112,32 @@ async function measure(cluster: BenchCluster, way: Way, options: Options) {
   return { waits, viewChanges };
 }
 
-async function signIn(cluster: BenchCluster, organisation: keyof typeof ISSUING_KEYS, user: number, coordinator: number) {
-  const issuer = new Issuer({ organisation, key: ISSUING_KEYS[organisation], userSecret: randomBytes(32), cluster: cluster.description.cluster });
+async function signIn(
+  cluster: BenchCluster,
+  organisation: keyof typeof ISSUING_KEYS,
+  user: number,
+  coordinator: number,
+) {
+  const issuer = new Issuer({
+    organisation,
+    key: ISSUING_KEYS[organisation],
+    userSecret: randomBytes(32),
+    cluster: cluster.description.cluster,
+  });
   const key = randomBytes(32);
-  const certificate = await issuer.certify({ subject: `${user}`, key: publicKeyOf(key), roles: [], validMillis: 3_600_000 });
-  const db = await connect(join(cluster.folder, "cluster"), { key, certificate, coordinator, timeoutMillis: TIMEOUT_MILLIS, connectTimeoutMillis: TIMEOUT_MILLIS });
+  const certificate = await issuer.certify({
+    subject: `${user}`,
+    key: publicKeyOf(key),
+    roles: [],
+    validMillis: 3_600_000,
+  });
+  const db = await connect(join(cluster.folder, "cluster"), {
+    key,
+    certificate,
+    coordinator,
+    timeoutMillis: TIMEOUT_MILLIS,
+    connectTimeoutMillis: TIMEOUT_MILLIS,
+  });
   return { db, calls: service(db) };
 }
 

@@ -48,7 +48,9 @@ function open(featureLevel = 8, options: Options = {}) {
   };
   const send = (name: string, call: Call, time = clock): void => {
     clock = Math.max(clock, time);
-    stage.execute(...timed(time, request(name, time, [encodeOperation(OperationKind.Command, encode(call))])));
+    stage.execute(
+      ...timed(time, request(name, time, [encodeOperation(OperationKind.Command, encode(call))])),
+    );
   };
   const runUntil = (isDone: () => boolean): void => {
     for (let rounds = 0; rounds < 2_000 && !isDone(); rounds += 1) stage.agree(++clock);
@@ -144,20 +146,28 @@ test("the users of an organisation have one budget", () => {
   const { stage, waitOf } = open();
   for (let index = 0; index < 500; index += 1) {
     const user = { organisation: "acme", user: `${index}`, roles: [] };
-    stage.state.time.commands.add({ at: DUE, caller: userIdOf("acme", user.user, digestOf), user, command: encode(REPORT) });
+    stage.state.time.commands.add({
+      at: DUE,
+      caller: userIdOf("acme", user.user, digestOf),
+      user,
+      command: encode(REPORT),
+    });
   }
   expect(waitOf("other").length).toBeLessThan(REPORTS_MAX);
 });
 
-test.each([1, 2])("beside a worst command that schedules %i copies, a call waits for no second one", (copies) => {
-  const { schedule, waitOf, ran, runUntil } = open();
-  schedule("flood", ["worst", WORST, copies]);
-  for (let call = 0; call < 10; call += 1) {
-    ran.length = 0;
-    runUntil(() => ran.length > 0);
-    expect(waitOf("other")).toEqual([]);
-  }
-});
+test.each([1, 2])(
+  "beside a worst command that schedules %i copies, a call waits for no second one",
+  (copies) => {
+    const { schedule, waitOf, ran, runUntil } = open();
+    schedule("flood", ["worst", WORST, copies]);
+    for (let call = 0; call < 10; call += 1) {
+      ran.length = 0;
+      runUntil(() => ran.length > 0);
+      expect(waitOf("other")).toEqual([]);
+    }
+  },
+);
 
 test("an account whose commands multiply is still served itself", () => {
   const { stage, schedule, waitOf } = open();

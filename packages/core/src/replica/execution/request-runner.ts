@@ -21,7 +21,9 @@ import { WORK_LIMITS } from "./time/work-limits.ts";
 /** `time`, `keys` and `unfinished` are absent if the cluster has no agreed time. */
 export interface RequestRunnerOptions
   extends OperationRunnerOptions,
-    Partial<Pick<TaskParts, "time" | "keys" | "unfinished" | "turns" | "onScheduledFailure" | "onQueueBehind">> {
+    Partial<
+      Pick<TaskParts, "time" | "keys" | "unfinished" | "turns" | "onScheduledFailure" | "onQueueBehind">
+    > {
   readonly clients: Pick<ClientTable, "isWithinBudget" | "setWithinBudget">;
   readonly epoch?: Pick<EpochState, "hasEnded" | "clientChange"> | undefined;
   /**

@@ -1,3 +1,4 @@
+import { present } from "../../kernel/invariant.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import { type Outcome, OutcomeCode } from "../../wire/reply.ts";
@@ -8,9 +9,8 @@ import { type ScheduledCommand, scheduledBytesOf } from "./invocation/schedule-c
 import type { OperationRunner, OperationRunnerOptions } from "./operation-runner.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
 import { TIME_LIMITS } from "./time/limits.ts";
-import type { UnfinishedCommand } from "./time/unfinished-command.ts";
-import { present } from "../../kernel/invariant.ts";
 import { accountOfQueue, type QueuedPlace } from "./time/schedule-order.ts";
+import type { UnfinishedCommand } from "./time/unfinished-command.ts";
 import { QUEUE_LIMITS, WORK_LIMITS } from "./time/work-limits.ts";
 import type { WorkTurns } from "./time/work-turns.ts";
 

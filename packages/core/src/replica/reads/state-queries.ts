@@ -60,7 +60,10 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
   readonly clock?: (() => number) | undefined;
   readonly readCounts?: ReadCounts | undefined;
   readonly runId?: number | undefined;
-  readonly state: Pick<ExecutionState, "executor" | "members" | "events" | "time" | "quota" | "users" | "turns">;
+  readonly state: Pick<
+    ExecutionState,
+    "executor" | "members" | "events" | "time" | "quota" | "users" | "turns"
+  >;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
 }

@@ -1,7 +1,6 @@
 import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Transit } from "../../kernel/transit.ts";
-import { WORK_LIMITS } from "../execution/time/work-limits.ts";
 import type { Delivery, Orderer, OrdererSuperior } from "../../ordering/orderer.ts";
 import { batchBytesOf, encodeBatch, requestsOf } from "../../wire/batch.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -11,6 +10,7 @@ import type { CheckpointWork } from "../checkpoints/checkpoint-work.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import { fromGenesis } from "../epochs/slot-offset.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
+import { WORK_LIMITS } from "../execution/time/work-limits.ts";
 import type { ClientNotices } from "../intake/client-notices.ts";
 import type { ProposalWindow } from "../intake/proposal-window.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
@@ -97,6 +97,15 @@ function withReading(ordered: Delivery, hash: Hash): Delivery {
     : { ...ordered, value: encodeBatch(requests, hash, false) };
 }
 
+/** Executes an entry, and reports the duration of one with much work, for which peers are silent too. */
+function executeTimed(delivery: Delivery, { options: { transit }, state: { executor } }: SuperiorParts) {
+  const { chargedWork } = executor;
+  const begunAt = transit?.links.now() ?? 0;
+  const execution = executor.execute(delivery);
+  if (executor.chargedWork - chargedWork > WORK_LIMITS.totalMax) transit?.onLongEntry(begunAt);
+  return execution;
+}
+
 // Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
 function execute(ordered: Delivery, parts: SuperiorParts): void {
   const { options, state, handler } = parts;
@@ -107,9 +116,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   const whole = withReading(ordered, options.hash);
   const delivery = fromGenesis(whole, epoch);
   const { commands, steps, chargedWork, checkpointRequests } = executor;
-  const begunAt = options.transit?.links.now() ?? 0;
-  const execution = executor.execute(delivery);
-  if (executor.chargedWork - chargedWork > WORK_LIMITS.totalMax) options.transit?.onLongEntry(begunAt);
+  const execution = executeTimed(delivery, parts);
   parts.work.add(
     delivery.value.bytes.length,
     executor.commands - commands,

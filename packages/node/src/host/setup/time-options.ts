@@ -19,7 +19,13 @@ const BEHIND_PAUSE_MILLIS = 10_000;
 
 type TimeOptions = Pick<
   ReplicaOptions,
-  "clock" | "monotonicClock" | "onTimeStatus" | "onLeasesExtended" | "onClocksDisagree" | "onScheduledFailure" | "onQueueBehind"
+  | "clock"
+  | "monotonicClock"
+  | "onTimeStatus"
+  | "onLeasesExtended"
+  | "onClocksDisagree"
+  | "onScheduledFailure"
+  | "onQueueBehind"
 >;
 
 /**

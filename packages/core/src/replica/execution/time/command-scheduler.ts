@@ -3,12 +3,12 @@ import { present } from "../../../kernel/invariant.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
 import { kindOfNamedCall } from "../../../service/interface/call-kind.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
+import { accountOf } from "../../../wire/user-id.ts";
 import type { ClientChange } from "../../state/members/client-change.ts";
 import { NO_TIME } from "../invocation/running-invocation.ts";
 import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../invocation/schedule-changes.ts";
 import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import type { LeaseTime } from "./lease-time.ts";
-import { accountOf } from "../../../wire/user-id.ts";
 import { QueueBudgets } from "./queue-budgets.ts";
 import { Schedule } from "./schedule.ts";
 

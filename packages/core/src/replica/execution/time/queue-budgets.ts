@@ -1,6 +1,12 @@
 import type { Reader } from "../../../wire/reader.ts";
 import type { Writer } from "../../../wire/writer.ts";
-import { type QueuedPlace, type QueueId, readQueueId, type ScheduleOrder, writeQueueId } from "./schedule-order.ts";
+import {
+  type QueuedPlace,
+  type QueueId,
+  readQueueId,
+  type ScheduleOrder,
+  writeQueueId,
+} from "./schedule-order.ts";
 import { QUEUE_LIMITS } from "./work-limits.ts";
 
 /**

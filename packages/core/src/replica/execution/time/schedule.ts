@@ -29,7 +29,12 @@ export class Schedule implements PendingCommands {
   readonly #bytes = new Holdings();
 
   /** Without `kindOf`, all commands are in one queue. */
-  constructor(entries: Entries, hasShares: boolean, countMax: number = TIME_LIMITS.scheduledMax, kindOf?: (command: Uint8Array) => number) {
+  constructor(
+    entries: Entries,
+    hasShares: boolean,
+    countMax: number = TIME_LIMITS.scheduledMax,
+    kindOf?: (command: Uint8Array) => number,
+  ) {
     this.#kindOf = kindOf;
     this.#countMax = countMax;
     this.#entries = entries;

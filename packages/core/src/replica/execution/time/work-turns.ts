@@ -102,9 +102,12 @@ export class WorkTurns implements DirectPart {
     if (hasRoundEnded && this.#latest !== null)
       this.#latest.rounds = Math.min(this.#latest.rounds + 1, WORK_LIMITS.aloneRounds);
     if (this.#debts.size === 0) return;
-    const repaidMax = this.#hasLongDebts && !hasRoundEnded ? WORK_LIMITS.longDebt : WORK_LIMITS.debtMax;
+    this.#reduceDebts(units, hasRoundEnded);
+  }
+
+  #reduceDebts(units: number, includesLong: boolean): void {
     for (const [identity, debt] of this.#debts) {
-      if (debt > repaidMax) continue;
+      if (!includesLong && this.hasLongDebt(identity)) continue;
       if (debt > units) this.#debts.set(identity, debt - units);
       else this.#debts.delete(identity);
     }
