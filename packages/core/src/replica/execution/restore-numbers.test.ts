@@ -162,7 +162,7 @@ test("a lease in the export cannot be used, and its keys stay until it runs out"
 test("a scheduled command keeps its number, from which its id follows, and a new one gets no earlier number", () => {
   const numbersOf = (cluster: Cluster): number[] => {
     cluster.grant();
-    return [1, 2].map(() => cluster.state.time.commands.pending?.take().number);
+    return [1, 2].map(() => cluster.state.time.commands.pending?.take().number ?? Number.NaN);
   };
   const lost = new Cluster();
   lost.grant();
