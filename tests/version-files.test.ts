@@ -80,11 +80,12 @@ test("a built version is not replaced by other code, and the next one lists what
   save("app/node_modules/money/tax.js", "module.exports = 2;");
   symlinkSync(fileURLToPath(new URL("../packages/destiny", import.meta.url)), at("app/node_modules/destiny"));
   save("app/unused.cjs", "");
-  save("app/fee.mjs", "export const FEE = 1;");
+  save("app/fee.mjs", "export const FEE = (globalThis.fee ??= 1);");
   saveShop();
   await done("build", SOURCE);
 
-  save("app/fee.mjs", "export const FEE = 30;");
+  // The second version must not find the global of the first.
+  save("app/fee.mjs", "export const FEE = (globalThis.fee ??= 30);");
   save("app/node_modules/money/tax.js", "module.exports = 40;");
   expect(await destiny("build", SOURCE)).toMatchObject({
     code: 1,

@@ -151,6 +151,11 @@ export interface Parameters {
    */
   readonly repeatsInitial?: boolean | undefined;
   /**
+   * Whether a version that is edited in place shares its globals with the versions that it contains, as at level 7.
+   * A raise sets it for the running version, and so does a version file of 0.7.0.
+   */
+  readonly sharedGlobals?: boolean | undefined;
+  /**
    * The feature level whose limits of storage a raised cluster keeps: the quota, the shares and the disks lower no
    * retention. `destiny upgrade --limit-storage` drops it.
    */

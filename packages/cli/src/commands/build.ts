@@ -43,7 +43,7 @@ async function build(program: string, { out, replace, json }: BuildOptions): Pro
   const { service, digest } = built;
   const file = out ?? relative(".", builtPathOf(program, service));
   if (!replace && existsSync(file)) checkUnchanged(file, built);
-  writeBuilt(file, built.text);
+  else writeBuilt(file, built.text);
   if (built.isOutsideRealm)
     note(
       "warning: the service runs outside its realm, and the file lacks any data or module that it loads later",

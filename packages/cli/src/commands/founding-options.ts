@@ -83,6 +83,7 @@ export async function foundingPlan(
     ClusterPlan,
     | "service"
     | "isOutsideRealm"
+    | "sharesGlobals"
     | "translations"
     | "founding"
     | "admission"

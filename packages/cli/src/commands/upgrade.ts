@@ -2,7 +2,7 @@ import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { outsideWarningsOf } from "@destiny/node/operator/changes/realm-remarks";
-import { isReportedOutside, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
+import { isReportedOutside, isReportedSharing, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
 import { offersOf } from "@destiny/node/operator/changes/separate-steps";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { upgraded } from "@destiny/node/operator/changes/upgraded";
@@ -10,6 +10,7 @@ import { describeLaterProgram } from "@destiny/node/operator/local/describe-prog
 import { traceProgram } from "@destiny/node/service/loading/program-trace";
 import { sourceDigestOf } from "@destiny/node/service/loading/source-digest";
 import { digestOfOutline, type Outline, outlineOf } from "@destiny/node/service/version-file/outline";
+import { sharesGlobals } from "@destiny/node/service/version-file/shared-globals";
 import { digestAt, hasDigest } from "@destiny/node/service/version-file/version-digest";
 import { Command, Option } from "commander";
 import { type ChangeOptions, clusterWords, withDraftOptions } from "../change/change-options.ts";
@@ -75,6 +76,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
       featureLevel: options.features,
       isOutsideRealm: options.uncountedCollections ?? isOutsideRealm(survey, service, options),
       isBeforeRealm: isReportedOutside(survey, service?.version, "beforeRealm"),
+      sharesGlobals: options.program ? sharesGlobals(options.program) : isReportedSharing(survey, service?.version),
       entersRealm: options.enterRealm,
       limitsStorage: options.limitStorage,
     } as const;

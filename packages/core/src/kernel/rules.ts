@@ -296,6 +296,8 @@ const FIRST_LEVEL = {
   longDebts: 8,
   /** Colleagues share notes, by which an importer recognises rows that have run. */
   sharedNotes: 8,
+  /** A version that is edited in place has globals of its own, unless the epoch has the parameter `sharedGlobals`. */
+  separateGlobals: 8,
 } as const;
 
 /**

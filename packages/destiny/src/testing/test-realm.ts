@@ -20,7 +20,8 @@ export function placeForTest(version: ServiceVersion, realm: boolean | undefined
   const hosting = hostingOf(version);
   // Tests of earlier rules may rely on spies and mocks, which do not reach the realm.
   if (!(realm ?? (hosting.needsRealm(version) && hasModules(version)))) return undefined;
-  const place = places.get(version) ?? hosting.place(() => modulesOf(version), version, ENTERED, version);
+  const levels = { ...ENTERED, sharedGlobals: sourceOf(version)?.()[0]?.sharesGlobals };
+  const place = places.get(version) ?? hosting.place(() => modulesOf(version), version, levels, version);
   places.set(version, place);
   if (typeof place !== "string") return place;
   throw new ConfigurationError(

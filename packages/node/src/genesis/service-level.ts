@@ -20,6 +20,7 @@ const RECORDED = [
   ["realmLevel", 7],
   ["repeatsInitial", 7],
   ["storageLevel", 7],
+  ["sharedGlobals", 8],
 ] as const;
 
 /** Throws a {@link ConfigurationError} if a genesis has such a parameter that its level lacks. */

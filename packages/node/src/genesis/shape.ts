@@ -116,6 +116,7 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
   serviceLevel: whole(3, 5).optional(),
   realmLevel: whole(6, NEWEST_FEATURE_LEVEL).optional(),
   repeatsInitial: z.boolean().optional(),
+  sharedGlobals: z.boolean().optional(),
   storageLevel: z.literal(5).optional(),
   uncountedCollections: z.boolean().optional(),
   replies: z.enum(["proven", "plain"], "must be proven or plain").optional(),

@@ -76,6 +76,7 @@ export interface ServiceLevels {
   readonly featureLevel?: number | undefined;
   readonly serviceLevel?: number | undefined;
   readonly realmLevel?: number | undefined;
+  readonly sharedGlobals?: boolean | undefined;
 }
 
 /** The levels that belong to a version, as `setFeatureLevel` takes them. */

@@ -49,10 +49,10 @@ export type StoredForm =
   | { readonly kind: "snapshot"; readonly snapshots: Snapshots<object> };
 
 /** Serializes and deserializes a state of plain data, as canonical JSON. */
-export const PLAIN_SNAPSHOTS: Snapshots<object> = {
+export const PLAIN_SNAPSHOTS: Snapshots<object> = Object.freeze<Snapshots<object>>({
   snapshot: (state) => encodeState(state, true),
   restore: (bytes) => decodeJson(bytes) as object,
-};
+});
 
 function encodeState(state: unknown, dropsUndefined: boolean): Uint8Array {
   if (typeof state === "object" && state !== null) return encodeData(state, ["state"], dropsUndefined);

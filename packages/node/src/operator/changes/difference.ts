@@ -191,7 +191,7 @@ function describeSettingChanges(current: Genesis, next: Genesis): string[] {
 function settingsOf(genesis: Genesis): Record<string, unknown> {
   const { name, protocol, service, founding, schemes } = genesis;
   const { featureLevel, treeFrom: _, serviceLevel: _level, ...others } = parametersOf(genesis);
-  const { realmLevel, repeatsInitial, storageLevel, ...parameters } = others;
+  const { realmLevel, repeatsInitial, sharedGlobals, storageLevel, ...parameters } = others;
   const kinds = Object.entries(schemes).map(([purpose, scheme]) => [
     `certificates of ${purpose}`,
     scheme?.kind === "threshold" ? `threshold ${scheme.groupKey}` : scheme?.kind,
@@ -202,6 +202,7 @@ function settingsOf(genesis: Genesis): Record<string, unknown> {
     ...{ "feature level": featureLevel, ...parameters, ...Object.fromEntries(kinds) },
     "level at which an earlier version entered the realm": realmLevel,
     "initial goes on running at each start": repeatsInitial,
+    "the version shares its globals with those that it contains, as at level 7": sharedGlobals,
     "the retentions stay as at level": storageLevel,
     "founding data": founding,
   };

@@ -92,3 +92,21 @@ test("level 6 has neither the steps nor their parameters", () => {
   expect(() => upgraded(old, { featureLevel: 6, entersRealm: true })).toThrow("need feature level 7");
   expect(() => checkServiceLevel(epochWith({ featureLevel: 6, storageLevel: 5 }))).toThrow("level 7");
 });
+
+test("a version of level 7, and one from a file of 0.7.0, share their globals until the next version", () => {
+  const third = { name: "shop", version: "3" };
+  const kept = upgraded({ ...epochWith({ featureLevel: 7 }), service: second }, {});
+  const sharing = [
+    kept,
+    upgraded(kept, { service: second }),
+    { parameters: parametersFor(kept, false) },
+    upgraded(current, { service: second, sharesGlobals: true }),
+  ];
+  for (const { parameters } of sharing) expect(parameters.sharedGlobals).toBe(true);
+  const others = [
+    upgraded(kept, { service: third }),
+    upgraded(upgraded(current, { service: second }), { sharesGlobals: true }),
+    upgraded(epochWith({ featureLevel: 7 }), { service: second, sharesGlobals: true }),
+  ];
+  for (const { parameters } of others) expect(parameters.sharedGlobals).toBeUndefined();
+});

@@ -18,6 +18,8 @@ export interface UpgradeSteps {
   readonly isOutsideRealm?: boolean | undefined;
   /** Whether this version's rules are older than the realm. If absent, the version is taken to name no rules. */
   readonly isBeforeRealm?: boolean | undefined;
+  /** Whether this version comes from a file of 0.7.0 that contains earlier versions. */
+  readonly sharesGlobals?: boolean | undefined;
   /** Moves a version with such rules into the realm. */
   readonly entersRealm?: boolean | undefined;
   /** Lets the quota, the shares and the disks lower the retentions. */
@@ -32,8 +34,8 @@ const EARLIER_STORAGE_LEVEL = 5;
 /** The parameters after an upgrade. Throws {@link ConfigurationError} for a step that the level lacks. */
 export function parametersAfter(current: Genesis, steps: UpgradeSteps, featureLevel: number): Parameters {
   const { serviceLevel: _s, realmLevel: _r, repeatsInitial: _i, ...before } = parametersOf(current);
-  const { uncountedCollections, storageLevel: _, ...others } = before;
-  const { separateSteps, serviceRealm } = rulesOf({ featureLevel });
+  const { uncountedCollections, storageLevel: _, sharedGlobals: _g, ...others } = before;
+  const { separateSteps, serviceRealm, separateGlobals } = rulesOf({ featureLevel });
   if ((steps.entersRealm || steps.limitsStorage) && !separateSteps)
     throw new ConfigurationError("--enter-realm and --limit-storage need feature level 7: give --features 7");
 
@@ -42,6 +44,7 @@ export function parametersAfter(current: Genesis, steps: UpgradeSteps, featureLe
   const isOutside = (isHeld && !steps.entersRealm) || (steps.isOutsideRealm ?? uncountedCollections);
   const next = {
     ...kept,
+    ...(separateGlobals && recordOfGlobals(current, steps)),
     ...(isHeld && steps.entersRealm && { realmLevel: featureLevel }),
     ...(isOutside && serviceRealm && { uncountedCollections: true }),
   };
@@ -66,6 +69,17 @@ function recordOfVersion(current: Genesis, { service }: UpgradeSteps, featureLev
   if (!stays || isSameService(running ?? null, KEY_VALUE) || !versionRules) return {};
   const record = { serviceLevel: keptServiceLevel(current), ...(separateSteps && recordOfPlace(current)) };
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined));
+}
+
+/** Only a version above 1 that came into force from level 7 on can be edited in place. */
+function recordOfGlobals(
+  { service: running, parameters }: Genesis,
+  { service, sharesGlobals }: UpgradeSteps,
+): Pick<Parameters, "sharedGlobals"> {
+  const { separateSteps, separateGlobals } = rulesOf(parameters);
+  const hasShared = separateGlobals ? parameters.sharedGlobals : separateSteps && Number(running?.version) > 1;
+  const stays = service === undefined || service.version === running?.version;
+  return (stays ? hasShared : sharesGlobals) ? { sharedGlobals: true } : {};
 }
 
 /** An epoch below feature level 7 has no record, so its level tells how its version runs. */

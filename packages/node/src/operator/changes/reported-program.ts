@@ -21,6 +21,15 @@ export function isReportedOutside(
   return version === current.service?.version && count(false) < n ? undefined : false;
 }
 
+/** Whether f + 1 members have a later version in a file whose versions share their globals. */
+export function isReportedSharing(
+  { programs = [], current }: Pick<Survey, "programs" | "current">,
+  version = "",
+): boolean {
+  const sharing = programs.filter(({ sharingGlobals }) => sharingGlobals?.includes(version));
+  return sharing.length >= faultsOfGenesis(current).oneCorrect;
+}
+
 /**
  * The digest of the program that most members with this version of the service report; undefined if they
  * report none. Throws {@link ChangeError} if two programs are equally frequent. A member that lies about its

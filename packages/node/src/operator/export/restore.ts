@@ -206,7 +206,7 @@ function excludedAfter({ admission, replicas }: Genesis): string[] | undefined {
 export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
   const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance, serviceLevel } =
     parametersOf(old);
-  const { uncountedCollections, realmLevel, repeatsInitial, storageLevel } = old.parameters;
+  const { uncountedCollections, realmLevel, repeatsInitial, sharedGlobals, storageLevel } = old.parameters;
   const optional = Object.entries({
     eventsKept,
     eventBytesKept,
@@ -215,6 +215,7 @@ export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameter
     uncountedCollections,
     realmLevel,
     repeatsInitial,
+    sharedGlobals,
     storageLevel,
   });
   return {

@@ -89,7 +89,7 @@ export async function assembleCluster(
 function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | undefined): Genesis {
   const { name = "destiny", admission = "anyone", service, founding } = plan;
   const [{ protocol }] = founders;
-  const parameters = newParameters(protocol, founders.length, plan.parameters, plan.isOutsideRealm);
+  const parameters = newParameters(protocol, founders.length, plan.parameters, plan);
   const faults = faultsOf(protocol, founders.length, parameters.slowReplicas);
   const seats = founders.map(({ seat }) => seat);
   const gateways = seats.map(({ gatewayKey }) => gatewayKey);

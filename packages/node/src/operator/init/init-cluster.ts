@@ -68,6 +68,8 @@ export interface ClusterPlan {
   readonly program?: string | undefined;
   /** Whether `program` runs outside its realm, as `describeFirstProgram` tells. */
   readonly isOutsideRealm?: boolean | undefined;
+  /** Whether the versions in `program` share their globals, as `describeFirstProgram` tells. */
+  readonly sharesGlobals?: boolean | undefined;
   /** The translated modules of `program`, as `describeFirstProgram` gives them. They shorten the first start. */
   readonly translations?: string | undefined;
   /** Whether the genesis names the digest of `program`, so that no replica starts with other code. */
@@ -134,6 +136,7 @@ export type ClusterTerms = Pick<
   | "service"
   | "program"
   | "isOutsideRealm"
+  | "sharesGlobals"
   | "pinProgram"
   | "founding"
   | "admission"
@@ -186,7 +189,7 @@ async function dealKeysAndAddresses(
   log: (line: string) => void,
 ): Promise<DealtKeysAndAddresses> {
   const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
-  const parameters = newParameters(protocol, n, plan.parameters, plan.isOutsideRealm);
+  const parameters = newParameters(protocol, n, plan.parameters, plan);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
   const addresses = await planAddresses({
     hosts,
@@ -233,14 +236,17 @@ export function newParameters(
   protocol: string,
   n: number,
   chosen?: Partial<Parameters>,
-  isOutsideRealm = false,
+  { isOutsideRealm, sharesGlobals }: Pick<ClusterPlan, "isOutsideRealm" | "sharesGlobals"> = {},
 ): Parameters {
   const parameters = withReplies(newClusterParameters(n, chosen));
   faultsOf(protocol, n, parameters.slowReplicas);
   checkParametersFit(parameters);
-  return isOutsideRealm && rulesOf(parameters).serviceRealm
-    ? { uncountedCollections: true, ...parameters }
-    : parameters;
+  const { serviceRealm, separateGlobals } = rulesOf(parameters);
+  return {
+    ...(isOutsideRealm && serviceRealm && { uncountedCollections: true }),
+    ...(sharesGlobals && separateGlobals && { sharedGlobals: true }),
+    ...parameters,
+  };
 }
 
 /**

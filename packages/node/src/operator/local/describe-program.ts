@@ -15,6 +15,7 @@ import {
 } from "../../process/describe-flags.ts";
 import { entryPath, RUNTIME_OPTIONS } from "../../process/launch.ts";
 import { reportText } from "../../service/output/service-report.ts";
+import { sharesGlobals } from "../../service/version-file/shared-globals.ts";
 import { isVersionFile, readVersion } from "../../service/version-file/version-file.ts";
 import { formatReport } from "./service-reports.ts";
 
@@ -36,16 +37,19 @@ type Message = ServiceId | typeof OUTSIDE_REALM | { warning: string } | { transl
 interface DescribedProgram {
   readonly service: ServiceId;
   readonly isOutsideRealm: boolean;
+  readonly sharesGlobals?: boolean;
   readonly translations?: string;
 }
 
 /** Like {@link describeProgram}, with all that the plan of a new cluster takes from the program. */
-export function describeFirstProgram(
+export async function describeFirstProgram(
   file: string,
   founding?: Json,
   execArgv?: string[],
 ): Promise<DescribedProgram> {
-  return askProgram(file, isVersionFile(file) ? [] : [`--${WITH_TRANSLATIONS}`], founding, execArgv);
+  const flags = isVersionFile(file) ? [] : [`--${WITH_TRANSLATIONS}`];
+  const described = await askProgram(file, flags, founding, execArgv);
+  return sharesGlobals(file) ? { ...described, sharesGlobals: true } : described;
 }
 
 /**

@@ -132,7 +132,7 @@ export const CURRENT_HOSTING: Hosting = {
     return {
       program,
       place,
-      rules: { ...rules, markedMembers: true, isCounted: true, countsSizes: true },
+      rules: { ...rules, markedMembers: true, isCounted: true, countsSizes: true, globalsOf: place },
       Service: RealmService,
     };
   },

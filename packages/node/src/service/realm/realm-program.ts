@@ -9,15 +9,20 @@ import { isEsModule } from "../loading/import-copy.ts";
 import { definitionsIn } from "../loading/load-service.ts";
 import type { ProgramModule } from "../loading/program-trace.ts";
 import { describeError } from "../output/error-description.ts";
+import { splitProgram } from "../version-file/succession.ts";
 import { type Loading, whileLoading } from "./loading.ts";
 import { widenStack } from "./metering/stack-room.ts";
 import { ModuleGraph } from "./module-graph.ts";
 import { ModuleInstances, StillWaiting } from "./module-instances.ts";
 import type { Compilation } from "./module-script.ts";
 import { Realm } from "./realm.ts";
+import { VersionGlobals } from "./version-globals.ts";
 
 /** What the rules of the running version let a program do while it loads. */
-export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> & Compilation;
+export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> & Compilation & {
+  /** The index of the running version, if each contained version has globals of its own. */
+  readonly globalsOf?: number | undefined;
+};
 
 /** One evaluation of a program in the realm. */
 export interface Evaluation {
@@ -111,8 +116,11 @@ export class RealmProgram {
     const instances = new ModuleInstances(this.#graph, realm, rules);
     const variables = this.variablesUnder(rules);
     const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
+    const { globalsOf = -1 } = rules;
+    const globals = globalsOf >= 0 && splitProgram(this.modules).previous ? new VersionGlobals(realm) : undefined;
     const load = (): unknown => {
       try {
+        globals?.load(this.modules, loading.defined, (entry) => instances.import(entry));
         return this.#serviceOf(instances.import(this.#graph.entry), loading);
       } catch (error) {
         if (error instanceof StillWaiting && loading.served !== undefined) return undefined;
@@ -127,8 +135,10 @@ export class RealmProgram {
     );
     const service = loading.served ?? exported;
     if (!isDefinition(service)) throw new Error("the program gives no result of defineService");
+    const line = lineOf(service);
+    globals?.assign(line, line[globalsOf]);
     return {
-      line: lineOf(service),
+      line,
       enter: () => realm.enter(instances),
       mayWait: service === loading.served,
     };

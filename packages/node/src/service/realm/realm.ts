@@ -83,6 +83,13 @@ export class Realm implements ModuleRealm {
 
   #exchangeGlobals(instances: ModuleInstances): void {
     this.endCall();
+    const added = this.replaceGlobals(this.#addedGlobals.get(instances) ?? {});
+    if (this.#entered !== undefined) this.#addedGlobals.set(this.#entered, added);
+    this.#entered = instances;
+  }
+
+  /** Puts these globals in place of those that programs have added, and returns those. */
+  replaceGlobals(next: PropertyDescriptorMap): PropertyDescriptorMap {
     const { global } = this;
     const added: PropertyDescriptorMap = {};
     for (const name of Reflect.ownKeys(global)) {
@@ -90,9 +97,8 @@ export class Realm implements ModuleRealm {
       const described = Reflect.getOwnPropertyDescriptor(global, name);
       if (described && Reflect.deleteProperty(global, name)) added[name] = described;
     }
-    if (this.#entered !== undefined) this.#addedGlobals.set(this.#entered, added);
-    Object.defineProperties(global, this.#addedGlobals.get(instances) ?? {});
-    this.#entered = instances;
+    Object.defineProperties(global, next);
+    return added;
   }
 
   /** Throws if a module has changed a built-in, as only a trial allows, or has added a global that cannot be deleted. */

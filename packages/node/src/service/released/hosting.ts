@@ -84,13 +84,15 @@ export const EARLIER_HOSTING: Hosting = {
   },
 };
 
-/** How a version with the rules "0.7" is hosted at any feature level. Level 7 does not count sizes. */
+/** How a version with the rules "0.7" is hosted at any feature level. Level 7 counts no sizes, and shares the globals. */
 export const LEVELLED_HOSTING: Hosting = {
   ...CURRENT_HOSTING,
   place(source, version, levels, wanted) {
     const placed = CURRENT_HOSTING.place(source, version, levels, wanted);
-    if (typeof placed !== "object" || rulesOf(levels).countedSizes) return placed;
-    return { ...placed, rules: { ...placed.rules, countsSizes: false } };
+    if (typeof placed !== "object") return placed;
+    const { countedSizes, separateGlobals } = rulesOf(levels);
+    const globalsOf = separateGlobals && !levels.sharedGlobals ? placed.place : undefined;
+    return { ...placed, rules: { ...placed.rules, countsSizes: countedSizes, globalsOf } };
   },
 };
 

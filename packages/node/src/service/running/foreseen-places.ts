@@ -4,11 +4,13 @@ import { isInstance, type Program } from "../../configuration/program.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { keptServiceLevel } from "../../genesis/service-level.ts";
 import { hostingOf, sourceOf } from "../placement/placement.ts";
+import { resultOrCause } from "../realm/realm-program.ts";
 
 /** The fields of the same names in a `MachineReport`. */
 export interface ForeseenPlaces {
   readonly outsideRealm: string[];
   readonly beforeRealm?: string[];
+  readonly sharingGlobals?: string[];
 }
 
 /** The places of an epoch's version, which comes first, and of the later ones. */
@@ -20,12 +22,20 @@ export function foreseePlaces(versions: readonly Program[], epoch: Genesis): For
   return {
     outsideRealm: list((each, level) => mayNotFit(each, level, false)),
     beforeRealm: list(isBeforeRealm),
+    sharingGlobals: list((each) => each !== versions[0] && sharesGlobals(each)),
   };
 }
 
 /** Whether the first version of a new cluster may run outside the realm on some machine. */
 export function mayBeginOutside(version: Program): boolean {
   return isBeforeRealm(version) || mayNotFit(version);
+}
+
+function sharesGlobals(version: Program): boolean {
+  const source = isInstance(version) ? undefined : sourceOf(version);
+  if (source === undefined || source.needsRun?.()) return false;
+  const modules = resultOrCause(source);
+  return typeof modules !== "string" && modules[0]?.sharesGlobals === true;
 }
 
 function isBeforeRealm(version: Program, serviceLevel?: number): boolean {

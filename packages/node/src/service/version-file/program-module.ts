@@ -17,6 +17,8 @@ export interface TracedModule {
 /** A module with its bytes, as Latin-1. */
 export interface ProgramModule extends TracedModule {
   readonly content: string;
+  /** Set in the entry of a version file of 0.7.0 that contains earlier versions. No digest covers it. */
+  readonly sharesGlobals?: true;
 }
 
 /** The bytes of a file, as Latin-1, without a byte order mark and with one kind of line ends. */

@@ -102,3 +102,13 @@ test("a version contains the earlier ones with their digests", () => {
   const [after = [], before = []] = outlineOf(third.modules);
   expect(describeModuleDifference(before, after)).toEqual(["changed  ../fee.ts"]);
 });
+
+test("a file of 0.7.0 with two versions has the same digest, shares its globals, and is copied as it is", () => {
+  const built = decoded(joinPrograms(program({ fee: 2 }), decoded(program()).modules));
+  const text = encodeVersion(SHOP, built.modules).replace(/,\s*"globals": "separate"/, "");
+  const { modules, digest } = decodeVersion(text, "shop.json");
+  expect([digest, encodeVersion(SHOP, modules)]).toEqual([built.digest, text]);
+  const next = decoded(joinPrograms(program(), modules));
+  const marks = [built.modules, modules, next.modules].map(([entry]) => entry?.sharesGlobals);
+  expect(marks).toEqual([undefined, true, undefined]);
+});

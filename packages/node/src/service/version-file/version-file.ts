@@ -17,6 +17,8 @@ const VERSION_MEBIBYTES_MAX = 256;
 export const VERSION_ROOT = "/destiny-version/";
 
 const FORMAT = "destiny version 1";
+/** Marks a file whose versions are to have globals of their own. It lies among the sources, where 0.7.0 ignores it. */
+const GLOBALS_MARK = "globals";
 const REMEDY = "name a file that destiny build has written";
 
 const shape = z.strictObject({
@@ -59,6 +61,7 @@ export function encodeVersion({ name, version }: ServiceId, modules: readonly Pr
     digest: digestOfOutline(outline),
     modules: outline,
   };
+  if (outline.length > 1 && !modules[0]?.sharesGlobals) sources.push([GLOBALS_MARK, "separate"]);
   return `${JSON.stringify({ ...file, sources: Object.fromEntries(sources) }, undefined, 1)}\n`;
 }
 
@@ -87,6 +90,8 @@ export function decodeVersion(text: string, name: string): VersionFile {
   const digest = digestOfOutline(outlineOf(modules));
   if (digest !== file.digest || digest !== digestOfOutline(file.modules))
     throw new ConfigurationError(`${name} was changed after it was built: ${REMEDY}`);
+  if (file.modules.length > 1 && !contents.has(GLOBALS_MARK))
+    modules[0] = { ...present(modules[0], "an entry"), sharesGlobals: true };
   return { service: file.service, digest, modules };
 }
 
