@@ -1,3 +1,4 @@
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Proposal } from "@destiny/node/operator/changes/proposal";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { describeModuleDifference } from "@destiny/node/service/version-file/module-difference";
@@ -7,6 +8,9 @@ import { programsIn } from "@destiny/node/service/version-file/succession";
 import { hasDigest } from "@destiny/node/service/version-file/version-digest";
 import type { ChangeOptions } from "./change-options.ts";
 import { versionInForce } from "./version-in-force.ts";
+
+const UNLISTED =
+  "  WARNING: this change does not list its modules, so the changed code is not shown: name the program that you have reviewed with --program FILE";
 
 /**
  * The lines that say which modules a change brings into force. `checked` are those modules, if the administrator has
@@ -19,7 +23,8 @@ export async function describeChangedModules(
 ): Promise<string[]> {
   const inForce = survey.current.programDigest;
   const outline = checked ? outlineOf(checked) : modules;
-  if (outline === undefined || next?.programDigest === inForce) return [];
+  if (next?.programDigest === undefined || next.programDigest === inForce) return [];
+  if (outline === undefined) return rulesOf(next.parameters).loadedDigests ? [UNLISTED] : [];
   const contained = checked && programsIn(checked).find((each) => hasDigest(each, inForce));
   const before =
     endWith(outline, inForce) ?? (contained ? outlineOf(contained) : await versionInForce(survey, options));
