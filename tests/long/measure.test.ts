@@ -41,7 +41,8 @@ test("demo loses the replica that orders, goes on, finds equal states, and leave
   expect(report.crash.write.proofs).toBeGreaterThan(900);
   expect(report.crash.view).toBeGreaterThan(0);
   expect(report.crash.primary).not.toBe(0);
-  expect(report.crash.servedSeconds).toBeGreaterThanOrEqual(report.crash.silentSeconds);
+  expect(report.crash.servedSeconds).toBeGreaterThanOrEqual(report.crash.outageSeconds);
+  expect(report.crash.silentSeconds).toBeGreaterThanOrEqual(report.crash.outageSeconds);
   expect(report.recovery.digest).toMatch(/^[0-9a-f]{64}$/);
   expect(report.seconds).toBeLessThan(60);
   nothingLeft();

@@ -11,8 +11,10 @@ export interface Crash {
    */
   readonly replicas: readonly ReplicaId[];
   readonly write: Drive;
-  /** The longest time in which no client was answered, within `servedSeconds`. `answers` shows all pauses. */
+  /** The longest time after the crash in which no client was answered. */
   readonly silentSeconds: number;
+  /** The longest such time within `servedSeconds`. */
+  readonly outageSeconds: number;
   /** The time from the crash until every client had an answer to a request that it sent after the crash. */
   readonly servedSeconds: number;
   /** The view of the ordering instance after the crash. `primary` is the primary of that view. */
@@ -101,13 +103,14 @@ function victimsOf(
 }
 
 /** Records when answers arrive, before and after a crash. */
-class CrashClock {
+export class CrashClock {
   readonly #startedAt = performance.now();
   readonly #answers: number[] = [];
   readonly #served: number[];
   #crashedAt = Number.POSITIVE_INFINITY;
   #lastAt = 0;
   #silentMillis = 0;
+  #outageMillis = 0;
 
   constructor(clients: number) {
     this.#served = Array.from({ length: clients }, () => Number.POSITIVE_INFINITY);
@@ -123,8 +126,9 @@ class CrashClock {
     const interval = this.#intervalOf(now);
     while (this.#answers.length <= interval) this.#answers.push(0);
     this.#answers[interval] = (this.#answers[interval] ?? 0) + 1;
-    if (now < this.#crashedAt || this.#served.every(Number.isFinite)) return;
+    if (now < this.#crashedAt) return;
     this.#silentMillis = Math.max(this.#silentMillis, now - this.#lastAt);
+    if (!this.#served.every(Number.isFinite)) this.#outageMillis = this.#silentMillis;
     this.#lastAt = now;
     if (sentAt >= this.#crashedAt) this.#served[client] = Math.min(this.#served[client] ?? now, now);
   }
@@ -133,10 +137,11 @@ class CrashClock {
     return Math.floor((time - this.#startedAt) / INTERVAL_MILLIS);
   }
 
-  report(): Pick<Crash, "silentSeconds" | "servedSeconds" | "answers" | "crashedIn"> {
+  report(): Pick<Crash, "silentSeconds" | "outageSeconds" | "servedSeconds" | "answers" | "crashedIn"> {
     const servedAt = Math.max(...this.#served);
     return {
       silentSeconds: this.#silentMillis / 1000,
+      outageSeconds: this.#outageMillis / 1000,
       servedSeconds: (servedAt - this.#crashedAt) / 1000,
       answers: this.#answers,
       crashedIn: this.#intervalOf(this.#crashedAt),
