@@ -12,11 +12,15 @@ import { expressionService, VALUES } from "./support/ordinary-expressions.ts";
 import { CURRENT, releasedBuild } from "./support/released-builds.ts";
 import { run } from "./support/shell.ts";
 
-const [VERSION_5, VERSION_6] = ["87bb41d", "f5a7fcf"];
+const [VERSION_5, VERSION_6, VERSION_7] = ["87bb41d", "f5a7fcf", "5094fa0"];
 /** The first run builds the release. */
 const HANG_MILLIS = 900_000;
 /** Their events exceed the quota. */
 const SALES = 96;
+/** Node's default stack has room for this recursion only if the code is not counted. */
+const DEPTH = 2_500;
+const REFUSE_ADDON = `const load = process.dlopen;
+process.dlopen = (module, path) => load(module, path.replace("destiny_bls", "absent"));`;
 
 /** Writes the service into a folder that imports a checkout. Returns the path of its module. */
 function install(folder: string, checkout: string, rules: string | undefined): string {
@@ -55,7 +59,7 @@ async function found(checkout: string, rules: string | undefined) {
     return stdout + stderr;
   };
   await start(checkout);
-  return { start, upgrade, ...(await fill(directory, program)) };
+  return { start, upgrade, directory, nodeOptions: cluster.nodeOptions, ...(await fill(directory, program)) };
 }
 
 /** Makes the sales. `observe` gives all results, the stored keys, and the oldest event. */
@@ -74,6 +78,7 @@ async function fill(directory: string, program: string) {
     results: (
       await Promise.all(VALUES.flatMap((value) => [calls.command(value), calls.query(value)]))
     ).flat(),
+    depth: await calls.recurse(DEPTH),
     parts: await calls.parts(),
     oldestSale: await oldestSale(),
   });
@@ -100,6 +105,31 @@ test.each(IS_FULL_RUN ? ["0.5", "0.6", undefined] : ["0.5"])(
   async (rules) => {
     expect((await raise(VERSION_6, rules)).said).not.toMatch(/WARNING|--enter-realm|--limit-storage/);
   },
+  HANG_MILLIS,
+);
+
+test(
+  "without the native addon, a raise from level 6 is refused until the replicas have a large stack",
+  async () => {
+    const cluster = await found(await releasedBuild(VERSION_6), "0.6");
+    const released = await cluster.observe();
+    cluster.nodeOptions.push(`--import=data:text/javascript,${encodeURIComponent(REFUSE_ADDON)}`);
+    await cluster.start(CURRENT);
+    expect(await destiny("upgrade", "--dir", cluster.directory)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/replica 2 is not ready: its stack.*--stack-size=7500/),
+    });
+    cluster.nodeOptions.push("--stack-size=7500");
+    await cluster.start(CURRENT);
+    expect(await cluster.upgrade()).toMatch(/Upgrade these tools.*mirrors/s);
+    expect(await cluster.observe()).toEqual(released);
+  },
+  HANG_MILLIS,
+);
+
+test.runIf(IS_FULL_RUN)(
+  'a cluster of 0.7.0 with the rules "0.6" keeps its results and its data in a raise',
+  async () => void (await raise(VERSION_7, "0.6")),
   HANG_MILLIS,
 );
 

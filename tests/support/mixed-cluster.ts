@@ -67,6 +67,8 @@ await Promise.all(Array.from({ length: 4 }, async () => {
 /** Replicas and clients of several checkouts, in a temporary folder. All are ended with the test. */
 export class MixedCluster {
   readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-upgrade-"));
+  /** The options of Node for the replicas that start from now on. */
+  readonly nodeOptions: string[] = [];
   readonly #replicas = new Map<number, Program>();
   readonly #writers: Program[] = [];
 
@@ -78,7 +80,8 @@ export class MixedCluster {
 
   startReplica(id: number, checkout: string, ...options: string[]): void {
     const main = join(checkout, "packages/cli/dist/main.js");
-    const command = [process.execPath, main, "start", "--config", `cluster/replica-${id}`, ...options];
+    const node = [process.execPath, ...this.nodeOptions];
+    const command = [...node, main, "start", "--config", `cluster/replica-${id}`, ...options];
     this.#replicas.set(id, new Program(this.folder, command));
   }
 

@@ -50,6 +50,7 @@ import { parse } from "node:querystring";
 import { isDeepStrictEqual } from "node:util";
 import { collection, defineService } from "destiny";
 let fee = 0;
+const depthOf = (left) => (left > 1 ? [left - 1] : []).reduce((sum, each) => sum + depthOf(each), 1);
 class Money { constructor(cents) { this.cents = cents; } }
 const key = { kty: "OKP", crv: "Ed25519", x: "A".repeat(43) };
 const publicKey = () => createPublicKey({ key, format: "jwk" }).export({ format: "jwk" });
@@ -69,6 +70,7 @@ export default defineService({
   },
   commands: {
     command: applyAll,
+    recurse: (_, levels) => depthOf(levels),
     sell({ stock }, at, { emit }) { stock.delete("part " + at); emit("sold", { at, text: "x".repeat(60_000) }); },
   },
   queries: { query: applyAll, parts: ({ stock }) => [...stock.keys()] },

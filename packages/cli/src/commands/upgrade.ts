@@ -1,6 +1,6 @@
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
-import { parametersOf } from "@destiny/node/genesis/genesis";
+import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { outsideWarningsOf } from "@destiny/node/operator/changes/realm-remarks";
 import { isReportedOutside, isReportedSharing, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
 import { offersOf } from "@destiny/node/operator/changes/separate-steps";
@@ -15,8 +15,9 @@ import { digestAt, hasDigest } from "@destiny/node/service/version-file/version-
 import { Command, Option } from "commander";
 import { type ChangeOptions, clusterWords, withDraftOptions } from "../change/change-options.ts";
 import { runChange } from "../change/run-change.ts";
-import { UsageError } from "../output/failure.ts";
+import { Failure, UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
+import { printable } from "../output/user-text.ts";
 import { whole } from "./options.ts";
 
 const EXAMPLES = `
@@ -25,7 +26,8 @@ Examples:
   destiny upgrade --dir cluster --service 2
   destiny upgrade --dir cluster --program shop-2.json    a file of destiny build, or a module
 
-Restart every replica with the new program or the new version of Destiny first, one at a time.
+Restart every replica with the new program or the new version of Destiny first, one at a time. Before a raise, also
+upgrade followers, mirrors, backups, and the commands of operators and administrators.
 
 A raise to the newest level leaves the service's results and the stored data as they are. The command then explains the
 steps that could change them, --enter-realm and --limit-storage, if the cluster has not taken them.`;
@@ -83,11 +85,22 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
     const next = upgraded(survey.current, intent);
     if (options.uncountedCollections && !next.parameters.uncountedCollections)
       throw new UsageError("--uncounted-collections needs feature level 6: give --features 6");
+    checkRaise(survey, next, options);
     for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
     offers = offersOf(next, intent, `destiny upgrade ${clusterWords(options)}`);
     return intent;
   });
   for (const line of offers) note(line);
+}
+
+/** Refuses a raise for which a required member reports that it would not become ready. */
+function checkRaise({ current, programs = [] }: Survey, next: Genesis, { without }: UpgradeOptions): void {
+  const isRaise = parametersOf(next).featureLevel > parametersOf(current).featureLevel;
+  if (!isRaise || next.service?.version !== current.service?.version) return;
+  const reasons = programs
+    .filter(({ member = -1, unreadyForRaise }) => unreadyForRaise && !without?.includes(member))
+    .map(({ member, unreadyForRaise }) => printable(`replica ${member} is not ready: ${unreadyForRaise}`));
+  if (reasons.length > 0) throw new Failure(["the feature level is not raised", ...reasons].join("\n  "));
 }
 
 /** Undefined for a raise alone from level 6, which leaves the counting of collections as it is. */

@@ -70,6 +70,8 @@ export interface MachineReport {
   readonly outsideRealm?: readonly string[] | undefined;
   /** The versions whose rules are older than the realm. Absent before version 0.7.0. */
   readonly beforeRealm?: readonly string[] | undefined;
+  /** Why the machine would not be ready for a raise that keeps the version in force. */
+  readonly unreadyForRaise?: string | undefined;
   /** The later versions that come from a version file of 0.7.0. Absent before version 0.8.0. */
   readonly sharingGlobals?: readonly string[] | undefined;
   /**

@@ -51,6 +51,7 @@ const report = objectOf({
   loadedDigest: optionalDigest,
   outsideRealm: optionalVersions,
   beforeRealm: optionalVersions,
+  unreadyForRaise: (value) => (value === undefined ? value : sentence(value)),
   sharingGlobals: optionalVersions,
   signers: listOf(
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),

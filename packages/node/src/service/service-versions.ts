@@ -36,6 +36,7 @@ import { type ForeseenPlaces, foreseePlaces } from "./running/foreseen-places.ts
 import { guardForGenesis } from "./running/guard-service.ts";
 import { lastingState } from "./running/lasting-state.ts";
 import { createPlaced, evaluatedAnew, flawOfPlace } from "./running/placed-service.ts";
+import { flawOfStack } from "./running/stack-check.ts";
 import type { CallUpgrade } from "./upgrades/call-upgrade.ts";
 import { DataCheck, type TriedChange } from "./upgrades/data-check.ts";
 
@@ -238,7 +239,7 @@ export class ServiceVersions {
     if (running !== null && next.service === undefined && running.genesis.service !== undefined)
       return "the next epoch names no service, although the cluster has one";
     if (running !== null && place < running.place) return this.#downgradeReason(place, running);
-    const refusal = this.#refusalOfLevel(place, next);
+    const refusal = this.#flawOfStack(place, next) ?? this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
     return this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled));
   }
@@ -338,6 +339,12 @@ export class ServiceVersions {
     } finally {
       if (before && this.#sharedState) tellLevels(this.#sharedState, before, origin);
     }
+  }
+
+  #flawOfStack(place: number, next: Genesis): string | null {
+    const open = this.#runningEpoch;
+    const version = place === open?.place ? open.version : this.#line[place];
+    return open && version ? flawOfStack(version, open.genesis, next) : null;
   }
 
   /** Such a change needs no new service, whose `initial` could set variables that the running service reads. */

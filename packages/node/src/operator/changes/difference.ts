@@ -14,6 +14,7 @@ import { describeHistoryChanges } from "./history-difference.ts";
 import { addressesOf } from "./intent.ts";
 import { fingerprintOfNamed } from "./known-signers.ts";
 import type { Proposal } from "./proposal.ts";
+import { raiseWarnings } from "./raise-warnings.ts";
 import { UNCOUNTED_EFFECT } from "./realm-remarks.ts";
 import { type Seat, seatsOf } from "./seats.ts";
 import { stepWarnings } from "./separate-steps.ts";
@@ -56,6 +57,7 @@ export function describeDifference(
     ...(omitted.length === 0
       ? []
       : [`${nameReplicas(omitted.map(({ member }) => member))} need not be ready`]),
+    ...raiseWarnings(current, next),
   ];
   const heading = `epoch ${epoch - 1} -> ${epoch}: n ${describeTransition(before.n, after.n)}, f ${describeTransition(before.f, after.f)}`;
   return [heading, ...lines.map((line) => `  ${line}`)];

@@ -54,7 +54,7 @@ export interface Survey extends Basis {
   /** The programs of the members that answer. */
   readonly programs?: readonly (Pick<
     MachineReport,
-    "services" | "programDigest" | "loadedDigest" | "outsideRealm" | "beforeRealm" | "sharingGlobals"
+    "services" | "programDigest" | "loadedDigest" | "outsideRealm" | "beforeRealm" | "sharingGlobals" | "unreadyForRaise"
   > & { readonly member?: number })[];
 }
 

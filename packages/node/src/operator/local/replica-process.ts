@@ -249,6 +249,8 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
   const log = openSync(logPath, "a", 0o600);
   try {
     const args = [...RUNTIME_OPTIONS, ...runtimeOptions, program, "--config", directory, "--exit-with-stdin"];
+    // NODE_OPTIONS cannot hold this option.
+    args.unshift(...process.execArgv.filter((option) => /^--stack.size=/.test(option)));
     if (service !== undefined) args.push("--program", resolve(service));
     if (options.acceptsChangedResults === true) args.push("--accept-changed-results");
     if (options.isDevelopment === true) args.push("--development");

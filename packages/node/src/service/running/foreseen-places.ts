@@ -5,12 +5,14 @@ import type { Genesis } from "../../genesis/genesis.ts";
 import { keptServiceLevel } from "../../genesis/service-level.ts";
 import { hostingOf, sourceOf } from "../placement/placement.ts";
 import { resultOrCause } from "../realm/realm-program.ts";
+import { flawOfRaise } from "./stack-check.ts";
 
 /** The fields of the same names in a `MachineReport`. */
 export interface ForeseenPlaces {
   readonly outsideRealm: string[];
   readonly beforeRealm?: string[];
   readonly sharingGlobals?: string[];
+  readonly unreadyForRaise?: string | undefined;
 }
 
 /** The places of an epoch's version, which comes first, and of the later ones. */
@@ -19,10 +21,12 @@ export function foreseePlaces(versions: readonly Program[], epoch: Genesis): For
     versions
       .filter((each, at) => matches(each, at === 0 ? keptServiceLevel(epoch) : undefined))
       .flatMap((each) => (isInstance(each) ? each.id : each)?.version ?? []);
+  const sharingGlobals = list((each) => each !== versions[0] && sharesGlobals(each));
   return {
     outsideRealm: list((each, level) => mayNotFit(each, level, false)),
     beforeRealm: list(isBeforeRealm),
-    sharingGlobals: list((each) => each !== versions[0] && sharesGlobals(each)),
+    ...(sharingGlobals.length > 0 && { sharingGlobals }),
+    unreadyForRaise: versions[0] && flawOfRaise(versions[0], epoch),
   };
 }
 

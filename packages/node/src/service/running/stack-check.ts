@@ -1,0 +1,29 @@
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { isInstance, type Program } from "../../configuration/program.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { placeOf } from "../placement/placement.ts";
+import { canWidenStack, STACK_ADVICE } from "../realm/metering/stack-room.ts";
+
+/**
+ * Why this process is not ready for a change from which on it counts the calls of a version with earlier rules; null
+ * if it is. Counted code has larger frames, so on a small stack a recursion that has worked would fail.
+ */
+export function flawOfStack(version: Program, current: Genesis, next: Genesis): string | null {
+  const [before, after] = [parametersOf(current), parametersOf(next)];
+  if (before.featureLevel === after.featureLevel && before.realmLevel === after.realmLevel) return null;
+  if (isInstance(version) || !version.callLimits?.isCatchable || canWidenStack()) return null;
+  const [wasCounted, isCounted] = [before, after]
+    .map((levels) => placeOf(version, levels))
+    .map((placed) => typeof placed === "object" && placed.rules.isCounted === true);
+  return isCounted && !wasCounted
+    ? `its stack is too small, so a deep recursion of the service would begin to fail: ${STACK_ADVICE}`
+    : null;
+}
+
+/** The {@link flawOfStack} of a raise that keeps the version. Only a raise from level 6 begins to count its calls. */
+export function flawOfRaise(version: Program, epoch: Genesis): string | undefined {
+  const { serviceRealm, countedCalls, level } = rulesOf(epoch.parameters);
+  if (!serviceRealm || countedCalls) return undefined;
+  const parameters = { ...epoch.parameters, featureLevel: NEWEST_FEATURE_LEVEL, realmLevel: level };
+  return flawOfStack(version, epoch, { ...epoch, parameters }) ?? undefined;
+}
