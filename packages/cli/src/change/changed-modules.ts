@@ -1,4 +1,3 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Proposal } from "@destiny/node/operator/changes/proposal";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { describeModuleDifference } from "@destiny/node/service/version-file/module-difference";
@@ -24,7 +23,8 @@ export async function describeChangedModules(
   const inForce = survey.current.programDigest;
   const outline = checked ? outlineOf(checked) : modules;
   if (next?.programDigest === undefined || next.programDigest === inForce) return [];
-  if (outline === undefined) return rulesOf(next.parameters).loadedDigests ? [UNLISTED] : [];
+  // At levels before 7, a change has no list although its program was named.
+  if (outline === undefined) return "program" in options ? [] : [UNLISTED];
   const contained = checked && programsIn(checked).find((each) => hasDigest(each, inForce));
   const before =
     endWith(outline, inForce) ?? (contained ? outlineOf(contained) : await versionInForce(survey, options));

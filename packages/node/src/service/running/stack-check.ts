@@ -1,4 +1,4 @@
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { isInstance, type Program } from "../../configuration/program.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { placeOf } from "../placement/placement.ts";
@@ -20,10 +20,10 @@ export function flawOfStack(version: Program, current: Genesis, next: Genesis): 
     : null;
 }
 
-/** The {@link flawOfStack} of a raise that keeps the version. Only a raise from level 6 begins to count its calls. */
+/** The {@link flawOfStack} of a raise that keeps the version, and so its place. */
 export function flawOfRaise(version: Program, epoch: Genesis): string | undefined {
-  const { serviceRealm, countedCalls, level } = rulesOf(epoch.parameters);
-  if (!serviceRealm || countedCalls) return undefined;
-  const parameters = { ...epoch.parameters, featureLevel: NEWEST_FEATURE_LEVEL, realmLevel: level };
+  const before = parametersOf(epoch);
+  if (isInstance(version) || canWidenStack() || typeof placeOf(version, before) !== "object") return undefined;
+  const parameters = { ...before, featureLevel: NEWEST_FEATURE_LEVEL, realmLevel: before.featureLevel };
   return flawOfStack(version, epoch, { ...epoch, parameters }) ?? undefined;
 }
