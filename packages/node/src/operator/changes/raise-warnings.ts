@@ -6,8 +6,8 @@ export function raiseWarnings(current: Genesis, next: Genesis): string[] {
   if (featureLevel <= parametersOf(current).featureLevel) return [];
   return [
     `Upgrade these tools to Destiny 0.${featureLevel}.0 or later first, because earlier versions stop at this epoch:`,
-    "  followers, mirrors and backups (destiny follow, mirror, export), and what reads their files (audit, calls, rows)",
-    "  the commands of operators and administrators, such as destiny status and approve",
+    "  followers, mirrors and backups (follow, mirror, export), and what reads their files (audit, calls, rows)",
+    "  the commands of operators and administrators, such as status and approve",
     "Earlier libraries and gateways go on working.",
   ];
 }
