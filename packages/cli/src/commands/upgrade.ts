@@ -2,7 +2,11 @@ import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { outsideWarningsOf } from "@destiny/node/operator/changes/realm-remarks";
-import { isReportedOutside, isReportedSharing, reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
+import {
+  isReportedOutside,
+  isReportedSharing,
+  reportedProgramOf,
+} from "@destiny/node/operator/changes/reported-program";
 import { offersOf } from "@destiny/node/operator/changes/separate-steps";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { upgraded } from "@destiny/node/operator/changes/upgraded";
@@ -78,7 +82,9 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
       featureLevel: options.features,
       isOutsideRealm: options.uncountedCollections ?? isOutsideRealm(survey, service, options),
       isBeforeRealm: isReportedOutside(survey, service?.version, "beforeRealm"),
-      sharesGlobals: options.program ? sharesGlobals(options.program) : isReportedSharing(survey, service?.version),
+      sharesGlobals: options.program
+        ? sharesGlobals(options.program)
+        : isReportedSharing(survey, service?.version),
       entersRealm: options.enterRealm,
       limitsStorage: options.limitStorage,
     } as const;

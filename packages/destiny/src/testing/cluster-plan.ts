@@ -47,7 +47,9 @@ export async function planOf(options: ClusterOptions): Promise<Omit<ClusterPlan,
 
 async function serviceOf(
   options: ClusterOptions,
-): Promise<Pick<ClusterPlan, "service" | "program" | "isOutsideRealm" | "sharesGlobals" | "translations" | "founding">> {
+): Promise<
+  Pick<ClusterPlan, "service" | "program" | "isOutsideRealm" | "sharesGlobals" | "translations" | "founding">
+> {
   if (options.program === undefined) {
     if (options.with === undefined) return { service: KEY_VALUE };
     throw badArgument("the option with passes data to a service of your own: name its file as program");

@@ -209,7 +209,8 @@ export class ServiceVersions {
     scheduled?: PendingCommands,
   ): string | null {
     const edit = before && this.#editBetween(before, next);
-    if (edit === undefined) return this.#readinessOfProgram(next, before, scheduled);
+    if (edit === undefined)
+      return this.#readinessOfProgram(next, before, scheduled) ?? this.#flawOfStack(next);
     const running = this.#runningEpoch;
     if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
     return edit.tryOn(running.convertible, scheduled, this.dataCheck);
@@ -239,7 +240,7 @@ export class ServiceVersions {
     if (running !== null && next.service === undefined && running.genesis.service !== undefined)
       return "the next epoch names no service, although the cluster has one";
     if (running !== null && place < running.place) return this.#downgradeReason(place, running);
-    const refusal = this.#flawOfStack(place, next) ?? this.#refusalOfLevel(place, next);
+    const refusal = this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
     return this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled));
   }
@@ -341,8 +342,8 @@ export class ServiceVersions {
     }
   }
 
-  #flawOfStack(place: number, next: Genesis): string | null {
-    const open = this.#runningEpoch;
+  #flawOfStack(next: Genesis): string | null {
+    const [open, place] = [this.#runningEpoch, this.#versionIndexOf(next)];
     const version = place === open?.place ? open.version : this.#line[place];
     return open && version ? flawOfStack(version, open.genesis, next) : null;
   }

@@ -77,7 +77,9 @@ function recordOfGlobals(
   { service, sharesGlobals }: UpgradeSteps,
 ): Pick<Parameters, "sharedGlobals"> {
   const { separateSteps, separateGlobals } = rulesOf(parameters);
-  const hasShared = separateGlobals ? parameters.sharedGlobals : separateSteps && Number(running?.version) > 1;
+  const hasShared = separateGlobals
+    ? parameters.sharedGlobals
+    : separateSteps && Number(running?.version) > 1;
   const stays = service === undefined || service.version === running?.version;
   return (stays ? hasShared : sharesGlobals) ? { sharedGlobals: true } : {};
 }

@@ -54,7 +54,13 @@ export interface Survey extends Basis {
   /** The programs of the members that answer. */
   readonly programs?: readonly (Pick<
     MachineReport,
-    "services" | "programDigest" | "loadedDigest" | "outsideRealm" | "beforeRealm" | "sharingGlobals" | "unreadyForRaise"
+    | "services"
+    | "programDigest"
+    | "loadedDigest"
+    | "outsideRealm"
+    | "beforeRealm"
+    | "sharingGlobals"
+    | "unreadyForRaise"
   > & { readonly member?: number })[];
 }
 

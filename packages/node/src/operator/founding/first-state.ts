@@ -48,7 +48,12 @@ function changedTerms(old: Genesis, genesis: Genesis): string[] {
   const parameters = parametersOf(genesis);
   const isRaised =
     isSameService(service, KEY_VALUE) && parameters.featureLevel !== parametersOf(old).featureLevel;
-  const absent = { serviceLevel: undefined, realmLevel: undefined, repeatsInitial: undefined, sharedGlobals: undefined };
+  const absent = {
+    serviceLevel: undefined,
+    realmLevel: undefined,
+    repeatsInitial: undefined,
+    sharedGlobals: undefined,
+  };
   const kept = Object.entries({ ...absent, ...parametersFor(old, isRaised) });
   return [
     ...(old.service === undefined || isSameService(old.service, service) ? [] : ["service"]),

@@ -19,10 +19,11 @@ import { Realm } from "./realm.ts";
 import { VersionGlobals } from "./version-globals.ts";
 
 /** What the rules of the running version let a program do while it loads. */
-export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> & Compilation & {
-  /** The index of the running version, if each contained version has globals of its own. */
-  readonly globalsOf?: number | undefined;
-};
+export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> &
+  Compilation & {
+    /** The index of the running version, if each contained version has globals of its own. */
+    readonly globalsOf?: number | undefined;
+  };
 
 /** One evaluation of a program in the realm. */
 export interface Evaluation {
@@ -117,7 +118,8 @@ export class RealmProgram {
     const variables = this.variablesUnder(rules);
     const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
     const { globalsOf = -1 } = rules;
-    const globals = globalsOf >= 0 && splitProgram(this.modules).previous ? new VersionGlobals(realm) : undefined;
+    const globals =
+      globalsOf >= 0 && splitProgram(this.modules).previous ? new VersionGlobals(realm) : undefined;
     const load = (): unknown => {
       try {
         globals?.load(this.modules, loading.defined, (entry) => instances.import(entry));

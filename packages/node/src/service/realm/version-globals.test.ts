@@ -19,7 +19,8 @@ const programOf = (version: number, setting: string, members = "") => [
     });`,
   },
 ];
-const CONVERTS = "convert: fee, convertEach: { sums: fee }, fromPrevious: { calls: { sell: { argument: fee } } },";
+const CONVERTS =
+  "convert: fee, convertEach: { sums: fee }, fromPrevious: { calls: { sell: { argument: fee } } },";
 const first = programOf(1, "globalThis.FEE = 1;");
 const second = joinPrograms(programOf(2, "globalThis.FEE ??= 2;", CONVERTS), first);
 const program = new RealmProgram(joinPrograms(programOf(3, ""), second));

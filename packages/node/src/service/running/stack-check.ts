@@ -23,7 +23,8 @@ export function flawOfStack(version: Program, current: Genesis, next: Genesis): 
 /** The {@link flawOfStack} of a raise that keeps the version, and so its place. */
 export function flawOfRaise(version: Program, epoch: Genesis): string | undefined {
   const before = parametersOf(epoch);
-  if (isInstance(version) || canWidenStack() || typeof placeOf(version, before) !== "object") return undefined;
+  if (isInstance(version) || canWidenStack() || typeof placeOf(version, before) !== "object")
+    return undefined;
   const parameters = { ...before, featureLevel: NEWEST_FEATURE_LEVEL, realmLevel: before.featureLevel };
   return flawOfStack(version, epoch, { ...epoch, parameters }) ?? undefined;
 }
