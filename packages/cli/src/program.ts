@@ -7,6 +7,7 @@ import { EXIT, Failure, UsageError } from "./output/failure.ts";
 import { interrupt } from "./output/interruption.ts";
 import { note } from "./output/print.ts";
 import { VERSION } from "./version.ts";
+import { invocation, type Streams, withStreams } from "./output/invocation.ts";
 
 /**
  * The loader of each command. Commands are loaded on demand, because most need no simulator, store or
@@ -78,14 +79,18 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   "build-native": async () => (await import("./commands/build-native.ts")).buildNativeCommand(),
 };
 
-/** Runs the command line, and returns its exit status: 0 done, 1 failed, 2 wrong usage. */
-export async function run(args: readonly string[]): Promise<number> {
+/** Runs the command line with these streams, and returns its exit status: 0 done, 1 failed, 2 wrong usage. */
+export function run(args: readonly string[], streams: Streams = process): Promise<number> {
+  return withStreams(streams, () => parseAndRun(args));
+}
+
+async function parseAndRun(args: readonly string[]): Promise<number> {
   endWithReader();
   try {
     checkArgumentEncoding(args);
     const program = await programFor(args);
     await program.parseAsync(args, { from: "user" });
-    return Number(process.exitCode ?? EXIT.done);
+    return Number(invocation().exitCode ?? EXIT.done);
   } catch (error) {
     return statusOf(error);
   }
@@ -117,8 +122,8 @@ export async function programFor(args: readonly string[]): Promise<Command> {
  */
 function setUpOutput(command: Command): void {
   command.exitOverride().configureOutput({
-    writeOut: (text) => void process.stdout.write(wrapProse(asTyped(text), helpWidth())),
-    writeErr: (text) => void process.stderr.write(wrapProse(asTyped(text), helpWidth())),
+    writeOut: (text) => void invocation().stdout.write(wrapProse(asTyped(text), helpWidth())),
+    writeErr: (text) => void invocation().stderr.write(wrapProse(asTyped(text), helpWidth())),
     outputError: (text) => {
       const line = text
         .trim()
@@ -127,7 +132,7 @@ function setUpOutput(command: Command): void {
       const path = pathOf(command);
       const end = /[.?)]$/.test(line) ? "" : ".";
       // An error is never wrapped, because programs read it too.
-      process.stderr.write(asTyped(`${path}: ${line}${end} See ${path} --help.\n`));
+      invocation().stderr.write(asTyped(`${path}: ${line}${end} See ${path} --help.\n`));
     },
   });
   for (const each of command.commands) setUpOutput(each);
@@ -145,7 +150,7 @@ function statusOf(error: unknown): number {
   const message = errorText(error);
   note(`destiny: ${message.replaceAll(/\s*\n\s*/g, " ")}`);
   if (process.env["DESTINY_DEBUG"] !== undefined && error instanceof Error) {
-    process.stderr.write(`${error.stack}\n`);
+    invocation().stderr.write(`${error.stack}\n`);
   }
   return usage ? EXIT.usage : EXIT.failed;
 }
@@ -167,11 +172,11 @@ class OutputClosed extends Failure {}
  * anything is written.
  */
 function endWithReader(): void {
-  for (const stream of [process.stdout, process.stderr]) {
+  for (const stream of [invocation().stdout, invocation().stderr]) {
     stream.on("error", (error: NodeJS.ErrnoException) => {
       const isClosed = error.code === "EPIPE";
       interrupt(isClosed ? new OutputClosed("nobody reads") : new Failure(`no output: ${error.message}`));
-      if (!isClosed) process.exitCode = 1;
+      if (!isClosed) invocation().exitCode = 1;
     });
   }
 }
@@ -182,7 +187,7 @@ const WIDTH_MAX = 100;
 const WIDTH = 80;
 
 function helpWidth(): number {
-  return Math.min(process.stdout.columns ?? WIDTH, WIDTH_MAX);
+  return Math.min(invocation().stdout.columns ?? WIDTH, WIDTH_MAX);
 }
 
 /** Wraps prose to `width`. Paragraphs with an indented line are lists or examples, and stay as they are. */

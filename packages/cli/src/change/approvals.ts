@@ -10,6 +10,7 @@ import { shellWord } from "../output/command-name.ts";
 import { EXIT, UsageError } from "../output/failure.ts";
 import { type ChangeOptions, clusterWords } from "./change-options.ts";
 import type { ChangeOutput } from "./change-output.ts";
+import { invocation } from "../output/invocation.ts";
 
 const CHANGE_FILE = "change.json";
 
@@ -59,7 +60,7 @@ export function leaveForApproval(scene: Scene, proposal: Proposal): void {
   const { out, out: file = CHANGE_FILE } = scene.options;
   if (isThere(file)) checkReplaceable(file, proposal, out !== undefined);
   saveProposal(scene, proposal, file);
-  if (out === undefined) process.exitCode = EXIT.failed;
+  if (out === undefined) invocation().exitCode = EXIT.failed;
 }
 
 /** Writes a proposal to a file, and prints the commands that approve and submit it. */

@@ -6,6 +6,7 @@ import { note } from "../output/print.ts";
 import { writeEntry, writeJson } from "../output/user-text.ts";
 import { entryJson } from "./entry-json.ts";
 import { keyRangeOf, type RangeFlags } from "./key-range.ts";
+import { invocation } from "../output/invocation.ts";
 
 /** The options of `get` for a range. */
 export interface GetRangeOptions extends ClientOptions, RangeFlags {
@@ -47,7 +48,7 @@ async function printAsLines(pages: Pages): Promise<void> {
   for await (const page of pages) {
     await Promise.all(page.entries.map(({ key, value }) => writeEntry(key, value)));
     // The reader has closed the pipe, as `head` does.
-    if (process.stdout.errored) return;
+    if (invocation().stdout.errored) return;
     more = page.more;
   }
   if (more) note("destiny: the range has more keys than --limit");
@@ -68,5 +69,5 @@ async function printAsJson(pages: Pages): Promise<void> {
 export async function getEntry(key: string, options: ClientOptions): Promise<void> {
   const { entry, revision } = await useConnection(options, (db) => db.getEntry(key, { as: "bytes" }));
   await writeJson({ entry: entry === undefined ? null : entryJson(entry), revision }, 2);
-  if (entry === undefined) process.exitCode = 1;
+  if (entry === undefined) invocation().exitCode = 1;
 }

@@ -14,6 +14,7 @@ import { formatPairs, note, printJson, printLine, round } from "../output/print.
 import { Progress } from "../output/progress.ts";
 import { withCodeOptions } from "./code-options.ts";
 import { jsonOption } from "./options.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -78,7 +79,7 @@ async function audit(folder: string, options: AuditOptions): Promise<void> {
     note(
       "The audit has run the key-value store. If the cluster runs another service, name it with --program.",
     );
-  if (report.finding !== null) process.exitCode = EXIT.failed;
+  if (report.finding !== null) invocation().exitCode = EXIT.failed;
 }
 
 function describe(folder: string, report: AuditReport, seconds: number): string {

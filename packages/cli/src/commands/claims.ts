@@ -12,6 +12,7 @@ import { Command, Option } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
 import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -58,7 +59,7 @@ function claims({ from, markdown, strict, json }: ClaimsOptions): void {
   const { runs: records, commits, outdated } = origin;
   const tallies = talliesOf(verdicts);
   if (json) printJson({ from, records, commits, outdated, headlines, tallies, claims: verdicts });
-  else if (markdown) process.stdout.write(claimsPage(verdicts, origin));
+  else if (markdown) invocation().stdout.write(claimsPage(verdicts, origin));
   else print(findings);
   for (const warning of warningsOf(origin)) note(`warning: ${warning}`);
   if (strict && tallies.fail > 0) throw new Failure(`${tallies.fail} claims fail`);

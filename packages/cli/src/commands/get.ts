@@ -11,6 +11,7 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { note, printJson } from "../output/print.ts";
 import { forTerminal, write } from "../output/user-text.ts";
 import { jsonOption, whole } from "./options.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -89,7 +90,7 @@ async function getValue(key: string, options: GetOptions): Promise<void> {
   } else if (found) await printValue(value);
   if (found) return;
   if (!options.json && !options.proof) note(`destiny: ${key} has no value`);
-  process.exitCode = 1;
+  invocation().exitCode = 1;
 }
 
 /** Reads a key from one gateway's last stable checkpoint, without ordering a command. */
@@ -103,7 +104,7 @@ async function getFrom(gateway: string, key: string, options: GetOptions): Promi
   if (options.json) printJson({ key, found, ...(found ? valuePart(value) : {}), seq });
   else if (found) await printValue(value);
   note(found ? `as it was after slot ${seq}` : `destiny: ${key} had no value after slot ${seq}`);
-  if (!found) process.exitCode = 1;
+  if (!found) invocation().exitCode = 1;
 }
 
 async function proofOf(call: Call<unknown>): Promise<Proof> {
@@ -133,5 +134,5 @@ async function provenPart(proof: Proof, cluster: ClusterDescription): Promise<Re
 
 /** Writes a value: exactly its bytes into a file or a pipe, and something readable on a terminal. */
 function printValue(value: Uint8Array): Promise<void> {
-  return write(process.stdout.isTTY ? forTerminal(value) : value);
+  return write(invocation().stdout.isTTY ? forTerminal(value) : value);
 }

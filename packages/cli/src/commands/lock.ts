@@ -7,6 +7,7 @@ import { runLocked } from "../lock/run-locked.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { printable, write } from "../output/user-text.ts";
 import { decimal } from "./options.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -81,7 +82,7 @@ async function hold(held: Lock, [program, ...args]: readonly string[], options: 
     await aborted(AbortSignal.any([interruption(), held.signal]));
     return held.signal.throwIfAborted();
   }
-  process.exitCode = await runLocked(held, program, args, {
+  invocation().exitCode = await runLocked(held, program, args, {
     ttlMillis: options.ttl * 1_000,
     graceMillis: options.grace * 1_000,
     keepsBackground: options.keepBackground === true,

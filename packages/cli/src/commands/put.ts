@@ -7,6 +7,7 @@ import { useConnection } from "../cluster/use-connection.ts";
 import { UsageError } from "../output/failure.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { jsonOption, whole } from "./options.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -73,14 +74,14 @@ async function putIf(key: string, value: string | Uint8Array, options: PutOption
   if (options.json) printJson({ key, succeeded, replaced });
   else if (succeeded) printLine(replaced ? "replaced" : "created");
   else note("destiny: the condition does not hold, and nothing has changed");
-  if (!succeeded) process.exitCode = 1;
+  if (!succeeded) invocation().exitCode = 1;
 }
 
 /** Reads standard input, and stops once the input is longer than any value may be. */
 async function readInput(): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of process.stdin) {
+  for await (const chunk of invocation().stdin) {
     chunks.push(chunk);
     bytes += chunk.length;
     if (bytes > VALUE_BYTES_MAX) break;

@@ -5,6 +5,7 @@ import { jsonOf } from "../client/json-input.ts";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";
 import { writeJson } from "../output/user-text.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -33,7 +34,7 @@ async function txn(json: string, options: ClientOptions): Promise<void> {
   const transaction = (await jsonOf(json)) as Transaction;
   const result = await useConnection(options, (db) => db.transaction(transaction, { as: "bytes" }));
   await writeJson({ ...result, results: result.results.map(stepJson) }, 2);
-  if (!result.succeeded) process.exitCode = 1;
+  if (!result.succeeded) invocation().exitCode = 1;
 }
 
 function stepJson(result: StepResult<Uint8Array>): object {

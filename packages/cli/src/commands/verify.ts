@@ -13,6 +13,7 @@ import { EXIT, Failure, UsageError } from "../output/failure.ts";
 import { formatPairs, inMegabytes, printJson, printLine } from "../output/print.ts";
 import { describeProof, describeReceipt, factsOfProof, printableJson } from "../output/verdict.ts";
 import { jsonOption } from "./options.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -52,20 +53,20 @@ async function verify(file: string | undefined, options: VerifyOptions): Promise
   const verdict = await (looksLikeReceipt(json) ? judgeReceipt(json, cluster) : judgeProof(json, cluster));
   if (options.json) {
     const printed = verdict.valid ? { valid: true, ...verdict.facts } : verdict;
-    process.stdout.write(`${printableJson(printed, 2)}\n`);
-    if (!verdict.valid) process.exitCode = EXIT.failed;
+    invocation().stdout.write(`${printableJson(printed, 2)}\n`);
+    if (!verdict.valid) invocation().exitCode = EXIT.failed;
   } else if (verdict.valid) {
     // `printLine` is not used, because it would rewrite command names in the receipt's text.
-    process.stdout.write(`${verdict.words}\n`);
+    invocation().stdout.write(`${verdict.words}\n`);
   } else throw new Failure(`not valid: ${verdict.reason}`);
 }
 
 async function read(file: string | undefined): Promise<unknown> {
   if (file !== undefined && file !== "-")
     return parseJson(readText(file, "name the file of a receipt"), file);
-  if (file === undefined && process.stdin.isTTY)
+  if (file === undefined && invocation().stdin.isTTY)
     throw new UsageError("which receipt? Name its file, or send it to standard input");
-  return parseJson(await readInput(process.stdin, "standard input"), "standard input");
+  return parseJson(await readInput(invocation().stdin, "standard input"), "standard input");
 }
 
 async function judgeReceipt(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
@@ -111,6 +112,6 @@ async function verifyExport(file: string, cluster: ClusterDescription, json: boo
   } catch (error) {
     if (!(json && error instanceof ExportError)) throw error;
     printJson({ valid: false, reason: error.message });
-    process.exitCode = EXIT.failed;
+    invocation().exitCode = EXIT.failed;
   }
 }

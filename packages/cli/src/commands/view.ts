@@ -11,6 +11,7 @@ import { openInBrowser } from "../view/open-browser.ts";
 import { viewerPage } from "../view/viewer-page.ts";
 import { serveViewer } from "../view/viewer-server.ts";
 import { portOption } from "./options.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -50,7 +51,7 @@ async function view(file: string, options: ViewOptions): Promise<void> {
   surviveHangups(note);
   printLine(server.url);
   note("Open this address in a browser. Ctrl-C stops the server.");
-  if (options.open && process.stdout.isTTY) openInBrowser(server.url);
+  if (options.open && invocation().stdout.isTTY) openInBrowser(server.url);
   await aborted(signal);
   server.close();
 }

@@ -5,6 +5,7 @@ import type { OnProgress } from "@destiny/node/operator/export/export-reader";
 import type { ExportHead } from "@destiny/node/operator/export/header-check";
 import { inMegabytes } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
+import { invocation } from "../output/invocation.ts";
 
 const TERMINAL_MILLIS = 100;
 const LOG_MILLIS = 5_000;
@@ -44,7 +45,7 @@ export async function withProgress<T>(
   work: (told: { readonly onProgress: OnProgress; readonly log: (line: string) => void }) => Promise<T>,
 ): Promise<T> {
   const progress = new Progress();
-  const period = process.stderr.isTTY ? TERMINAL_MILLIS : LOG_MILLIS;
+  const period = invocation().stderr.isTTY ? TERMINAL_MILLIS : LOG_MILLIS;
   let shownAt = performance.now();
   const onProgress: OnProgress = (done, total) => {
     if (performance.now() - shownAt < period || total === 0) return;

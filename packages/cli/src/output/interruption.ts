@@ -2,21 +2,25 @@ import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import { onStopRequest } from "@destiny/node/process/stop-requests";
 import { EXIT, Failure } from "./failure.ts";
+import { type Invocation, invocation } from "./invocation.ts";
 
-let shared: AbortController | undefined;
+const controllers = new WeakMap<Invocation, AbortController>();
 
 /**
  * A signal that the first Ctrl-C, or another request to stop, aborts with a {@link Failure}. A second request
  * ends this process and its children at once.
  */
 export function interruption(): AbortSignal {
-  if (shared !== undefined) return shared.signal;
+  const known = controllers.get(invocation());
+  if (known !== undefined) return known.signal;
   const controller = new AbortController();
-  shared = controller;
+  controllers.set(invocation(), controller);
+  // A command that runs inside another program leaves the signals to that program.
+  if (invocation() !== process) return controller.signal;
   onStopRequest(
     (signal) => {
       // Commands such as `watch` end without a message, which is right only for Ctrl-C and SIGTERM.
-      if (signal === "SIGHUP") process.stderr.write("destiny: got SIGHUP and stops\n");
+      if (signal === "SIGHUP") invocation().stderr.write("destiny: got SIGHUP and stops\n");
       controller.abort(new Failure("interrupted"));
     },
     // The handlers of "exit" end the child processes.
@@ -27,7 +31,7 @@ export function interruption(): AbortSignal {
 
 /** Aborts the signal of {@link interruption} with this reason, as the first Ctrl-C does. */
 export function interrupt(reason: Failure): void {
-  if (shared?.signal.aborted === false) shared.abort(reason);
+  controllers.get(invocation())?.abort(reason);
 }
 
 /** Resolves when the signal aborts. */

@@ -1,20 +1,21 @@
 import { asTyped } from "./command-name.ts";
+import { invocation } from "./invocation.ts";
 
 /**
  * Prints a line of a command's result to standard output. Everything that is not a result goes through {@link
  * note}.
  */
 export function printLine(line: string): void {
-  process.stdout.write(`${asTyped(line)}\n`);
+  invocation().stdout.write(`${asTyped(line)}\n`);
 }
 
 export function printJson(value: unknown): void {
-  process.stdout.write(`${JSON.stringify(value, undefined, 2)}\n`);
+  invocation().stdout.write(`${JSON.stringify(value, undefined, 2)}\n`);
 }
 
 /** Prints a line that is not a result, such as progress or a warning, to standard error. */
 export function note(line: string): void {
-  process.stderr.write(`${asTyped(line)}\n`);
+  invocation().stderr.write(`${asTyped(line)}\n`);
 }
 
 /** Formats a table. Each column is as wide as its widest cell, and numbers are aligned right. */

@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { note } from "./print.ts";
+import { invocation } from "./invocation.ts";
 
 /**
  * Shows the progress of long work on standard error: one changing line on a terminal, elsewhere a line for
@@ -9,13 +10,13 @@ export class Progress {
   readonly #live: boolean;
   #shown = "";
 
-  constructor(live: boolean = process.stderr.isTTY === true) {
+  constructor(live: boolean = invocation().stderr.isTTY === true) {
     this.#live = live;
   }
 
   stage(text: string): void {
     if (this.#live) this.#show(text);
-    else process.stderr.write(`${text}\n`);
+    else invocation().stderr.write(`${text}\n`);
   }
 
   /** Shows the progress within a stage, only on a terminal. */
@@ -35,14 +36,14 @@ export class Progress {
 
   /** Erases the changing line. */
   clear(): void {
-    if (this.#live && this.#shown !== "") process.stderr.write("\r\u001b[K");
+    if (this.#live && this.#shown !== "") invocation().stderr.write("\r\u001b[K");
     this.#shown = "";
   }
 
   #show(text: string): void {
-    const line = text.slice(0, (process.stderr.columns || 80) - 1);
+    const line = text.slice(0, (invocation().stderr.columns || 80) - 1);
     if (line === this.#shown) return;
-    process.stderr.write(`\r\u001b[K${line}`);
+    invocation().stderr.write(`\r\u001b[K${line}`);
     this.#shown = line;
   }
 }

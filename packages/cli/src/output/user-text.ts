@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { invocation } from "./invocation.ts";
 
 /** The control characters that a terminal would obey, except tabs and line ends. */
 const CONTROL = /(?![\t\n\r])\p{Cc}/u;
@@ -34,7 +35,7 @@ export function forTerminal(value: Uint8Array): string {
 
 /** Writes to standard output. Resolves when the reader can take more, or has closed the pipe. */
 export function write(output: string | Uint8Array): Promise<void> {
-  return new Promise((written) => void process.stdout.write(output, () => written()));
+  return new Promise((written) => void invocation().stdout.write(output, () => written()));
 }
 
 /** Writes users' data as {@link safeJson}. */
@@ -47,7 +48,7 @@ export function writeJson(value: unknown, indent?: number): Promise<void> {
  * bytes.
  */
 export function writeEntry(key: string, value: Uint8Array | undefined): Promise<void> {
-  if (process.stdout.isTTY)
+  if (invocation().stdout.isTTY)
     return write(`${printable(key)}\n${value === undefined ? "" : forTerminal(value)}`);
   return write(
     Buffer.concat([Buffer.from(`${key}\n`), ...(value === undefined ? [] : [value, Buffer.from("\n")])]),

@@ -3,6 +3,7 @@ import { type Command, Option } from "commander";
 import { csvLine } from "../output/csv-text.ts";
 import { note } from "../output/print.ts";
 import { printable, safeJson, write } from "../output/user-text.ts";
+import { invocation } from "../output/invocation.ts";
 
 const FORMATS = ["table", "csv", "jsonl"] as const;
 export type RowFormat = (typeof FORMATS)[number];
@@ -79,7 +80,7 @@ export class RowWriter {
 
   #csvHeading(): string {
     if (this.#hasHeading || this.#format !== "csv") return "";
-    return (process.stdout.isTTY ? "" : BYTE_ORDER_MARK) + csvLine(this.#columns);
+    return (invocation().stdout.isTTY ? "" : BYTE_ORDER_MARK) + csvLine(this.#columns);
   }
 
   #table(): string {

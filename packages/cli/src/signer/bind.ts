@@ -18,6 +18,7 @@ import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { knownFrom, type SourceOptions, withSourceOptions } from "./cluster-source.ts";
 import { cardIn } from "./signer-folder.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -60,12 +61,12 @@ async function bind(options: BindOptions): Promise<void> {
     member === undefined
       ? bindingInCluster(await knownFrom(options, NO_SOURCE), card, options.replica)
       : bindingToMember(member, card);
-  process.exitCode = await runSignerProgram(
+  invocation().exitCode = await runSignerProgram(
     card.scheme,
     bindArguments(resolve(options.dir), binding),
     "ignore",
   );
-  if (process.exitCode !== EXIT.done) return;
+  if (invocation().exitCode !== EXIT.done) return;
 
   const { cluster, hostCertificate, host, replica, isReplacement } = binding;
   const fingerprint = fingerprintOfSigner(card);

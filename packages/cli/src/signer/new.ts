@@ -9,6 +9,7 @@ import { shellWord } from "../output/command-name.ts";
 import { EXIT } from "../output/failure.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { addressOption, argumentsOf, cardIn, listenOption, schemeOption } from "./signer-folder.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -42,8 +43,8 @@ export function newCommand(): Command {
 async function draw({ dir, address, listen, certificates, json }: NewOptions): Promise<void> {
   const args = ["new", ...argumentsOf(dir, { address, listen, certificates })];
   dropLeftIgnoreFile(dir);
-  process.exitCode = await runSignerProgram(certificates, args, "ignore");
-  if (process.exitCode !== EXIT.done) return;
+  invocation().exitCode = await runSignerProgram(certificates, args, "ignore");
+  if (invocation().exitCode !== EXIT.done) return;
 
   ignoreFolder(dir);
   const [card, path] = [cardIn(dir), join(dir, SIGNER_CARD_FILE)];

@@ -3,6 +3,7 @@ import type { SignerCard } from "@destiny/signer/card";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { addressOption, argumentsOf, cardIn, listenOption, schemeOption } from "./signer-folder.ts";
+import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:
@@ -48,7 +49,7 @@ async function start({ dir, listen, attested, address, certificates }: StartOpti
     ...(attested ? ["--attested"] : []),
     ...argumentsOf(dir, { address, listen, certificates }),
   ];
-  process.exitCode = await runSignerProgram(
+  invocation().exitCode = await runSignerProgram(
     attested ? (certificates ?? "list") : cardIn(dir).scheme,
     args,
     "inherit",

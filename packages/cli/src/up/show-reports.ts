@@ -1,6 +1,7 @@
 import type { LocalClusterOptions } from "@destiny/node/operator/local/local-cluster";
 import { formatReport, withoutRepeats } from "@destiny/node/operator/local/service-reports";
 import type { Progress } from "../output/progress.ts";
+import { invocation } from "../output/invocation.ts";
 
 /** Each replica reports a stuck function once a minute. */
 const SAME_STUCK_MILLIS = 30_000;
@@ -10,7 +11,7 @@ export function showReports(progress: Progress): LocalClusterOptions["onReport"]
   return withoutRepeats((report) => {
     progress.clear();
     // `progress.line` would rewrite the word "destiny" in the service's text.
-    process.stderr.write(`${formatReport(report)}\n`);
+    invocation().stderr.write(`${formatReport(report)}\n`);
   });
 }
 
