@@ -1,5 +1,6 @@
 import { defineConfig } from "vitest/config";
 import { SIMULATION_OPTIONS } from "./tests/support/simulation-options.ts";
+import { HEAVY, HEAVY_PROCESSES, SHARING, SIMULATED } from "./tests/support/tiers.ts";
 
 /** Unit tests run from the sources: the "source" condition of every package's exports leads there. */
 const FROM_SOURCES = { resolve: { conditions: ["source"] }, ssr: { resolve: { conditions: ["source"] } } };
@@ -8,7 +9,7 @@ const IGNORED = ["**/node_modules/**", "**/dist/**"];
 /** Long tests that only compute, so that a busy machine cannot change their outcome: random simulations and damaged stores. */
 const CAMPAIGNS = ["tests/long/campaigns.test.ts", "packages/node/src/store/store-sweep.test.ts"];
 /** Long tests with real processes: faults under load, browsers, and rolling upgrades. */
-const LONG = ["tests/long/**/*.test.ts"];
+const LONG = ["tests/long/**/*.test.ts", ...HEAVY_PROCESSES];
 /** Long tests with deadlines of a few seconds on the real clock. No other file runs beside them. */
 const DEADLINES = ["tests/long/auction.test.ts"];
 /** Tests that CI does not run: slow loads, the installed package, and raises of old clusters. */
@@ -24,6 +25,18 @@ const NATIVE_MODULES = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
   execArgv: [...SIMULATION_OPTIONS],
   setupFiles: ["tools/typescript-sources.mjs"],
+};
+
+const OF_UNITS = {
+  // Loading the modules anew for every file takes longer than all the tests.
+  isolate: false,
+  // Vitest leaves one processor free, which is half of a small machine.
+  maxWorkers: "100%",
+  testTimeout: 60_000,
+  hookTimeout: 120_000,
+  // The default of one second is too short for a disk on a busy machine.
+  expect: { poll: { timeout: 30_000 } },
+  ...NATIVE_MODULES,
 };
 
 /** Tests of real processes use the built packages, as those processes do. */
@@ -62,26 +75,27 @@ export default defineConfig({
         extends: true,
         ...FROM_SOURCES,
         test: {
-          name: "unit",
+          name: "quick",
           include: ["packages/*/src/**/*.test.ts"],
-          exclude: [...IGNORED, ...CAMPAIGNS],
-          // Loading the modules anew for every file takes longer than all the tests.
-          isolate: false,
-          // Vitest leaves one processor free, which is half of a small machine.
-          maxWorkers: "100%",
-          testTimeout: 60_000,
-          hookTimeout: 120_000,
-          // The default of one second is too short for a disk on a busy machine.
-          expect: { poll: { timeout: 30_000 } },
-          ...NATIVE_MODULES,
+          exclude: [...IGNORED, ...CAMPAIGNS, ...SIMULATED, ...HEAVY],
+          ...OF_UNITS,
+          setupFiles: [...OF_UNITS.setupFiles, "tests/support/quick-limit.ts"],
+          sequence: { setupFiles: "list" },
         },
       },
       {
         extends: true,
+        ...FROM_SOURCES,
+        test: { name: "simulated", include: [...SIMULATED], exclude: [...IGNORED, ...CAMPAIGNS, ...HEAVY], ...OF_UNITS },
+      },
+      { extends: true, ...FROM_SOURCES, test: { name: "heavy", include: [...HEAVY], ...OF_UNITS } },
+      { extends: true, test: { name: "shared", include: [...SHARING], ...TWO_FILES_AT_A_TIME } },
+      {
+        extends: true,
         test: {
-          name: "e2e",
+          name: "processes",
           include: ["tests/**/*.test.ts", "examples/**/*.test.ts"],
-          exclude: [...IGNORED, ...LONG, ...FULL, ...PROGRAMS],
+          exclude: [...IGNORED, ...SHARING, ...LONG, ...FULL, ...PROGRAMS],
           ...TWO_FILES_AT_A_TIME,
         },
       },

@@ -38,10 +38,8 @@ test("a later commit finds the outcomes, the logs and the seed, and its summary 
   expect(summary()).toContain("1 passed, 1 failed, 1 missing");
   await runPieces([pieceOf("bad", "true")], 1, later);
   expect(summary()).toContain(
-    "1 passed at aaaa, not this checkout\n  1 passed at bbbb, this checkout\n  1 passed after a failed attempt",
+    "1 passed at aaaa, with the same inputs\n  1 passed at bbbb, this checkout\n  1 passed after a failed attempt",
   );
-  expect(later.outcomeOf({ ...good, parts: ["added.test.ts"] }).status).toBe("missing");
-  expect(new Journal(folder, "bbbb", true).outcomeOf(good).status).toBe("missing");
 });
 
 test("two pieces run at a time, but none beside a piece that must be alone", async () => {
@@ -55,15 +53,12 @@ test("two pieces run at a time, but none beside a piece that must be alone", asy
   expect(readFileSync(join(folder, "order"), "utf8").replaceAll("\n", "")).toBe("baccd");
 });
 
-test("parts that have passed at different commits add up, except for one commit or after a failure", async () => {
-  const pieceWith = (parts: string[], line = "true") => ({ ...pieceOf("bugs", line), parts });
-  const whole = pieceWith(["old", "new"]);
-  await runPieces([pieceWith(["old"])], 1, new Journal(folder, "aaaa"));
+test("a pass counts only for the same digest, and not after a failure with that digest", async () => {
+  const pieceWith = (digest: string, line = "true") => ({ ...pieceOf("bugs", line), digest });
+  await runPieces([pieceWith("old")], 1, new Journal(folder, "aaaa"));
   const later = new Journal(folder, "bbbb");
-  expect(later.outcomeOf(whole).gained).toEqual(["new"]);
-  await runPieces([pieceWith(["new"])], 1, later);
-  expect(later.outcomeOf(whole).status).toBe("passed");
-  expect(new Journal(folder, "bbbb", true).outcomeOf(whole).gained).toEqual(["old"]);
-  await runPieces([pieceWith(whole.parts, "false"), pieceWith(["new"])], 1, later);
-  expect(later.outcomeOf(whole).gained).toEqual(["old"]);
+  const statuses = () => ["old", "new"].map((digest) => later.outcomeOf(pieceWith(digest)).status);
+  expect(statuses()).toEqual(["passed", "missing"]);
+  await runPieces([pieceWith("new"), pieceWith("new", "false")], 1, later);
+  expect(statuses()).toEqual(["passed", "failed"]);
 });

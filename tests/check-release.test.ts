@@ -31,10 +31,10 @@ test("a release needs its tag, its changelog, a clean checkout and all tests", a
     /give the tag v1.2.3.*heading.*not committed.*all tests/s,
   );
   commit("1.2.3", "false");
-  await expect(check("v1.2.3")).rejects.toThrow("false --this-commit");
+  await expect(check("v1.2.3")).rejects.toThrow("> false");
   git("tag", "v1.2.3");
   commit("1.2.3", "echo");
   await expect(check("v1.2.3")).rejects.toThrow("names another commit");
   git("tag", "--force", "v1.2.3");
-  expect(await check("v1.2.3", "--jobs", "2")).toMatch(/--this-commit --jobs 2.*can be released as v1.2.3/s);
+  expect(await check("v1.2.3", "--jobs", "2")).toMatch(/echo --jobs 2.*can be released as v1.2.3/s);
 });

@@ -5,12 +5,14 @@ import { verifyReceipt } from "destiny";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Command, destiny, type Ran } from "./support/command.ts";
 import notes, { NOTES_FILE } from "./support/notes-service.ts";
+import { useSharedCluster } from "./support/shared-cluster.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
 let cluster: TestCluster;
 
 const run = (...args: readonly string[]): Promise<Ran> => destiny(...args, "--dir", cluster.local.directory);
+const runProcess = (...args: readonly string[]): Promise<Ran> => new Command([...args, "--dir", cluster.local.directory]).end();
 const http = (path: string, init?: RequestInit): Promise<Response> =>
   fetch(`http://127.0.0.1:${cluster.local.genesis.replicas[1]?.http?.port}${path}`, init);
 const naming = (text: string): unknown => expect.stringContaining(text);
@@ -28,7 +30,7 @@ describe("a service of one's own", () => {
     expect(JSON.parse((await run("call", "add", `@${file}`)).stdout)).toMatchObject({ count: 1 });
     const receipt = join(cluster.local.directory, "receipt.json");
     const proven = () => verifyReceipt(JSON.parse(readFileSync(receipt, "utf8")), cluster.local.directory);
-    const all = await run("call", "all", "--json", "--receipt", receipt);
+    const all = await runProcess("call", "all", "--json", "--receipt", receipt);
     expect(JSON.parse(all.stdout)).toEqual({ result: ["a\u001b[2J"], version: "3" });
     expect(await proven()).toMatchObject({ name: "all", outcome: { ok: true } });
 
@@ -47,16 +49,16 @@ describe("a service of one's own", () => {
       expect(await answer.json()).toMatchObject({ by: caller });
     }
     const [first, second] = await takeEvents(await http("/events"), 2);
-    const printed = await run("events", "--after", String(first?.["cursor"]), "--count", "1");
+    const printed = await runProcess("events", "--after", String(first?.["cursor"]), "--count", "1");
     expect([printed.code, JSON.parse(printed.stdout)]).toEqual([0, second]);
   });
 });
 
 describe("the key-value store", () => {
-  beforeAll(async () => {
-    cluster = await TestCluster.start({ replicas: 3 });
+  const shared = useSharedCluster();
+  beforeAll(() => {
+    cluster = shared();
   });
-  afterAll(() => cluster?.close());
 
   test("transactions, conditions, ranges and watches", async () => {
     const success = ["a/1", "a/2", "b"].map((put) => ({ put, value: "old" }));

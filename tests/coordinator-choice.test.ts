@@ -1,10 +1,11 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { expect, test } from "vitest";
-import { TestCluster } from "./support/test-cluster.ts";
+import { useSharedCluster } from "./support/shared-cluster.ts";
+
+const shared = useSharedCluster();
 
 test("a client is coordinated by the replica that its program names, and the key's next session is not", async () => {
-  const cluster = await TestCluster.start({ replicas: 3 });
-  try {
+  const cluster = shared();
     const seed = cluster.seedAt(0);
     const first = await cluster.client({ seed, coordinator: "assigned" });
     expect(first.coordinator).toBe(0);
@@ -19,7 +20,4 @@ test("a client is coordinated by the replica that its program names, and the key
     const third = await cluster.client({ seed, coordinator: "assigned" });
     const { value } = await new KeyValueClient(third).get("a");
     expect([new TextDecoder().decode(value), third.coordinator]).toEqual(["3", 0]);
-  } finally {
-    await cluster.close();
-  }
 });

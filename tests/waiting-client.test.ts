@@ -1,13 +1,14 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { LinkPool, type LinkSource } from "@destiny/client/links/link-pool";
-import { expect, onTestFinished, test } from "vitest";
-import { TestCluster } from "./support/test-cluster.ts";
+import { expect, test } from "vitest";
+import { useSharedCluster } from "./support/shared-cluster.ts";
+
+const shared = useSharedCluster();
 
 const VALUE = new Uint8Array(20_000);
 
 test("a client sends a value again if it was lost, and not if the reply was lost", async () => {
-  const cluster = await TestCluster.start({ replicas: 3 });
-  onTestFinished(() => cluster.close());
+  const cluster = shared();
   const pool = new LinkPool((await cluster.client()).cluster);
   const seen = { values: 0, replies: 0 };
   const links: LinkSource = {

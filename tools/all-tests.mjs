@@ -1,18 +1,18 @@
 // Runs every test of the repository in pieces, and continues where an earlier run has stopped.
 import { parseArgs } from "node:util";
+import { Inputs, readCheckout } from "./all-tests/inputs.mjs";
 import { currentCommit, Journal } from "./all-tests/journal.mjs";
 import { allPieces } from "./all-tests/pieces.mjs";
 import { runPieces } from "./all-tests/run-pieces.mjs";
 import { durationsOf, lineOf, summaryOf } from "./all-tests/summary.mjs";
 
-const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--seeds N] [--missing] [--this-commit] [--status] [--durations] [--folder PATH]
+const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--seeds N] [--missing] [--status] [--durations] [--folder PATH]
 
-Runs the pieces that have failed or have not run yet. Delete the folder to begin a new run, with new seeds.
+Runs the pieces that have not passed with their present inputs. Delete the folder to begin a new run, with new seeds.
   PATTERN        only the pieces whose names match these regular expressions, in this order
   --jobs         pieces at a time, 1 if absent
   --seeds        at most this many seeds for each campaign; such pieces have names of their own
   --missing      do not repeat the pieces that have failed
-  --this-commit  disregard the outcomes of other commits
   --status       run nothing, and list the pieces
   --durations    run nothing, and list the test files, the slowest first
   --folder       where outcomes and logs are kept, test-results if absent`;
@@ -23,7 +23,6 @@ const { values: flags, positionals: patterns } = parseArgs({
     jobs: { type: "string", default: "1" },
     seeds: { type: "string" },
     missing: { type: "boolean" },
-    "this-commit": { type: "boolean" },
     status: { type: "boolean" },
     durations: { type: "boolean" },
     folder: { type: "string", default: "test-results" },
@@ -51,9 +50,10 @@ function chosenOf(pieces) {
 
 async function main() {
   checkCounts();
-  const journal = new Journal(flags.folder, currentCommit(), flags["this-commit"]);
+  const journal = new Journal(flags.folder, currentCommit());
   const pieces = await allPieces({ first: journal.firstSeed, max: flags.seeds });
-  const chosen = chosenOf(pieces);
+  const inputs = new Inputs(readCheckout());
+  const chosen = chosenOf(pieces).map((piece) => ({ ...piece, digest: inputs.digestOf(piece) }));
   const outcomes = () => chosen.map((piece) => journal.outcomeOf(piece));
   if (flags.durations) return console.log(durationsOf(outcomes()));
 
@@ -61,10 +61,7 @@ async function main() {
   if (flags.status) console.log(outcomes().map(lineOf).join("\n"));
   else {
     const repeated = flags.missing ? ["missing"] : ["missing", "failed"];
-    const open = chosen.flatMap((piece) => {
-      const { status, gained } = journal.outcomeOf(piece);
-      return repeated.includes(status) ? ((gained && piece.only?.(gained)) ?? piece) : [];
-    });
+    const open = chosen.filter((piece) => repeated.includes(journal.outcomeOf(piece).status));
     // At its exit, this process ends the pieces that run.
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(2));
     await runPieces(open, Number(flags.jobs), journal);

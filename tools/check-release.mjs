@@ -20,7 +20,7 @@ const obstacles = [
 for (const obstacle of obstacles) console.error(`Not ready: ${obstacle}.`);
 if (obstacles.length > 0) process.exit(1);
 
-const { status } = spawnSync("npm", ["run", "test:all", "--", "--this-commit", ...options], {
+const { status } = spawnSync("npm", ["run", "test:all", "--", ...options], {
   stdio: "inherit",
 });
 if (status !== 0) process.exit(1);

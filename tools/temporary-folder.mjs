@@ -21,5 +21,6 @@ export function setup() {
 export function teardown() {
   if (before === undefined) delete process.env["TMPDIR"];
   else process.env["TMPDIR"] = before;
-  rmSync(folder, { recursive: true, force: true });
+  // The replicas of a shared cluster may still be stopping.
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 }

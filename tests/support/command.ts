@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
+import { canRunInside, runInside } from "./inside-command.ts";
 
 const ENTRY = fileURLToPath(new URL("../../packages/cli/dist/main.js", import.meta.url));
 
@@ -54,7 +55,7 @@ export class Command {
   }
 }
 
-/** Runs a command to its end. */
+/** Runs a command to its end, inside this process if it can. `new Command` always starts a process. */
 export function destiny(...args: readonly string[]): Promise<Ran> {
-  return new Command(args).end();
+  return canRunInside(args) ? runInside(args) : new Command(args).end();
 }

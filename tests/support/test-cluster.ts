@@ -186,9 +186,14 @@ export class TestCluster {
     return this.#lost.splice(0);
   }
 
+  /** Closes the clients that {@link client} has made. */
+  async closeClients(): Promise<void> {
+    for (const client of this.#clients.splice(0)) await client.close();
+  }
+
   /** Ends everything. Rejects if a replica had ended that nobody had killed: no input may do that. */
   async close(): Promise<void> {
-    for (const client of this.#clients) await client.close();
+    await this.closeClients();
     for (const id of this.#stopped) this.resume(id);
     await Promise.all([...this.local.processes.keys()].map((id) => this.local.kill(id)));
     await this.local.stop();

@@ -16,7 +16,7 @@ export class Journal {
   #file;
   #outcomes;
 
-  constructor(folder, commit, onlyThisCommit = false) {
+  constructor(folder, commit) {
     this.#folder = folder;
     this.#file = join(folder, "outcomes.jsonl");
     this.commit = commit;
@@ -26,18 +26,14 @@ export class Journal {
     this.firstSeed = Number(readFileSync(seedFile, "utf8"));
     const lines = existsSync(this.#file) ? readFileSync(this.#file, "utf8").split("\n").filter(Boolean) : [];
     this.#outcomes = lines
-      .map((line) => JSON.parse(line))
-      .filter((outcome) => !onlyThisCommit || outcome.commit === commit);
+      .map((line) => JSON.parse(line));
   }
 
-  /** The last outcome of a piece. A piece that has gained a file or a planted bug since it passed is missing again, and names these as `gained`. */
-  outcomeOf({ name, parts = [] }) {
-    const attempts = this.#outcomes.filter((outcome) => outcome.name === name);
+  /** The last outcome of a piece with the same digest of its inputs, at whatever commit. */
+  outcomeOf({ name, digest }) {
+    const attempts = this.#outcomes.filter((outcome) => outcome.name === name && outcome.digest === digest);
     const last = attempts.at(-1);
     if (last === undefined) return { name, status: "missing", files: [] };
-    const passed = attempts.slice(attempts.findLastIndex(({ status }) => status === "failed") + 1);
-    const gained = parts.filter((part) => !passed.some((attempt) => attempt.parts.includes(part)));
-    if (last.status === "passed" && gained.length > 0) return { name, status: "missing", files: [], gained };
     const failures = attempts.filter(({ status }) => status === "failed").length;
     return { ...last, failures };
   }
@@ -47,8 +43,8 @@ export class Journal {
     return join(this.#folder, "logs", `${name.replaceAll(/[^\w.]+/g, "-")}-${Date.now()}.log`);
   }
 
-  record({ name, parts = [] }, result) {
-    const outcome = { name, commit: this.commit, ended: new Date().toISOString(), ...result, parts };
+  record({ name, digest }, result) {
+    const outcome = { name, digest, commit: this.commit, ended: new Date().toISOString(), ...result };
     this.#outcomes.push(outcome);
     appendFileSync(this.#file, `${JSON.stringify(outcome)}\n`);
   }

@@ -1,4 +1,5 @@
-// Divides all tests into pieces. A piece has a `name` and a `command`, and may have `env`, its `parts`, and `alone`.
+// Divides all tests into pieces. A piece has a `name` and a `command`, and may have `env` and `alone`.
+// A piece that only computes also has what inputs.mjs needs to find its files: `entries`, and perhaps `skips` and `bugs`.
 import { relative } from "node:path";
 import { createVitest } from "vitest/node";
 import { CATALOGUE } from "../../packages/core/dist/catalogue.js";
@@ -8,8 +9,9 @@ import { RELEASES } from "../released-tests/suites.mjs";
 const CAMPAIGNS = "tests/long/campaigns.test.ts";
 /** Unit tests that take minutes in a full run. Each file is a piece. */
 const SLOW_UNITS = /^packages\/check\/src\/campaign\//;
+const UNIT = ["quick", "simulated", "heavy"];
 /** Projects whose outcome a busy machine cannot change. */
-const COMPUTING = ["unit", "campaigns"];
+const COMPUTING = [...UNIT, "campaigns"];
 /** Files that measure time, or that listen on fixed ports which another file uses too. */
 const ALONE =
   /^tests\/(long\/auction|full\/(released-upgrade|slow-replica.*|viewer-speed|wan|manual-examples))\.test\.ts$/;
@@ -28,12 +30,13 @@ function folderOf(file) {
 
 function vitestPiece(name, project, files, ...options) {
   const vitest = [process.execPath, "node_modules/vitest/vitest.mjs", "run", "--maxWorkers=1"];
+  const projects = (UNIT.includes(project) ? UNIT : [project]).map((each) => `--project=${each}`);
   const reporters = ["--reporter=verbose", "--reporter=./tools/all-tests/reporter.mjs"];
   return {
     name,
     project,
-    parts: files,
-    command: [...vitest, ...reporters, `--project=${project}`, ...options, ...files],
+    entries: COMPUTING.includes(project) ? files : undefined,
+    command: [...vitest, ...reporters, ...projects, ...options, ...files],
     env: { DESTINY_FULL_TESTS: "1", VITEST_MAX_WORKERS: "1" },
     alone: files.some((file) => ALONE.test(file)),
   };
@@ -46,23 +49,30 @@ async function testFilePieces() {
     .filter(({ file }) => file !== CAMPAIGNS);
   await vitest.close();
   const nameOf = ({ project, file }) =>
-    `${project}:${project === "unit" && !SLOW_UNITS.test(file) ? folderOf(file) : file}`;
+    UNIT.includes(project) ? `unit:${SLOW_UNITS.test(file) ? file : folderOf(file)}` : `${project}:${file}`;
   return groupsOf(tests, nameOf).map(([name, group]) =>
     vitestPiece(
       name,
       group[0].project,
-      group.map(({ file }) => file),
+      group.map(({ file }) => file).sort(),
     ),
   );
 }
 
-function campaignPieces({ first, max }) {
+/** The command line loads the other commands and the protocols of users on demand, and a campaign asks for none. */
+function isSkippedByCheck(importer, file) {
+  if (importer === "packages/cli/src/program.ts") return /\/commands\/(?!check\.ts)/.test(file);
+  return importer.endsWith("/protocol-options.ts") && /\/load-(protocol|for-simulation)\.ts$/.test(file);
+}
+
+/** One piece for each protocol. @public */
+export function campaignPieces({ first, max }) {
   const seeds = { DESTINY_FIRST_SEED: `${first}`, DESTINY_SEEDS_MAX: max ?? "Infinity" };
   const limit = max === undefined ? "" : `/${max}-seeds`;
   return CATALOGUE.map(({ name }) => {
     const options = ["--maxConcurrency=1", `--testNamePattern=^'?${name}'?: `];
     const piece = vitestPiece(`campaigns:${name}${limit}`, "campaigns", [CAMPAIGNS], ...options);
-    return { ...piece, env: { ...piece.env, ...seeds } };
+    return { ...piece, env: { ...piece.env, ...seeds }, skips: isSkippedByCheck };
   });
 }
 
@@ -75,18 +85,14 @@ function simulationOf({ protocol, callers, users, applications }) {
 /** Bugs that the same file has to notice are in one piece, which runs that file only once without a bug. */
 function plantedBugPieces() {
   const nameOf = (bug) => (bug.test === undefined ? simulationOf(bug) : folderOf(bug.test[0]));
-  return groupsOf(PLANTED_BUGS, nameOf).map(([name, bugs]) =>
-    bugsPiece(
-      `bugs:${name}`,
-      bugs.map(({ id }) => id),
-    ),
-  );
-}
-
-/** `only` gives the piece with some of its bugs. */
-function bugsPiece(name, parts) {
-  const command = ["npm", "run", "--silent", "mutants", "--", "--jobs=1", `--only=${parts.join(",")}`];
-  return { name, parts, command, only: (some) => bugsPiece(name, some) };
+  return groupsOf(PLANTED_BUGS, nameOf).map(([name, bugs]) => ({
+    name: `bugs:${name}`,
+    command: ["npm", "run", "--silent", "mutants", "--", "--jobs=1", `--only=${bugs.map(({ id }) => id)}`],
+    entries: ["packages/testkit/src/mutants/main.ts", ...bugs.flatMap(({ test }) => test?.[0] ?? [])],
+    // The piece's own bugs stand for their files, so that a new bug repeats only its group.
+    bugs,
+    skips: (_, file) => file.startsWith("packages/testkit/src/mutants/bugs/"),
+  }));
 }
 
 function releasedPieces(name, ...filters) {

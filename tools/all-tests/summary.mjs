@@ -33,7 +33,7 @@ export function summaryOf(outcomes, piecesInAll, currentCommit) {
   );
   const commits = [...new Set(passed.map(({ commit }) => commit))].map((commit) => {
     const count = passed.filter((outcome) => outcome.commit === commit).length;
-    return `  ${count} passed at ${commit}, ${commit === currentCommit ? "this checkout" : "not this checkout"}`;
+    return `  ${count} passed at ${commit}, ${commit === currentCommit ? "this checkout" : "with the same inputs"}`;
   });
   const repeated = passed.filter(({ failures }) => failures > 0).length;
   const skipping = passed.filter(({ files }) => sumOf(files, "skipped") > 0).length;

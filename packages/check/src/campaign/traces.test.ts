@@ -10,7 +10,7 @@ const LARGER = 7;
  * Two sizes of a protocol, with crashes, restarts, lost messages and view changes. A change that is meant to
  * leave the protocols as they are leaves these hashes as they are. A change to a protocol writes them anew,
  * and its commit says why:
- * `DESTINY_FULL_TESTS=1 npx vitest run --project unit packages/check/src/campaign/traces.test.ts --update`.
+ * `DESTINY_FULL_TESTS=1 npx vitest run packages/check/src/campaign/traces.test.ts --update`.
  */
 test.each(TESTED_PROTOCOLS)(
   "$name: no oracle finds a violation, and the same seeds give the pinned traces",

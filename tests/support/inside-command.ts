@@ -1,0 +1,30 @@
+// Runs commands inside the test's process. A new process would take half a second to load its modules.
+import { PassThrough, Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+
+/**
+ * The commands that load no service, open no store and change nothing in their process.
+ * tests/command-processes.test.ts runs each of them as a process.
+ */
+export const INSIDE_COMMANDS = ["put", "get", "del", "txn", "watch", "lease", "call", "events", "verify", "status", "data", "quota", "clients", "access", "history"] as const;
+
+/** Variables that a command of a test must not see, or that Node reads only at its start. */
+const VARIABLES = ["DESTINY_DIR", "DESTINY_CONNECT", "NODE_EXTRA_CA_CERTS"];
+
+/** Whether this command line needs no process. A full run starts one for every command, which also shows that each ends by itself. */
+export function canRunInside([name]: readonly string[]): boolean {
+  if (IS_FULL_RUN || VARIABLES.some((variable) => variable in process.env)) return false;
+  return INSIDE_COMMANDS.some((each) => each === name);
+}
+
+/** Runs a command with an empty standard input. */
+export async function runInside(args: readonly string[]): Promise<{ code: number; stdout: string; stderr: string }> {
+  const { run } = await import("@destiny/cli/program");
+  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const [printed, noted] = [buffer(stdout), buffer(stderr)];
+  const code = await run(args, { stdin: Readable.from([]), stdout, stderr });
+  stdout.end();
+  stderr.end();
+  return { code, stdout: String(await printed), stderr: String(await noted) };
+}

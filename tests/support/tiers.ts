@@ -1,0 +1,44 @@
+// Which tests belong to which tier. vitest.config.ts makes its projects from these lists.
+import { COSTLY_UNITS } from "./costly-units.ts";
+
+/** Files that call `useSharedCluster`. They are a project, so that their cluster does not idle beside other files. */
+export const SHARING: readonly string[] = [
+  "tests/client-commands.test.ts",
+  "tests/command-processes.test.ts",
+  "tests/coordinator-choice.test.ts",
+  "tests/waiting-client.test.ts",
+];
+
+/** Unit tests that `npm run test:quick` leaves to `npm test`. */
+export const SIMULATED: readonly string[] = [
+  ...["check", "experiments", "simulator", "testkit"].map((name) => `packages/${name}/src/**/*.test.ts`),
+  ...COSTLY_UNITS,
+];
+
+/** Unit tests that `npm test` leaves to `npm run test:long`: random campaigns, and simulations under load. */
+export const HEAVY: readonly string[] = [
+  "packages/check/src/callers/busy-puts.test.ts",
+  "packages/check/src/callers/busy-watches.test.ts",
+  "packages/check/src/campaign/*.test.ts",
+  "packages/check/src/links/*.test.ts",
+  "packages/check/src/slow/*.test.ts",
+  "packages/core/src/replica/checkpoints/forms/tree-form.test.ts",
+  "packages/experiments/src/run/*.test.ts",
+  "packages/testkit/src/**/*-campaign.test.ts",
+  "packages/testkit/src/faults/state-transfer.test.ts",
+];
+
+/** Tests with real processes, outside tests/long, that `npm test` leaves to `npm run test:long`. */
+export const HEAVY_PROCESSES: readonly string[] = [
+  "tests/budgets.test.ts",
+  "tests/call-limits.test.ts",
+  "tests/limited-links.test.ts",
+  "tests/released-applications.test.ts",
+  "tests/released-collections.test.ts",
+  "tests/released-move.test.ts",
+  "tests/released-ordered.test.ts",
+  "tests/released-raise.test.ts",
+  "tests/released-realm.test.ts",
+  "tests/released-tests.test.ts",
+  "tests/watched-service.test.ts",
+];

@@ -1,0 +1,77 @@
+// The files on which the outcome of a piece depends, and their digest.
+import { execFileSync } from "node:child_process";
+import { hash } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
+import { referencesOf } from "./references.mjs";
+
+const MODULE = /\.(tsx?|[cm]?js)$/;
+/** Inputs of every piece: the root's settings, the tools, Vitest's setup, the core, and the packages' data. */
+const COMMON = [
+  /^[^/]+$/,
+  /^tools\//,
+  /^tests\/support\/(simulation-options|quick-limit|processor-time)\.ts$/,
+  /^packages\/core\//,
+  /^packages\/.*(?<!\.tsx?)$/,
+];
+const isCommon = (file) => !/\.(md|test\.ts)$/.test(file) && COMMON.some((pattern) => pattern.test(file));
+
+const git = (...args) => execFileSync("git", args, { encoding: "utf8", maxBuffer: Infinity });
+
+/** The contents of the checkout's files that git does not ignore, by their paths. */
+export function readCheckout() {
+  const paths = git("ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0");
+  const files = paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+  return new Map(files.map((path) => [path, readFileSync(path)]));
+}
+
+/** The inputs of pieces in a checkout with these contents. */
+export class Inputs {
+  #contents;
+  #files;
+  #hashes;
+  #references = new Map();
+  /** Some tests clone the repository, and so see the commit without the edits. */
+  #committed = git("rev-parse", "HEAD^{tree}");
+
+  constructor(contents) {
+    this.#contents = contents;
+    this.#files = new Set([...contents.keys()].sort());
+    this.#hashes = new Map([...contents].map(([path, content]) => [path, hash("sha256", content)]));
+  }
+
+  /**
+   * The common files, the piece's `entries`, and all that these refer to, except the imports that it `skips`.
+   * Null stands for all files: the piece has no entries, or one of its modules may use any file.
+   */
+  filesOf({ entries, skips }) {
+    if (entries === undefined) return null;
+    const reached = new Set(entries);
+    for (const file of reached) {
+      const references = this.#referencesOf(file);
+      if (references === null) return null;
+      for (const other of references) if (!skips?.(file, other)) reached.add(other);
+    }
+    return [...this.#files].filter((file) => reached.has(file) || isCommon(file));
+  }
+
+  /** Changes with the piece's files, command and planted bugs, with Node, and with the variables that tests read. */
+  digestOf(piece) {
+    const files = this.filesOf(piece);
+    const variables = Object.entries({ ...process.env, ...piece.env }).filter(([name]) => /^(DESTINY_|NODE_OPTIONS$)/.test(name));
+    const facts = [
+      [piece.command, piece.bugs, process.version, process.arch, variables.sort()],
+      files === null && this.#committed,
+      [...(files ?? this.#files)].map((file) => [file, this.#hashes.get(file)]),
+    ];
+    return hash("sha256", JSON.stringify(facts));
+  }
+
+  #referencesOf(file) {
+    if (!this.#files.has(file)) return null;
+    // The native code is built at the installation, from common files.
+    if (!MODULE.test(file) || file.startsWith("packages/crypto/native/")) return [];
+    if (!this.#references.has(file))
+      this.#references.set(file, referencesOf(file, String(this.#contents.get(file)), this.#files));
+    return this.#references.get(file);
+  }
+}
