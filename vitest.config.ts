@@ -86,7 +86,12 @@ export default defineConfig({
       {
         extends: true,
         ...FROM_SOURCES,
-        test: { name: "simulated", include: [...SIMULATED], exclude: [...IGNORED, ...CAMPAIGNS, ...HEAVY], ...OF_UNITS },
+        test: {
+          name: "simulated",
+          include: [...SIMULATED],
+          exclude: [...IGNORED, ...CAMPAIGNS, ...HEAVY],
+          ...OF_UNITS,
+        },
       },
       { extends: true, ...FROM_SOURCES, test: { name: "heavy", include: [...HEAVY], ...OF_UNITS } },
       { extends: true, test: { name: "shared", include: [...SHARING], ...TWO_FILES_AT_A_TIME } },

@@ -12,7 +12,8 @@ import { until } from "./support/until.ts";
 let cluster: TestCluster;
 
 const run = (...args: readonly string[]): Promise<Ran> => destiny(...args, "--dir", cluster.local.directory);
-const runProcess = (...args: readonly string[]): Promise<Ran> => new Command([...args, "--dir", cluster.local.directory]).end();
+const runProcess = (...args: readonly string[]): Promise<Ran> =>
+  new Command([...args, "--dir", cluster.local.directory]).end();
 const http = (path: string, init?: RequestInit): Promise<Response> =>
   fetch(`http://127.0.0.1:${cluster.local.genesis.replicas[1]?.http?.port}${path}`, init);
 const naming = (text: string): unknown => expect.stringContaining(text);

@@ -53,7 +53,11 @@ test.each(Object.entries(CASES))("destiny %s works as a process", async (name, c
 test("commands that run inside one process at the same time have their own output and status", async () => {
   const handlers = process.listenerCount("SIGINT");
   const watch = ["watch", "greeting", "--after", revision, "--count", "1"];
-  const [missing, watched, wrong] = await Promise.all([inside("get", "none"), inside(...watch), inside("put")]);
+  const [missing, watched, wrong] = await Promise.all([
+    inside("get", "none"),
+    inside(...watch),
+    inside("put"),
+  ]);
   expect(missing.code).toBe(1);
   expect(missing).toEqual(await new Command(withFolder(["get", "none"])).end());
   expect(watched).toEqual({ code: 0, stdout: "PUT\ngreeting\nhello\n", stderr: "" });

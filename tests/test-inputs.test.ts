@@ -57,6 +57,8 @@ test.each([
 });
 
 test("a piece with a module that may use any file depends on all files", () => {
-  const inputs = new Inputs(new Map(Object.entries({ "a/a.ts": 'import "./b.ts";', "a/b.ts": "import.meta.dirname" })));
+  const inputs = new Inputs(
+    new Map(Object.entries({ "a/a.ts": 'import "./b.ts";', "a/b.ts": "import.meta.dirname" })),
+  );
   expect(inputs.filesOf({ entries: ["a/a.ts"] })).toBeNull();
 });

@@ -4,7 +4,9 @@ import { checkQuick } from "./support/processor-time.ts";
 import { HEAVY, HEAVY_PROCESSES, SHARING, SIMULATED } from "./support/tiers.ts";
 
 test("the tiers name only files and folders that exist", () => {
-  const paths = [...SIMULATED, ...HEAVY, ...HEAVY_PROCESSES, ...SHARING].map((path) => path.replace(/\*.*/, ""));
+  const paths = [...SIMULATED, ...HEAVY, ...HEAVY_PROCESSES, ...SHARING].map((path) =>
+    path.replace(/\*.*/, ""),
+  );
   expect(paths.filter((path) => !existsSync(new URL(`../${path}`, import.meta.url)))).toEqual([]);
 });
 

@@ -7,7 +7,23 @@ import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
  * The commands that load no service, open no store and change nothing in their process.
  * tests/command-processes.test.ts runs each of them as a process.
  */
-export const INSIDE_COMMANDS = ["put", "get", "del", "txn", "watch", "lease", "call", "events", "verify", "status", "data", "quota", "clients", "access", "history"] as const;
+export const INSIDE_COMMANDS = [
+  "put",
+  "get",
+  "del",
+  "txn",
+  "watch",
+  "lease",
+  "call",
+  "events",
+  "verify",
+  "status",
+  "data",
+  "quota",
+  "clients",
+  "access",
+  "history",
+] as const;
 
 /** Variables that a command of a test must not see, or that Node reads only at its start. */
 const VARIABLES = ["DESTINY_DIR", "DESTINY_CONNECT", "NODE_EXTRA_CA_CERTS"];
@@ -19,7 +35,9 @@ export function canRunInside([name]: readonly string[]): boolean {
 }
 
 /** Runs a command with an empty standard input. */
-export async function runInside(args: readonly string[]): Promise<{ code: number; stdout: string; stderr: string }> {
+export async function runInside(
+  args: readonly string[],
+): Promise<{ code: number; stdout: string; stderr: string }> {
   const { run } = await import("@destiny/cli/program");
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const [printed, noted] = [buffer(stdout), buffer(stderr)];

@@ -12,7 +12,8 @@ const worker = globalThis as { idleCluster?: TestCluster | undefined };
  */
 export function useSharedCluster(): () => TestCluster {
   const path = expect.getState().testPath ?? "";
-  if (!SHARING.some((file) => path.endsWith(file))) throw new Error(`add ${path} to SHARING in tests/support/tiers.ts`);
+  if (!SHARING.some((file) => path.endsWith(file)))
+    throw new Error(`add ${path} to SHARING in tests/support/tiers.ts`);
 
   let cluster: TestCluster;
   beforeAll(async () => {

@@ -57,7 +57,9 @@ export class Inputs {
   /** Changes with the piece's files, command and planted bugs, with Node, and with the variables that tests read. */
   digestOf(piece) {
     const files = this.filesOf(piece);
-    const variables = Object.entries({ ...process.env, ...piece.env }).filter(([name]) => /^(DESTINY_|NODE_OPTIONS$)/.test(name));
+    const variables = Object.entries({ ...process.env, ...piece.env }).filter(([name]) =>
+      /^(DESTINY_|NODE_OPTIONS$)/.test(name),
+    );
     const facts = [
       [piece.command, piece.bugs, process.version, process.arch, variables.sort()],
       files === null && this.#committed,

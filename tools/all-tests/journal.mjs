@@ -25,8 +25,7 @@ export class Journal {
     if (!existsSync(seedFile)) writeFileSync(seedFile, `${randomInt(1_000, 1_000_000) * 1_000}\n`);
     this.firstSeed = Number(readFileSync(seedFile, "utf8"));
     const lines = existsSync(this.#file) ? readFileSync(this.#file, "utf8").split("\n").filter(Boolean) : [];
-    this.#outcomes = lines
-      .map((line) => JSON.parse(line));
+    this.#outcomes = lines.map((line) => JSON.parse(line));
   }
 
   /** The last outcome of a piece with the same digest of its inputs, at whatever commit. */

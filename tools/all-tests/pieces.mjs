@@ -51,11 +51,7 @@ async function testFilePieces() {
   const nameOf = ({ project, file }) =>
     UNIT.includes(project) ? `unit:${SLOW_UNITS.test(file) ? file : folderOf(file)}` : `${project}:${file}`;
   return groupsOf(tests, nameOf).map(([name, group]) =>
-    vitestPiece(
-      name,
-      group[0].project,
-      group.map(({ file }) => file).sort(),
-    ),
+    vitestPiece(name, group[0].project, group.map(({ file }) => file).sort()),
   );
 }
 

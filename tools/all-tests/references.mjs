@@ -28,7 +28,9 @@ function sourceOf(written, from) {
 }
 
 function filesAt(path, isBeginning, files) {
-  const exact = [path, `${path.replace(/\.js$/, "")}.ts`, `${path}/index.ts`].filter((file) => files.has(file));
+  const exact = [path, `${path.replace(/\.js$/, "")}.ts`, `${path}/index.ts`].filter((file) =>
+    files.has(file),
+  );
   if (exact.length > 0 && !isBeginning) return exact;
   return [...files].filter((file) => file.startsWith(path) && !/\.test\.ts$|\/README\.md$/.test(file));
 }
@@ -38,12 +40,16 @@ function fromOwnPlace(module, text, files) {
   const listed = REACHED_FROM_OWN_PLACE[module];
   if (listed !== undefined) return listed.flatMap((path) => filesAt(path, true, files));
   if (OWN_PLACE.test(text.replaceAll(OWN_URL, ""))) return null;
-  const found = [...text.matchAll(OWN_URL)].map(([, path, more]) => filesAt(sourceOf(path, module), more !== "", files));
+  const found = [...text.matchAll(OWN_URL)].map(([, path, more]) =>
+    filesAt(sourceOf(path, module), more !== "", files),
+  );
   return found.some((each) => each.length === 0) ? null : found.flat();
 }
 
 /** Those of the set `files` to which the module with this text refers. Null if it may use any file. */
 export function referencesOf(module, text, files) {
-  const named = [...text.replaceAll(TYPE_IMPORT, "").matchAll(PATH)].flatMap(([, path, more]) => filesAt(sourceOf(path, module), more !== "", files));
+  const named = [...text.replaceAll(TYPE_IMPORT, "").matchAll(PATH)].flatMap(([, path, more]) =>
+    filesAt(sourceOf(path, module), more !== "", files),
+  );
   return fromOwnPlace(module, text, files)?.concat(named) ?? null;
 }

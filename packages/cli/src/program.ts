@@ -5,9 +5,9 @@ import { checkArgumentEncoding } from "./output/argument-encoding.ts";
 import { asTyped, COMMAND_GROUPS, type CommandName } from "./output/command-name.ts";
 import { EXIT, Failure, UsageError } from "./output/failure.ts";
 import { interrupt } from "./output/interruption.ts";
+import { invocation, type Streams, withStreams } from "./output/invocation.ts";
 import { note } from "./output/print.ts";
 import { VERSION } from "./version.ts";
-import { invocation, type Streams, withStreams } from "./output/invocation.ts";
 
 /**
  * The loader of each command. Commands are loaded on demand, because most need no simulator, store or

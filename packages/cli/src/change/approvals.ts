@@ -8,9 +8,9 @@ import type { Survey } from "@destiny/node/operator/changes/survey";
 import { isThere } from "@destiny/system/files/read-text";
 import { shellWord } from "../output/command-name.ts";
 import { EXIT, UsageError } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { type ChangeOptions, clusterWords } from "./change-options.ts";
 import type { ChangeOutput } from "./change-output.ts";
-import { invocation } from "../output/invocation.ts";
 
 const CHANGE_FILE = "change.json";
 

@@ -2,11 +2,11 @@ import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 import type { Connection, KeyRange, Page } from "destiny";
 import type { ClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";
+import { invocation } from "../output/invocation.ts";
 import { note } from "../output/print.ts";
 import { writeEntry, writeJson } from "../output/user-text.ts";
 import { entryJson } from "./entry-json.ts";
 import { keyRangeOf, type RangeFlags } from "./key-range.ts";
-import { invocation } from "../output/invocation.ts";
 
 /** The options of `get` for a range. */
 export interface GetRangeOptions extends ClientOptions, RangeFlags {

@@ -10,11 +10,11 @@ import { Command, InvalidArgumentError, Option } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { EXIT } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
+import { invocation } from "../output/invocation.ts";
 import { formatPairs, note, printJson, printLine, round } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { withCodeOptions } from "./code-options.ts";
 import { jsonOption } from "./options.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

@@ -10,9 +10,9 @@ import { originText, warningsOf } from "@destiny/experiments/figures/origin";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, Option } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { formatTable, note, printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

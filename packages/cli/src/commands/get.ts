@@ -8,10 +8,10 @@ import { type GetRangeOptions, getEntry, getRange } from "../client/get-range.ts
 import { findCluster, withClientOptions } from "../cluster/find-cluster.ts";
 import { hasCode, useConnection } from "../cluster/use-connection.ts";
 import { Failure, UsageError } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { note, printJson } from "../output/print.ts";
 import { forTerminal, write } from "../output/user-text.ts";
 import { jsonOption, whole } from "./options.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

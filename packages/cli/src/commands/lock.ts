@@ -5,9 +5,9 @@ import { type ClientOptions, seedOf, withClientOptions } from "../cluster/find-c
 import { hasCode, untilReached, useConnection } from "../cluster/use-connection.ts";
 import { runLocked } from "../lock/run-locked.ts";
 import { aborted, interruption } from "../output/interruption.ts";
+import { invocation } from "../output/invocation.ts";
 import { printable, write } from "../output/user-text.ts";
 import { decimal } from "./options.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

@@ -5,9 +5,9 @@ import type { Conditions } from "destiny";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";
 import { UsageError } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { jsonOption, whole } from "./options.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

@@ -4,8 +4,8 @@ import { entryJson } from "../client/entry-json.ts";
 import { jsonOf } from "../client/json-input.ts";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
 import { useConnection } from "../cluster/use-connection.ts";
-import { writeJson } from "../output/user-text.ts";
 import { invocation } from "../output/invocation.ts";
+import { writeJson } from "../output/user-text.ts";
 
 const EXAMPLES = `
 Examples:

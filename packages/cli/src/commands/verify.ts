@@ -10,10 +10,10 @@ import { Command } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { factsOfExport, rowsOfExport, withProgress } from "../export/describe-export.ts";
 import { EXIT, Failure, UsageError } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { formatPairs, inMegabytes, printJson, printLine } from "../output/print.ts";
 import { describeProof, describeReceipt, factsOfProof, printableJson } from "../output/verdict.ts";
 import { jsonOption } from "./options.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

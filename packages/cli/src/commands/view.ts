@@ -5,13 +5,13 @@ import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
+import { invocation } from "../output/invocation.ts";
 import { note, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { openInBrowser } from "../view/open-browser.ts";
 import { viewerPage } from "../view/viewer-page.ts";
 import { serveViewer } from "../view/viewer-server.ts";
 import { portOption } from "./options.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

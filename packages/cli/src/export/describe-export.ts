@@ -3,9 +3,9 @@ import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import type { OnProgress } from "@destiny/node/operator/export/export-reader";
 import type { ExportHead } from "@destiny/node/operator/export/header-check";
+import { invocation } from "../output/invocation.ts";
 import { inMegabytes } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
-import { invocation } from "../output/invocation.ts";
 
 const TERMINAL_MILLIS = 100;
 const LOG_MILLIS = 5_000;

@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { note } from "./print.ts";
 import { invocation } from "./invocation.ts";
+import { note } from "./print.ts";
 
 /**
  * Shows the progress of long work on standard error: one changing line on a terminal, elsewhere a line for

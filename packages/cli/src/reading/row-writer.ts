@@ -1,9 +1,9 @@
 import { setImmediate } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import { csvLine } from "../output/csv-text.ts";
+import { invocation } from "../output/invocation.ts";
 import { note } from "../output/print.ts";
 import { printable, safeJson, write } from "../output/user-text.ts";
-import { invocation } from "../output/invocation.ts";
 
 const FORMATS = ["table", "csv", "jsonl"] as const;
 export type RowFormat = (typeof FORMATS)[number];

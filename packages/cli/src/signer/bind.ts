@@ -14,11 +14,11 @@ import { memberNumber } from "../change/change-options.ts";
 import { jsonOption } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";
 import { EXIT } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { knownFrom, type SourceOptions, withSourceOptions } from "./cluster-source.ts";
 import { cardIn } from "./signer-folder.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

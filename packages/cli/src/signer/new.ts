@@ -7,9 +7,9 @@ import { Command } from "commander";
 import { jsonOption } from "../commands/options.ts";
 import { shellWord } from "../output/command-name.ts";
 import { EXIT } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { addressOption, argumentsOf, cardIn, listenOption, schemeOption } from "./signer-folder.ts";
-import { invocation } from "../output/invocation.ts";
 
 const EXAMPLES = `
 Examples:

@@ -2,8 +2,8 @@ import { runSignerProgram } from "@destiny/node/operator/signers/signer-program"
 import type { SignerCard } from "@destiny/signer/card";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
-import { addressOption, argumentsOf, cardIn, listenOption, schemeOption } from "./signer-folder.ts";
 import { invocation } from "../output/invocation.ts";
+import { addressOption, argumentsOf, cardIn, listenOption, schemeOption } from "./signer-folder.ts";
 
 const EXAMPLES = `
 Examples:

@@ -1,7 +1,7 @@
 import type { LocalClusterOptions } from "@destiny/node/operator/local/local-cluster";
 import { formatReport, withoutRepeats } from "@destiny/node/operator/local/service-reports";
-import type { Progress } from "../output/progress.ts";
 import { invocation } from "../output/invocation.ts";
+import type { Progress } from "../output/progress.ts";
 
 /** Each replica reports a stuck function once a minute. */
 const SAME_STUCK_MILLIS = 30_000;
