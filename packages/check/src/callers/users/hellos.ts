@@ -38,7 +38,7 @@ export class Hellos {
     const { random, tally, timing, fail } = this.#scene.stage;
     const submit = (chosen: Registration): void => void this.#scene.register(chosen).catch(fail);
     const ofKey = this.#seen.filter(({ certificate }) => certificate.key === registration.certificate.key);
-    const lie = oneOf(LIES, random);
+    const lie = this.#scene.stage.isTroubled ? oneOf(LIES, random) : "withheld certificate";
     tally.fault(`hello: ${lie}`);
     if (lie === "earlier certificate") submit(oneOf(ofKey, random));
     if (lie === "late certificate") timing.after(random.below(LATE_MILLIS_MAX), () => submit(registration));

@@ -53,13 +53,13 @@ export class Scene {
     return this.stage.cluster.newest.world.wallTime + this.leadMillis;
   }
 
-  /** Issues a certificate with a random role under the issuing key in force. */
-  certify(key: Digest, person: Person, millis?: number): Registration {
+  /** Issues a certificate under the issuing key in force, by default with a random role. */
+  certify(key: Digest, person: Person & { roles?: string[] }, millis?: number): Registration {
     const { random, isTroubled } = this.stage;
     const issuer = present(this.model.issuers.get(person.organisation), "an approved organisation");
     const issuedAt = this.issuerClock;
     const expiresAt = issuedAt + (millis ?? (isTroubled ? oneOf(SHORT_MILLIS, random) : LONG_MILLIS));
-    const roles = [oneOf(["clerk", "manager"], random)];
+    const { roles = [oneOf(["clerk", "manager"], random)] } = person;
     return this.certificates.issue({ ...person, key, issuer, issuedAt, expiresAt, roles });
   }
 

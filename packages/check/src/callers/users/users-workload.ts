@@ -86,8 +86,8 @@ export class UsersWorkload implements Workload {
     ]);
     for (const { client } of dismissed) void client.close();
     // Members vouch only while all of them run, so one key makes its first visit after the trouble.
-    hellos.relayed.add(joe.key.id);
-    await joe.work();
+    await eve.work();
+    await Promise.all([joe, eve].map((each) => each.call({ isRelayed: true })));
     await expireWithoutCalls(scene, ann);
     if (stage.cluster.plan.seed % DELETION_SEEDS === 0) await replayAfterDeletion(this.#parts, ann, joe);
   }

@@ -29,17 +29,21 @@ export class Visitor {
 
   /** Resolves when a query and a command have succeeded after the trouble. */
   work(): Promise<void> {
-    const [scene, { id }] = [this.#scene, this.key];
-    return scene.stage.repeat(() => {
-      const registration = scene.certify(id, this.#person);
-      // The key has no newer certificate, so the service must see this one.
-      const { organisation, user, roles } = registration.certificate;
-      const who = describeUser(organisation, user, roles);
-      if (scene.stage.isTroubled && scene.stage.random.chance(0.4)) this.#hellos.relayed.add(id);
-      return this.#visit(registration, async (client) => {
-        const hasRead = await scene.read(client, who);
-        return (await scene.write(client, who)) && hasRead;
-      });
+    const { stage } = this.#scene;
+    return stage.repeat(() => this.call({ isRelayed: stage.isTroubled && stage.random.chance(0.4) }));
+  }
+
+  /** Makes a query and a command, under a certificate whose role differs from the registered one. */
+  call({ isRelayed }: { readonly isRelayed: boolean }): Promise<boolean> {
+    const [scene, { id }, { organisation, user }] = [this.#scene, this.key, this.#person];
+    const isClerk = scene.model.userOf(id) === describeUser(organisation, user, ["clerk"]);
+    const roles = [isClerk ? "manager" : "clerk"];
+    // The key has no newer certificate, so the service must see this one.
+    const who = describeUser(organisation, user, roles);
+    if (isRelayed) this.#hellos.relayed.add(id);
+    return this.#visit(scene.certify(id, { organisation, user, roles }), async (client) => {
+      const hasRead = await scene.read(client, who);
+      return (await scene.write(client, who)) && hasRead;
     });
   }
 
