@@ -70,14 +70,14 @@ export class CharacterSet {
   }
 }
 
-const asciiSets = new Map<string, CharacterSet>();
+const sharedSets = new Map<string, CharacterSet>();
 
-/** As the constructor. All patterns share the sets of single ASCII characters. */
+/** As the constructor. All patterns share the sets of single ASCII characters, and those such as `\w`. */
 export function characterSetOf(given: number | string, flags: string): CharacterSet {
-  if (typeof given === "string" || given >= ASCII) return new CharacterSet(given, flags);
+  if (typeof given === "string" ? given.length > 2 : given >= ASCII) return new CharacterSet(given, flags);
   const key = flags + given;
-  const set = asciiSets.get(key) ?? new CharacterSet(given, flags);
-  asciiSets.set(key, set);
+  const set = sharedSets.get(key) ?? new CharacterSet(given, flags);
+  sharedSets.set(key, set);
   return set;
 }
 

@@ -13,7 +13,7 @@ interface Entry {
 /** What a call may spend without charge on patterns that it has not constructed. These are nearly always compiled. */
 const FREE_STEPS = 5_000_000;
 /** If the kept patterns have cost more, the next call begins without them. */
-const KEPT_STEPS_MAX = 20_000_000;
+const KEPT_STEPS_MAX = 10_000_000;
 const LOOKUP_STEPS = 16;
 const ERROR_STEPS = 1_000;
 
@@ -66,7 +66,9 @@ export function compiled(source: string, flags: string, isConstructed: boolean):
   const steps = entry?.syntaxSteps ?? unseen(() => syntaxSteps(source, flags));
   pay(steps);
   const made = entry ?? add(source, flags, steps);
-  pay(made.pattern.bound.steps);
+  const paysBound = !isConstructed && freeSteps > 0;
+  if (paysBound) pay(made.pattern.bound.steps);
+  made.pattern.beginCall(paysBound);
   made.paidBy = payer;
   return made.pattern;
 }
@@ -76,7 +78,7 @@ function add(source: string, flags: string, steps: number): Entry {
   const pattern = unseen(() => new Pattern(source, new RegExp(source, flags).flags));
   const entry = { pattern, syntaxSteps: steps, paidBy: undefined };
   kept.set(source, (kept.get(source) ?? new Map()).set(flags, entry));
-  keptSteps += lengthSteps(source) + steps + pattern.bound.steps;
+  keptSteps += lengthSteps(source) + steps;
   return entry;
 }
 

@@ -8,7 +8,7 @@ import type { Instruction, Program } from "./program.ts";
 type Outcome = Instruction | undefined;
 
 const INSTRUCTION_STEPS = 5;
-const STEPS_PER_CHARGE = 2_000;
+const STEPS_PER_CHARGE = 400;
 /** 64 MiB, as in V8. */
 const STACK_MAX = 2 ** 24;
 /** 32 MiB. */
@@ -132,10 +132,7 @@ export class Matcher {
       case "run":
         return this.#run(current);
       case "choice":
-        if (this.#wasVisited(current.row, this.#at)) return undefined;
-        if (this.#failsAtOnce(current.next)) return current.other;
-        if (!this.#failsAtOnce(current.other)) this.#push(current.id, this.#at);
-        return current.next;
+        return this.#choose(current);
       case "save":
         this.#write(current.register, this.#at);
         return current.next;
@@ -156,6 +153,19 @@ export class Matcher {
       case "accept":
         return this.#isAtBoundary(current) ? current.next : undefined;
     }
+  }
+
+  #choose(choice: Instruction): Outcome {
+    const { shortcuts, row, next, other } = choice;
+    if (shortcuts !== undefined) {
+      // At the end of the text, any entry skips only alternatives that fail.
+      const first = shortcuts[Math.min(this.#text.charCodeAt(this.#at) || 0, ASCII)];
+      if (first !== choice) return first;
+    }
+    if (this.#wasVisited(row, this.#at)) return undefined;
+    if (this.#failsAtOnce(next)) return other;
+    if (!this.#failsAtOnce(other)) this.#push(choice.id, this.#at);
+    return next;
   }
 
   #failsAtOnce({ set, min, isBackward }: Instruction): boolean {
@@ -293,7 +303,7 @@ export class Matcher {
     return hasMatched === isNegated ? undefined : next;
   }
 
-  #reference({ register, isBackward, next }: Instruction): Outcome {
+  #reference({ register, isBackward, ignoresCase, next }: Instruction): Outcome {
     const start = this.#registers[register] as number;
     const end = this.#registers[register + 1] as number;
     if (start < 0 || end <= start) return this.#between(next);
@@ -301,7 +311,7 @@ export class Matcher {
     if (after < 0 || after > this.#text.length || this.#splitsCharacter(after)) return undefined;
     const shift = Math.min(this.#at, after) - start;
     for (let at = start; at < end; at += this.#splitsCharacter(at + 1) ? 2 : 1)
-      if (!this.#areSame(this.#codeAt(at), this.#codeAt(at + shift))) return undefined;
+      if (!this.#areSame(this.#codeAt(at), this.#codeAt(at + shift), ignoresCase)) return undefined;
     this.#at = after;
     return next;
   }
@@ -311,16 +321,16 @@ export class Matcher {
     return this.#splitsCharacter(this.#at) ? undefined : next;
   }
 
-  #areSame(one: number, other: number): boolean {
+  #areSame(one: number, other: number, ignoresCase: boolean): boolean {
     this.#count(2);
-    if (one === other || !this.#program.flags.includes("i")) return one === other;
+    if (one === other || !ignoresCase) return one === other;
     this.#count(30);
     return (this.#program.isUnicode ? SAME_UNICODE_LETTER : SAME_LETTER).test(
       String.fromCodePoint(one, 0x2d, other),
     );
   }
 
-  #isAtBoundary({ kind, set, isNegated }: Instruction): boolean {
+  #isAtBoundary({ kind, set, isNegated, isMultiline }: Instruction): boolean {
     this.#steps += INSTRUCTION_STEPS;
     const at = this.#at;
     if (set !== undefined)
@@ -328,8 +338,6 @@ export class Matcher {
     const index = kind === "start" ? at - 1 : at;
     if (index < 0 || index === this.#text.length) return true;
     const code = this.#text.charCodeAt(index);
-    return (
-      this.#program.isMultiline && (code === 0x0a || code === 0x0d || code === 0x2028 || code === 0x2029)
-    );
+    return isMultiline && (code === 0x0a || code === 0x0d || code === 0x2028 || code === 0x2029);
   }
 }

@@ -13,6 +13,7 @@ const ANALYSIS_STEPS_MAX = 200_000;
 /** V8's compiler follows all paths over so many characters from each choice. */
 const COMPILER_LOOKAHEAD = 4;
 const COMPILER_PATHS_MAX = 50_000;
+const COMPILER_STEPS = 5_000;
 const NONE = Number.POSITIVE_INFINITY;
 
 export class NativeBound {
@@ -29,10 +30,12 @@ export class NativeBound {
   constructor(program: Program) {
     this.#program = program;
     const { instructions } = program;
+    // V8 applies a modifier to the wrong parts of some patterns, so its paths are unknown.
+    if (program.hasModifiers) return;
     if (instructions.length > INSTRUCTIONS_MAX || !instructions.every(isAnalysable)) return;
     const paths = compilerPaths(instructions);
     if (paths > COMPILER_PATHS_MAX) return;
-    this.steps = 10 * paths + 500 * instructions.length;
+    this.steps = COMPILER_STEPS + 10 * paths + 500 * instructions.length;
     // An instruction comes after those that follow it, except for the body of a loop.
     for (const each of instructions) if (this.#cannotFail(each)) this.#certain.add(each);
     const reaches: number[] = [];
@@ -104,7 +107,7 @@ export class NativeBound {
 
   #following(current: Instruction, isComplete: boolean): Instruction[] {
     if (current.kind === "run") return isComplete ? [current.next] : [];
-    const fails = current.kind === "start" && !this.#program.isMultiline && this.#widths.length > 0;
+    const fails = current.kind === "start" && !current.isMultiline && this.#widths.length > 0;
     return fails ? [] : successorsOf(current);
   }
 

@@ -13,6 +13,8 @@ const SHORT_OPERATIONS = 2_048;
 const LINEAR_WIDTH_MAX = 24;
 /** Limits V8's stack, and the work that is charged only afterwards. */
 const LINEAR_OPERATIONS_MAX = 2 ** 23;
+/** The matcher searches about so many characters for the price of finding a bound. */
+const UNANALYSED_LENGTH = 1_000;
 const SEARCH_STEPS = 16;
 const MATCHER_STEPS = 140;
 const GROUP_STEPS = 16;
@@ -23,7 +25,6 @@ const { exec } = RegExp.prototype;
 export class Pattern {
   readonly source: string;
   readonly program: Program;
-  readonly bound: NativeBound;
   readonly usesLastIndex: boolean;
   readonly mayBeEmpty: boolean;
   readonly #first: Uint8Array;
@@ -31,12 +32,14 @@ export class Pattern {
   readonly #hasNames: boolean;
   readonly #hasIndices: boolean;
   readonly #resultSteps: number;
+  #bound: NativeBound | undefined;
+  /** The characters that the running call may search before it pays for the bound. Negative once it has paid. */
+  #unanalysedLength = -1;
 
   constructor(source: string, flags: string) {
     this.source = source;
     this.usesLastIndex = /[gy]/.test(flags);
     this.program = new Program(source, flags);
-    this.bound = new NativeBound(this.program);
     this.#first = firstCharacters(this.program);
     this.mayBeEmpty = !this.#first.includes(0);
     this.#native = new RegExp(source, flags.includes("g") ? flags : `${flags}g`);
@@ -47,11 +50,26 @@ export class Pattern {
       names.length * (GROUP_STEPS + (this.#hasNames ? NAME_STEPS : 0)) * (this.#hasIndices ? 5 : 1);
   }
 
+  get bound(): NativeBound {
+    this.#bound ??= new NativeBound(this.program);
+    return this.#bound;
+  }
+
+  /** To be called when a call first uses the pattern. Without the bound, its first short searches use the matcher. */
+  beginCall(hasPaidBound: boolean): void {
+    this.#unanalysedLength = hasPaidBound ? -1 : UNANALYSED_LENGTH;
+  }
+
   /** What `exec` returns for a search from this position. */
   find(text: string, from: number): RegExpExecArray | null {
-    const { bound } = this;
     const rest = text.length - from;
     if (rest < 0 || this.#failsAtOnce(text, from)) return null;
+    if (this.#unanalysedLength >= 0) {
+      this.#unanalysedLength -= SEARCH_STEPS + rest;
+      if (this.#unanalysedLength >= 0) return this.findCounting(text, from);
+      countSizeSteps(this.bound.steps);
+    }
+    const { bound } = this;
     const width = bound.width(rest + 1);
     const isLinear = bound.overrun < rest && (width <= LINEAR_WIDTH_MAX || this.program.isAnchored);
     const operationsMax =
@@ -119,6 +137,6 @@ export class Pattern {
     const groups = this.#hasNames ? Object.create(null) : undefined;
     list.groups = groups;
     if (groups === undefined) return;
-    for (const [group, name] of this.program.names.entries()) if (name !== null) groups[name] = list[group];
+    for (const [group, name] of this.program.names.entries()) if (name !== null) groups[name] = list[group] ?? groups[name];
   }
 }

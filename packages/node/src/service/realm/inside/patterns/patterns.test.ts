@@ -3,7 +3,10 @@ import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
 import { afterAll, expect, test } from "vitest";
 import { CountedCall, meter, resetMeter } from "../../metering/meter.ts";
 import { patternOf } from "./compiled-patterns.ts";
+import { Matcher } from "./matcher.ts";
+import { firstCharacters } from "./native-bound.ts";
 import { patternPrices } from "./pattern-prices.ts";
+import { Program } from "./program.ts";
 
 type Call = (self: unknown, name: PropertyKey, ...args: unknown[]) => unknown;
 
@@ -42,6 +45,13 @@ function observe(code: () => unknown): string {
   );
 }
 
+/** Runs the matcher, also for syntax that this version of V8 lacks. */
+function offsetsOf(source: string, flags: string, text: string): readonly number[] | undefined {
+  const program = new Program(source, flags);
+  const last = program.isAnchored ? 0 : text.length;
+  return new Matcher(program, text, 0).search(firstCharacters(program), last)?.offsets;
+}
+
 const ATOMS =
   String.raw`a a a b b c A k ß é 😀 \ud83d \n . \w \W \d \s \S [ab] [^a] [a-cé] [😀b] \p{Lu} [\q{ab|a}c] [\w--b] \1 \2 \k<n>`.split(
     " ",
@@ -63,13 +73,11 @@ function generator(seed: number) {
     return atom + (random.chance(0.45) ? pick(QUANTIFIERS) : "");
   }
   const source = (depth: number): string =>
-    some(random.chance(0.3) ? 2 : 1, () =>
+    some(depth === 0 && random.chance(0.1) ? 9 : 1 + Number(random.chance(0.3)), () =>
       some(random.chance(0.05) ? 0 : 1 + random.below(3), () => term(depth)).join(""),
     ).join("|");
   function regExp(): RegExp {
     const drawn = source(2);
-    // Only Node 24 accepts two groups of one name.
-    if (drawn.split("?<n>").length > 2) return regExp();
     try {
       return new RegExp(
         drawn,
@@ -201,6 +209,8 @@ test.each<[string, ...Parameters<Call>]>([
   ["long results of a function", LONG, "replaceAll", "", () => LONG],
   ["many pieces", LONG.repeat(50), "split", ""],
   ["a long source", globalThis, "RegExp", LONG],
+  ["references to many groups", globalThis, "RegExp", "(?<a>x)\\k<a>|".repeat(200)],
+  ["wide classes under a modifier", globalThis, "RegExp", `(?i:${"\\S".repeat(50)})`],
   ["many properties", globalThis, "RegExp", "\\p{L}".repeat(100), "u"],
 ])("the limit ends %s", (_, ...call) => {
   expect(() => counted(() => priced(...call), 10_000)).toThrow("exceeded its limit");
@@ -234,12 +244,55 @@ test("a count does not depend on what earlier calls have compiled", () => {
   expect(counted(use)).toEqual(counted(use));
 });
 
+test("each call pays for the bound of a pattern that it uses often", () => {
+  const use = () => priced("often, ".repeat(50), "split", priced(globalThis, "RegExp", "ten,\\s"));
+  expect(counted(use)).toEqual(counted(use));
+});
+
+const LINE = "The quick brown fox, which was 12 years old, jumps over the lazy dog, and sleeps";
+const WORDS = Array.from({ length: 300 }, (_, at) => `${(at % 36).toString(36)}x${at}`).join("|");
+const ANY_WORD = new RegExp(`\\b(?:${WORDS})\\b`, "i");
+test.each<[number, string, (row: number) => unknown]>([
+  [50_000, "a few sources", (row) => priced(globalThis, "RegExp", `^ab${row % 5}`, "i")],
+  [8_000, "a source each", (row) => priced(globalThis, "RegExp", `^The${row}$`)],
+  [8_000, "a list of words", () => ANY_WORD],
+  [30_000, "a leading .*", () => /.*needle.*/i],
+])("the default limit suffices for %i rows with %s", (rows, _, regExpOf) => {
+  const use = () => {
+    for (let row = 0; row < rows / 50; row += 1) priced(regExpOf(row), "test", LINE);
+  };
+  expect(() => counted(use, 200_000 / 50)).not.toThrow();
+});
+
 test.each([
-  ["(?i:a)", "/(?i:a)/: Invalid group"],
-  ["(?<a>x)|(?<a>y)", "Duplicate capture group name"],
-  [`${"(".repeat(201)}${")".repeat(201)}`, "more than 200 nested groups"],
-])("every version of Node refuses source %#", (source, message) => {
-  expect(() => counted(() => priced(globalThis, "RegExp", source))).toThrow(message);
+  ["(?i:a)a", "", "AAa", [1, 3]],
+  ["[(](?<a>x)|(?<\\u0061>y)\\k<a>", "", "yy", [0, 2, -1, -1, 0, 1]],
+  ["(?-i:a)a", "i", "AaA", [1, 3]],
+  ["(?m:^)a(?s:.)$", "", "\na\n\na\n", [4, 6]],
+  ["(a)(?i:\\1)\\1", "", "aAAaAa", [3, 6, 3, 4]],
+  ["(?:(?<a>x)|(?<a>y))\\k<a>", "", "yxyy", [2, 4, -1, -1, 2, 3]],
+])("/%s/%s works where V8 accepts it", (source, flags, text, offsets) => {
+  expect(offsetsOf(source, flags, text)).toEqual(offsets);
+  const run = (call: Call) =>
+    observe(() => counted(() => call(call(globalThis, "RegExp", source, flags), "exec", text)).result);
+  expect(run(priced)).toBe(run(native));
+});
+
+test("a modifier around a whole random pattern equals a flag", () => {
+  const draw = generator(SEED + 2);
+  for (let round = 0; round < ROUNDS; round += 1) {
+    const { source, flags } = draw.regExp();
+    const text = draw.text(12);
+    const absent = [..."ims"].filter((flag) => !flags.includes(flag)).join("");
+    const wrapped = `(?${flags.replace(/[^ims]/g, "")}-${absent}:${source})`;
+    const opposite = flags.replace(/[ims]/g, "") + absent;
+    expect(`${offsetsOf(wrapped, opposite, text)}`, wrapped).toBe(`${offsetsOf(source, flags, text)}`);
+  }
+});
+
+test("the nesting of groups has a limit", () => {
+  const source = `${"(".repeat(201)}${")".repeat(201)}`;
+  expect(() => counted(() => priced(globalThis, "RegExp", source))).toThrow("more than 200 nested groups");
 });
 
 test("the matcher's stack has a limit", () => {

@@ -1,6 +1,7 @@
 // Translates a pattern into a graph of instructions, which the matcher runs and `native-bound.ts` analyses.
 import { type AST, RegExpParser, RegExpSyntaxError, visitRegExpAST } from "@eslint-community/regexpp";
-import { type CharacterSet, characterSetOf, StringSet } from "./character-set.ts";
+import { ASCII, type CharacterSet, characterSetOf, StringSet } from "./character-set.ts";
+import { readGroupNames } from "./group-names.ts";
 
 type Kind =
   | "accept"
@@ -35,11 +36,17 @@ export class Instruction {
   isBackward = false;
   isNegated = false;
   isLazy = false;
+  isMultiline = false;
+  ignoresCase = false;
+  /** In a long list of alternatives: for each entry of a set's table, the first choice that can succeed. */
+  shortcuts: Instruction[] | undefined;
   /** The row in the matcher's table of visits, or -1 if the outcome depends on more than the position. */
   row = -1;
 }
 
 interface Place {
+  /** The pattern's flags, as groups such as `(?i:…)` have changed them. */
+  readonly flags: string;
   readonly isBackward: boolean;
   /** Whether a second visit at the same position must fail. */
   readonly isMemoised: boolean;
@@ -49,6 +56,7 @@ interface Place {
 export const UNBOUNDED: number = 2 ** 30 - 1;
 /** The properties whose members are strings. */
 export const STRING_PROPERTY: RegExp = /\\p\{(?:RGI_|Basic_Emoji|Emoji_Keycap)/;
+const SHORTCUT_ALTERNATIVES_MIN = 8;
 
 export class Program {
   readonly instructions: Instruction[] = [];
@@ -56,32 +64,35 @@ export class Program {
   readonly start: Instruction;
   readonly flags: string;
   readonly isUnicode: boolean;
-  readonly isMultiline: boolean;
   /** Whether a match can begin only where the search begins. */
   readonly isAnchored: boolean;
   /** The name of each group. The whole match is group 0. */
-  readonly names: (string | null)[] = [null];
-  readonly sets: Map<number | string, CharacterSet> = new Map();
+  readonly names: (string | null)[];
+  readonly sets: Map<string, CharacterSet> = new Map();
   registers: number;
   rows = 0;
-  readonly #setFlags: string;
+  /** Whether the pattern has a group such as `(?i:…)`. */
+  hasModifiers = false;
+  readonly #groupsByName = new Map<unknown, AST.CapturingGroup[]>();
   /** The registers of the groups in each group and quantifier, from the first to behind the last. */
   readonly #captures = new Map<AST.Node, [number, number]>();
   readonly #mayBeEmpty = new Map<AST.Node, boolean>();
 
   constructor(source: string, flags: string) {
     this.flags = flags;
-    this.#setFlags = flags.replace(/[dgmy]/g, "");
     this.isUnicode = /[uv]/.test(flags);
-    this.isMultiline = flags.includes("m");
-    const pattern = parse(source, flags);
+    const read = readGroupNames(source);
+    this.names = read.names;
+    const pattern = parse(read.source, flags);
     const hasReferences = this.#numberGroups(pattern);
     this.registers = 2 * this.names.length;
-    this.isAnchored = flags.includes("y") || (!this.isMultiline && beginsWithStart(pattern));
+    this.isAnchored = flags.includes("y") || beginsWithStart(pattern, flags);
     this.start = this.#choice(pattern.alternatives, this.accept, {
+      flags,
       isBackward: false,
       isMemoised: !hasReferences,
     });
+    this.#groupsByName.clear();
     this.#captures.clear();
     this.#mayBeEmpty.clear();
   }
@@ -89,15 +100,22 @@ export class Program {
   /** Returns whether the pattern has a backreference. */
   #numberGroups(pattern: AST.Pattern): boolean {
     let hasReferences = false;
-    const enter = (node: AST.Node): unknown => this.#captures.set(node, [2 * this.names.length, 0]);
+    let count = 1;
+    const enter = (node: AST.Node): unknown => this.#captures.set(node, [2 * count, 0]);
     visitRegExpAST(pattern, {
+      onModifiersEnter: () => {
+        this.hasModifiers = true;
+      },
       onQuantifierEnter: enter,
       onQuantifierLeave: (node) => {
-        this.#registersOf(node)[1] = 2 * this.names.length;
+        this.#registersOf(node)[1] = 2 * count;
       },
       onCapturingGroupEnter: (node) => {
         enter(node);
-        this.names.push(node.name);
+        const groups = this.#groupsByName.get(this.names[count]) ?? [];
+        groups.push(node);
+        this.#groupsByName.set(this.names[count], groups);
+        count += 1;
         hasReferences ||= node.references.length > 0;
       },
     });
@@ -116,19 +134,22 @@ export class Program {
     return made;
   }
 
-  #setOf(given: number | string): CharacterSet {
-    const set = this.sets.get(given) ?? characterSetOf(given, this.#setFlags);
-    this.sets.set(given, set);
+  #setOf(given: number | string, place: Place): CharacterSet {
+    const key = `${place.flags} ${given}`;
+    const set = this.sets.get(key) ?? characterSetOf(given, setFlagsOf(place));
+    this.sets.set(key, set);
     return set;
   }
 
-  /** Undefined unless the element matches exactly one character. */
-  #singleOf(node: AST.Element): CharacterSet | undefined {
-    if (node.type === "Character") return this.#setOf(node.value);
-    if (!node.type.includes("Character")) return undefined;
-    const hasStrings =
-      this.flags.includes("v") && (node.raw.includes("\\q") || STRING_PROPERTY.test(node.raw));
-    return hasStrings ? undefined : this.#setOf(node.raw);
+  /** Whether the element matches exactly one character. */
+  #isSingle({ type, raw }: AST.Element): boolean {
+    if (!type.includes("Character")) return false;
+    return !(this.flags.includes("v") && (raw.includes("\\q") || STRING_PROPERTY.test(raw)));
+  }
+
+  #singleOf(node: AST.Element, place: Place): CharacterSet | undefined {
+    if (!this.#isSingle(node)) return undefined;
+    return this.#setOf(node.type === "Character" ? node.value : node.raw, place);
   }
 
   #choice(alternatives: AST.Alternative[], after: Instruction, place: Place): Instruction {
@@ -137,42 +158,55 @@ export class Program {
       .map(({ elements }) =>
         place.isBackward ? elements.reduce(prepend, after) : elements.reduceRight(prepend, after),
       )
-      .reduceRight((other, next) => this.#add({ kind: "choice", next, other }, place));
+      .reduceRight((other, next) => {
+        const choice = this.#add({ kind: "choice", next, other }, place);
+        if (alternatives.length >= SHORTCUT_ALTERNATIVES_MIN) choice.shortcuts = shortcutsOf(choice);
+        return choice;
+      });
   }
 
   #element(node: AST.Element, next: Instruction, place: Place): Instruction {
-    const set = this.#singleOf(node);
+    const set = this.#singleOf(node, place);
     if (set !== undefined) return this.#add({ kind: "run", set, min: 1, max: 1, next }, place);
-    if (node.type === "Group") return this.#choice(node.alternatives, next, place);
+    if (node.type === "Group")
+      return this.#choice(node.alternatives, next, { ...place, flags: flagsIn(node, place.flags) });
     if (node.type === "Quantifier") return this.#quantifier(node, next, place);
-    if (node.type === "Assertion") return this.#assertion(node, next);
-    if (node.type === "Backreference") {
-      const group = node.resolved as AST.CapturingGroup;
-      if (group.start < node.start && node.end < group.end) return next;
-      const [register] = this.#registersOf(group);
-      return this.#add({ kind: "reference", register, next }, place);
-    }
+    if (node.type === "Assertion") return this.#assertion(node, next, place);
+    if (node.type === "Backreference") return this.#reference(node, next, place);
     if (node.type === "CapturingGroup") {
       const register = this.#registersOf(node)[0] + Number(place.isBackward);
       const close = this.#add({ kind: "save", register: register ^ 1, next });
       return this.#add({ kind: "save", register, next: this.#choice(node.alternatives, close, place) });
     }
-    const strings = new StringSet(node.raw, this.#setFlags, place.isBackward);
+    const strings = new StringSet(node.raw, setFlagsOf(place), place.isBackward);
     return this.#add({ kind: "strings", strings, next }, place);
   }
 
-  #assertion(node: AST.Assertion, next: Instruction): Instruction {
+  /** Refers to each group of a name. A group that has not matched is empty. */
+  #reference(node: AST.Backreference, after: Instruction, place: Place): Instruction {
+    const groups = this.#groupsByName.get(node.ref) ?? [node.resolved as AST.CapturingGroup];
+    if (groups.some(({ start, end }) => start < node.start && node.end < end)) return after;
+    const ignoresCase = place.flags.includes("i");
+    return groups.reduce((next, group) => {
+      const [register] = this.#registersOf(group);
+      return this.#add({ kind: "reference", register, ignoresCase, next }, place);
+    }, after);
+  }
+
+  #assertion(node: AST.Assertion, next: Instruction, outer: Place): Instruction {
+    const { flags } = outer;
     if (node.kind === "word")
-      return this.#add({ kind: "word", set: this.#setOf("\\w"), isNegated: node.negate, next });
-    if (!("alternatives" in node)) return this.#add({ kind: node.kind, next });
-    const place = { isBackward: node.kind === "lookbehind", isMemoised: false };
+      return this.#add({ kind: "word", set: this.#setOf("\\w", outer), isNegated: node.negate, next });
+    if (!("alternatives" in node))
+      return this.#add({ kind: node.kind, isMultiline: flags.includes("m"), next });
+    const place = { flags, isBackward: node.kind === "lookbehind", isMemoised: false };
     const other = this.#choice(node.alternatives, this.#add({}), place);
     return this.#add({ kind: "lookaround", isNegated: node.negate, other, next }, place);
   }
 
   #quantifier(node: AST.Quantifier, next: Instruction, place: Place): Instruction {
     const [min, max] = [Math.min(node.min, UNBOUNDED) | 0, Math.min(node.max, UNBOUNDED) | 0];
-    const set = this.#singleOf(node.element);
+    const set = this.#singleOf(node.element, place);
     if (set !== undefined && (node.greedy || min === max))
       return this.#add({ kind: "run", set, min, max, next }, place);
     const needsNoCount = max === UNBOUNDED ? min <= 1 : min === 0 && max === 1;
@@ -201,7 +235,7 @@ export class Program {
 
   #isNullable(node: AST.Element): boolean {
     if (node.type === "Quantifier") return node.min === 0 || this.#isNullable(node.element);
-    if (node.type !== "Group" && node.type !== "CapturingGroup") return this.#singleOf(node) === undefined;
+    if (node.type !== "Group" && node.type !== "CapturingGroup") return !this.#isSingle(node);
     const isNullable =
       this.#mayBeEmpty.get(node) ??
       node.alternatives.some(({ elements }) => elements.every((each) => this.#isNullable(each)));
@@ -210,11 +244,31 @@ export class Program {
   }
 }
 
-/** Accepts the syntax that all supported versions of Node have. */
+function shortcutsOf(choice: Instruction): Instruction[] | undefined {
+  const { set, min, isBackward } = choice.next;
+  if (set === undefined || min === 0 || isBackward) return undefined;
+  const shortcuts = choice.other.shortcuts?.slice() ?? new Array<Instruction>(ASCII + 1).fill(choice.other);
+  for (let code = 0; code <= ASCII; code += 1) if (set.table[code] === 1) shortcuts[code] = choice;
+  return shortcuts;
+}
+
+function setFlagsOf({ flags }: Place): string {
+  let kept = "";
+  for (const flag of "isuv") if (flags.includes(flag)) kept += flag;
+  return kept;
+}
+
+function flagsIn(node: AST.Node, outer: string): string {
+  if (node.type !== "Group" || node.modifiers === null) return outer;
+  const { add, remove } = node.modifiers;
+  return [..."imsuv"].filter((flag) => (outer + add.raw).includes(flag) && !remove?.raw.includes(flag)).join("");
+}
+
+/** Accepts the syntax of the newest supported version of Node. */
 function parse(source: string, flags: string): AST.Pattern {
   const mode = { unicode: flags.includes("u"), unicodeSets: flags.includes("v") };
   try {
-    return new RegExpParser({ ecmaVersion: 2024 }).parsePattern(source, 0, source.length, mode);
+    return new RegExpParser({ ecmaVersion: 2025 }).parsePattern(source, 0, source.length, mode);
   } catch (error) {
     if (!(error instanceof RegExpSyntaxError)) throw error;
     throw new SyntaxError(
@@ -223,7 +277,9 @@ function parse(source: string, flags: string): AST.Pattern {
   }
 }
 
-function beginsWithStart(node: AST.Node | undefined): boolean {
-  if (node === undefined || node.type === "Assertion") return node?.kind === "start";
-  return "alternatives" in node && node.alternatives.every(({ elements }) => beginsWithStart(elements[0]));
+function beginsWithStart(node: AST.Node | undefined, outer: string): boolean {
+  if (node === undefined || node.type === "Assertion") return node?.kind === "start" && !outer.includes("m");
+  if (!("alternatives" in node)) return false;
+  const flags = flagsIn(node, outer);
+  return node.alternatives.every(({ elements }) => beginsWithStart(elements[0], flags));
 }

@@ -1,7 +1,7 @@
 // What it costs V8 and Destiny to compile a pattern, judged before either has parsed it.
 import { STRING_PROPERTY } from "./program.ts";
 
-const PATTERN_STEPS = 8_000;
+const PATTERN_STEPS = 4_000;
 const CHARACTER_STEPS = 200;
 const CLASS_STEPS = 4_000;
 /** Under the flag `i`, V8 adds the other case of each member of a class. */
@@ -11,7 +11,10 @@ const FOLDED_PROPERTY_FACTOR = 5;
 const STRING_PROPERTY_STEPS = 4_000_000;
 /** Parsers recurse, and no limit may depend on the size of the stack. */
 const NESTING_MAX = 200;
-const TOKEN = /\\p\{\w{0,12}|\\.|[()[\].]|-(?=\\u|[^\0-\u07ff])|[^\0-\x7f]/gis;
+const REFERENCE_STEPS = 100;
+const GROUP_NAME = /\(\?<[^=!(>]+>/g;
+const CASE_MODIFIER = /\(\?[ms]*i/;
+const TOKEN = /\\p\{\w{0,12}|\\.|[()[\].|]|-(?=\\u|[^\0-\u07ff])|[^\0-\x7f]/gis;
 
 /** The part of the price that is charged before {@link syntaxSteps} reads the source. */
 export function lengthSteps(source: string): number {
@@ -24,11 +27,21 @@ export function syntaxSteps(source: string, flags: string): number {
   const tokens = source.match(TOKEN) ?? [];
   if (nestingOf(tokens, flags.includes("v")) > NESTING_MAX)
     throw new SyntaxError(`Invalid regular expression: more than ${NESTING_MAX} nested groups or classes`);
-  return tokens.reduce((sum: number, token) => sum + tokenSteps(token, flags), 0);
+  const allFlags = CASE_MODIFIER.test(source) ? `${flags}i` : flags;
+  const classSteps = tokens.reduce((sum: number, token) => sum + tokenSteps(token, allFlags), 0);
+  return classSteps + repeatedNameSteps(source);
+}
+
+/** A reference becomes one instruction for each group of its name. */
+function repeatedNameSteps(source: string): number {
+  const names: string[] = source.match(GROUP_NAME) ?? [];
+  // A name with an escape may equal any other.
+  const repeats = names.length - new Set(names.filter((name) => !name.includes("\\"))).size;
+  return repeats * (repeats + source.split("\\k").length * REFERENCE_STEPS);
 }
 
 function tokenSteps(token: string, flags: string): number {
-  if ("()]".includes(token)) return 3 * CHARACTER_STEPS;
+  if ("()]|".includes(token)) return 3 * CHARACTER_STEPS;
   const ignoresCase = flags.includes("i");
   const factor = ignoresCase ? FOLDED_PROPERTY_FACTOR : 1;
   if (token.length > 2) return factor * (STRING_PROPERTY.test(token) ? STRING_PROPERTY_STEPS : PROPERTY_STEPS);
