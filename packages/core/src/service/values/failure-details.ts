@@ -1,6 +1,7 @@
 import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
 import { decodeJson, encodeJson, type Json } from "./canonical-json.ts";
+import { snapshotOf } from "./error-snapshots.ts";
 
 // From feature level 4, the text of a failed outcome may end with a line of JSON that has details for
 // programs. A client of an earlier release sees an ordinary failure whose text includes that line.
@@ -29,7 +30,7 @@ export interface FailureDetails {
  * The property that holds an error's last line. The symbol is registered, because a program may load two
  * copies of this package.
  */
-const LAST_LINE = Symbol.for("destiny.failure-details");
+export const LAST_LINE: symbol = Symbol.for("destiny.failure-details");
 
 /**
  * An error of a service whose details reach the client. Throws a `PlainDataError` if the details are not
@@ -46,7 +47,8 @@ export class DetailedError extends Error {
  * The text of a failed outcome, with the details of the error. The text of another error is changed if it
  * would pass for details.
  */
-export function withDetails(text: string, error: unknown): string {
+export function withDetails(text: string, thrown: unknown): string {
+  const error = snapshotOf(thrown);
   const line: unknown = error instanceof Error ? Reflect.get(error, LAST_LINE) : undefined;
   if (typeof line === "string") return `${text}\n${line}`;
   return readFailure(text).message === text ? text : `${text}.`;

@@ -1,4 +1,5 @@
 import { PlainDataError } from "./canonical-json.ts";
+import { snapshotOf } from "./error-snapshots.ts";
 
 /** Longest message that a client gets, in UTF-16 code units. */
 const TEXT_MAX = 1_000;
@@ -16,7 +17,7 @@ export const CALLER_TEXT: symbol = Symbol.for("destiny.caller-text");
  */
 export function failureText(error: unknown): string {
   try {
-    const text = textOf(error);
+    const text = textOf(snapshotOf(error));
     // A slice would keep the whole text in memory.
     return wellFormed(text.length > TEXT_MAX ? text.split("", TEXT_MAX).join("") : text);
   } catch {

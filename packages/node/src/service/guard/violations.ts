@@ -4,6 +4,7 @@
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { currentScope, inScope } from "../built-ins/command-scope.ts";
+import { countSizeSteps } from "../realm/metering/meter.ts";
 import { isCalledFrom } from "./call-sites.ts";
 import { agreedValues } from "./guarded-invocation.ts";
 
@@ -33,6 +34,9 @@ export interface Run {
   readonly placeholderTime?: number;
 }
 
+/** The error, and the stack traces by which the guard finds the caller. */
+const VIOLATION_STEPS = 6_000;
+
 let policy: ViolationPolicy = { isStrict: false };
 let running: Run | undefined;
 
@@ -56,7 +60,9 @@ export function clonesAll(): boolean {
 /** Notes a violation of the running function, and returns the error to throw. */
 export function violation(message: string): Error {
   const error = new Error(message);
-  if (running !== undefined) running.violation ??= error;
+  if (running === undefined) return error;
+  running.violation ??= error;
+  countSizeSteps(VIOLATION_STEPS);
   return error;
 }
 

@@ -1,5 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { inspect, types } from "node:util";
+import { snapshotOf } from "@destiny/core/service/values/error-snapshots";
 import { originalOf } from "@destiny/core/service/values/original-error";
 import { withOriginalColumn } from "../instrumentation/insertions.ts";
 import { HIDDEN_CAUSES, wholeStackOf } from "./hidden-stacks.ts";
@@ -21,7 +22,8 @@ const INSPECTED_SIZE_MAX = 10_000;
  * What a service has thrown, with its causes, and with the stack frames outside Destiny and Node. Never
  * throws.
  */
-export function describeError(error: unknown): string {
+export function describeError(thrown: unknown): string {
+  const error = snapshotOf(thrown);
   try {
     const original = originalOf(error);
     const parts = Object.is(original, error) ? [] : [(error as Error).message];

@@ -32,6 +32,12 @@ export function wholeStackOf(error: Error): string {
   return [head, ...(frames.get(error) ?? [])].join("\n    at ");
 }
 
+/** Gives the copy of an error the same hidden frames. The error's stack must have been read. */
+export function copyFrames(error: object, copy: object): void {
+  const sites = frames.get(error);
+  if (sites !== undefined) frames.set(copy, sites);
+}
+
 /** Runs a service's code, which may catch an error of the replica and read its stack. */
 export function withHiddenFrames<Result>(run: () => Result): Result {
   const { prepareStackTrace } = Error;

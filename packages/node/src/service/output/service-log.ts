@@ -3,6 +3,7 @@ import type { ObservedCall } from "@destiny/core/replica/execution/operation-run
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import { OperationKind } from "@destiny/core/service/interface/operation";
+import { snapshotOf } from "@destiny/core/service/values/error-snapshots";
 import { readFailure } from "@destiny/core/service/values/failure-details";
 import { originalOf } from "@destiny/core/service/values/original-error";
 import { toHex } from "@destiny/core/wire/hex";
@@ -174,7 +175,7 @@ function kindOf({ outcome, occasion, error }: ObservedCall): Kind {
   if (code === OutcomeCode.QuotaExceeded || code === OutcomeCode.ResultTooLarge) return "output";
   if (originalOf(error) !== error) return "untold";
   if (code !== OutcomeCode.ServiceFailed || readFailure(text).message !== text) return "output";
-  return hasMessage(error, text) ? "told" : "untold";
+  return hasMessage(snapshotOf(error), text) ? "told" : "untold";
 }
 
 function hasMessage(error: unknown, text: string): boolean {

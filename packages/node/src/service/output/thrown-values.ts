@@ -1,11 +1,9 @@
 // A replica reads what a call has thrown after that call: for the reply, for the log and for its operator.
-import { failureText } from "@destiny/core/service/values/failure-text";
-import { originalOf } from "@destiny/core/service/values/original-error";
-import { countSizeSteps, meter, noteThrown, STEPS_PER_UNIT, withoutSteps } from "../realm/metering/meter.ts";
-import { CAUSES_MAX } from "./error-description.ts";
+import { types } from "node:util";
+import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
+import { countSizeSteps, meter, STEPS_PER_UNIT, withoutSteps } from "../realm/metering/meter.ts";
+import { ignoringErrors, takeSnapshot } from "./take-snapshot.ts";
 
-/** The reads after the call take about twice as long as the counted ones. */
-const READS = 3;
 /** A call with fewer steps cannot have filled much memory. */
 const LIGHT_STEPS_MAX = 50_000;
 
@@ -18,11 +16,13 @@ export function countingThrown<Result>(run: () => Result): Result {
   } catch (error) {
     const { call, limits } = meter;
     if (call === undefined) throw error;
-    if (meter.countsSizes && call.failure === undefined) countGetters(error);
+    const snapshot = countedSnapshot(call.failure ?? error);
+    // Even `instanceof` runs the code of a proxy.
+    const passed = meter.countsSizes && inheritsFromProxy(error) ? snapshot : error;
     const accessSteps = limits.workMax * STEPS_PER_UNIT - call.stepsMax || 0;
-    const thrown = call.failure ?? error;
+    const thrown = call.failure ?? passed;
     if (meter.steps + meter.sizeSteps + accessSteps > LIGHT_STEPS_MAX) heavy.add(Object(thrown));
-    throw error;
+    throw passed;
   }
 }
 
@@ -31,29 +31,29 @@ export function isHeavy(error: unknown): boolean {
   return typeof error === "string" || heavy.has(error as object);
 }
 
-function countGetters(error: unknown): void {
-  const before = meter.steps + meter.sizeSteps;
-  const steps = withoutSteps(() => {
-    ignoringErrors(() => readTexts(error));
-    return meter.steps + meter.sizeSteps - before;
-  });
-  if (steps > 0) ignoringErrors(() => countSizeSteps(READS * steps));
-}
-
-function readTexts(error: unknown): void {
-  failureText(error);
-  let next = originalOf(error);
-  for (let count = 0; next instanceof Error && count <= CAUSES_MAX; count += 1) {
-    for (const text of [next.name, next.message]) String(text);
-    next = next.cause;
-  }
-}
-
-/** A getter's error does not replace the call's. The call itself remembers a limit that it has reached. */
-function ignoringErrors(code: () => void): void {
+/** Runs a counted function of a background step, and throws the snapshot of its error. */
+export function throwingSnapshot<Result>(run: () => Result): Result {
   try {
-    code();
+    return run();
   } catch (error) {
-    noteThrown(error);
+    throw meter.countsSizes && !(error instanceof DamagedStateError) ? countedSnapshot(error) : error;
   }
+}
+
+/** The steps of getters become size steps, because feature level 7 has not counted them. */
+function countedSnapshot(error: unknown): unknown {
+  if (!meter.countsSizes || Object(error) !== error) return error;
+  const before = meter.steps + meter.sizeSteps;
+  const { snapshot, steps } = withoutSteps(() => ({
+    snapshot: takeSnapshot(error as object),
+    steps: meter.steps + meter.sizeSteps - before,
+  }));
+  if (steps > 0) ignoringErrors(() => countSizeSteps(steps));
+  return snapshot;
+}
+
+function inheritsFromProxy(value: unknown): boolean {
+  for (let next = value; Object(next) === next; next = Object.getPrototypeOf(next))
+    if (types.isProxy(next)) return true;
+  return false;
 }

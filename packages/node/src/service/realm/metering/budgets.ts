@@ -2,6 +2,7 @@
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
+import { throwingSnapshot } from "../../output/thrown-values.ts";
 import {
   CountedCall,
   countSizeSteps,
@@ -94,5 +95,6 @@ function checked<Result>(run: FunctionGuard["call"], code: () => Result): Result
 
 function inStep<Result>(running: NonNullable<typeof step>, inner: FunctionGuard, code: () => Result): Result {
   const invocation = { work: running, isOrdered: true };
-  return runCall(running.limits, invocation, () => checked(inner.pure, code), running.onLimit);
+  const run = (): Result => throwingSnapshot(() => checked(inner.pure, code));
+  return runCall(running.limits, invocation, run, running.onLimit);
 }

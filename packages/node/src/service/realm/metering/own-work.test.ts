@@ -1,13 +1,19 @@
 // The work that Destiny itself does in a call: for values, the context, the state, errors and the listed built-ins.
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
+import { withDetails } from "@destiny/core/service/values/failure-details";
 import { failureText } from "@destiny/core/service/values/failure-text";
-import { beforeAll, expect, test, vi } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { runGuarded } from "../../guard/guarded-invocation.ts";
+import { fixedNodeEnv, refuseUse, setResourcePolicy } from "../../guard/resource-guard.ts";
 import { ENTERED } from "../../hosting/hosting.ts";
 import { describeError } from "../../output/error-description.ts";
 import { RecentCalls } from "../../output/recent-calls.ts";
+import { withoutGetters } from "../../output/take-snapshot.ts";
 import { hostingOf } from "../../placement/placement.ts";
+import { countingGuard, runCall, runStep } from "./budgets.ts";
+import { countSteps, resetMeter } from "./meter.ts";
 
 const WORK_MAX = 1_000;
 const LIMIT = `exceeded its limit of ${WORK_MAX} units`;
@@ -50,6 +56,9 @@ const WITH_COLLECTIONS = {
   "the readers of events": 'times(30, () => context.emit("a", 1, { readers }))',
   "the getter of an error":
     'throw new (class extends Error { get message() { times(100000, () => 1); return "a" } })()',
+  "the getter of a stack":
+    'throw Object.defineProperty(new Error("a"), "stack", { get() { times(100000, () => 1) } })',
+  "caught violations": "times(50, () => { try { crypto.unknown() } catch {} })",
   "the memory of a Buffer": "Buffer.alloc(700000)",
   "the conversion of a list": "new TextEncoder().encode(nested)",
   "the UTF-8 of a hashed text": 'crypto.createHash("sha256").update(wide)',
@@ -142,6 +151,52 @@ test("of a costly call's error, the recent calls keep only the text", () => {
   expect(calls.list()).toMatchObject([
     { error: null, errorText: expect.stringMatching(/^Error: heavy\n +at /) },
   ]);
+});
+
+test("no code of a thrown value runs after its call", () => {
+  const read = "{ get() { times.reads = (times.reads ?? 0) + 1; return 'a' } }";
+  const bodies = [
+    ...["'message'", "'name'", "'stack'", "'cause'", "Symbol.for('destiny.failure-details')"].map(
+      (key) => `throw Object.defineProperty(new Error("a"), ${key}, ${read})`,
+    ),
+    `throw new Error("a", { cause: Object.defineProperty({}, Symbol.toStringTag, ${read}) })`,
+    'throw new Proxy(new Error("a"), { getPrototypeOf() { times.reads++; return Error.prototype } })',
+  ];
+  const reads = "throw String(times.reads)";
+  const run = serviceOf(COLLECTIONS, [...bodies, reads], true);
+  for (const body of bodies) {
+    const error = run(body);
+    const before = run(reads);
+    expect(error instanceof Error).toBe(true);
+    expect(withDetails(failureText(error), error)).toMatch(/^a/);
+    expect(describeError(error)).toContain(": a");
+    expect(run(reads), body).toBe(before);
+  }
+});
+
+test("a background step counts the getters of an error", () => {
+  const guard = countingGuard({ call: (run) => run(), pure: (run) => run() });
+  const fail = (): never => {
+    throw Object.defineProperty(new Error("a"), "message", { get: () => countSteps(1e6) });
+  };
+  resetMeter(true, true);
+  expect(() => runStep(callLimitsOf({ work: WORK_MAX }), () => guard.pure(fail))).toThrow(LIMIT);
+});
+
+test("the description of a rejected promise runs no getter", () => {
+  const get = vi.fn();
+  expect(withoutGetters(Object.defineProperty(new Error("a"), "name", { get }))).toBe("a");
+  expect(withoutGetters(Object.defineProperty({ a: 1 }, "b", { get, enumerable: true }))).toEqual({ a: 1 });
+  expect(get).not.toHaveBeenCalled();
+});
+
+test("a package's reads of NODE_ENV are counted", () => {
+  const before = setResourcePolicy({ allow: [], onUse: refuseUse });
+  onTestFinished(() => void setResourcePolicy(before));
+  const read = (): unknown => Array.from({ length: 1_000 }, () => fixedNodeEnv(read));
+  resetMeter(true, true);
+  const limits = callLimitsOf({ work: WORK_MAX });
+  expect(() => runCall(limits, undefined, () => runGuarded(undefined, read))).toThrow(LIMIT);
 });
 
 test("the log does not format a large thrown value", () => {
