@@ -13,7 +13,7 @@ import workerThreads from "node:worker_threads";
 import type { Resource } from "@destiny/core/service/interface/resources";
 import type { Callee } from "@destiny/core/service/values/function-guard";
 import { currentScope } from "../built-ins/command-scope.ts";
-import { countSizeSteps } from "../realm/metering/meter.ts";
+import { sizeMeter } from "../built-ins/size-meter.ts";
 import { isCalledFrom, OWN_FILE } from "./call-sites.ts";
 import { violation, withoutNoting } from "./violations.ts";
 
@@ -179,7 +179,7 @@ function isHarmless(name: string, first: unknown): boolean {
 /** What a service finds in `NODE_ENV` if it may not read variables. `trap` is the function that the read has called. */
 export function fixedNodeEnv(trap: Callee): string | undefined {
   if (!isRestricted("environment") || policy.onUse !== refuseUse) return undefined;
-  countSizeSteps(NODE_ENV_STEPS);
+  sizeMeter.count(NODE_ENV_STEPS);
   if (policy.onNodeEnv !== undefined && isCalledFrom(OWN_FILE, trap)) policy.onNodeEnv(trap);
   // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
   return "production";

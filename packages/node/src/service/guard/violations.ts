@@ -4,7 +4,7 @@
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { currentScope, inScope } from "../built-ins/command-scope.ts";
-import { countSizeSteps } from "../realm/metering/meter.ts";
+import { sizeMeter } from "../built-ins/size-meter.ts";
 import { isCalledFrom } from "./call-sites.ts";
 import { agreedValues } from "./guarded-invocation.ts";
 
@@ -62,7 +62,7 @@ export function violation(message: string): Error {
   const error = new Error(message);
   if (running === undefined) return error;
   running.violation ??= error;
-  countSizeSteps(VIOLATION_STEPS);
+  sizeMeter.count(VIOLATION_STEPS);
   return error;
 }
 

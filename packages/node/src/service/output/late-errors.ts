@@ -4,8 +4,8 @@ import { promiseHooks } from "node:v8";
 import { StateOutsideCommandError } from "@destiny/core/service/values/data-errors";
 import type { HostLog } from "../../observability/host-log.ts";
 import { currentScope } from "../built-ins/command-scope.ts";
-import { meter } from "../realm/metering/meter.ts";
-import { withoutGetters } from "./take-snapshot.ts";
+import { sizeMeter } from "../built-ins/size-meter.ts";
+import { withoutGetters } from "./thrown-values.ts";
 
 /** The promises that a service created, in a command or in the continuation of such a promise. */
 const servicePromises = new WeakSet<Promise<unknown>>();
@@ -87,7 +87,7 @@ function logLateError(error: unknown): void {
     "error",
     "the service failed after its command had ended: commands must not use promises or callbacks",
     {
-      error: inspect(meter.countsSizes ? withoutGetters(error) : error, { customInspect: false }),
+      error: inspect(sizeMeter.isEnabled() ? withoutGetters(error) : error, { customInspect: false }),
       count: errorCount,
     },
   );

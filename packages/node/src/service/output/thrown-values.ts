@@ -1,59 +1,32 @@
-// A replica reads what a call has thrown after that call: for the reply, for the log and for its operator.
+// What a replica can learn about a thrown value without running code of the service.
 import { types } from "node:util";
-import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { countSizeSteps, meter, STEPS_PER_UNIT, withoutSteps } from "../realm/metering/meter.ts";
-import { ignoringErrors, takeSnapshot } from "./take-snapshot.ts";
 
-/** A call with fewer steps cannot have filled much memory. */
-const LIGHT_STEPS_MAX = 50_000;
+/** Of a value that is no error, the log shows so many levels, and so many members of each object. */
+const LEVELS = 2;
+const MEMBERS_MAX = 20;
 
-const heavy = new WeakSet<object>();
-
-/** Runs a counted call. If it throws, the getters of the thrown value count as its work. */
-export function countingThrown<Result>(run: () => Result): Result {
-  try {
-    return run();
-  } catch (error) {
-    const { call, limits } = meter;
-    if (call === undefined) throw error;
-    const snapshot = countedSnapshot(call.failure ?? error);
-    // Even `instanceof` runs the code of a proxy.
-    const passed = meter.countsSizes && inheritsFromProxy(error) ? snapshot : error;
-    const accessSteps = limits.workMax * STEPS_PER_UNIT - call.stepsMax || 0;
-    const thrown = call.failure ?? passed;
-    if (meter.steps + meter.sizeSteps + accessSteps > LIGHT_STEPS_MAX) heavy.add(Object(thrown));
-    throw passed;
-  }
-}
+/** The values that costly calls have thrown. */
+export const HEAVY_ERRORS: WeakSet<object> = new WeakSet();
 
 /** Whether a thrown value may hold much memory, in its members or in the frames of its stack. */
 export function isHeavy(error: unknown): boolean {
-  return typeof error === "string" || heavy.has(error as object);
+  return typeof error === "string" || HEAVY_ERRORS.has(error as object);
 }
 
-/** Runs a counted function of a background step, and throws the snapshot of its error. */
-export function throwingSnapshot<Result>(run: () => Result): Result {
-  try {
-    return run();
-  } catch (error) {
-    throw meter.countsSizes && !(error instanceof DamagedStateError) ? countedSnapshot(error) : error;
-  }
+/** A copy of a value's data, or an error's own message. */
+export function withoutGetters(value: unknown): unknown {
+  const shown = types.isNativeError(value) ? Object.getOwnPropertyDescriptor(value, "message")?.value : value;
+  return dataOf(shown, LEVELS);
 }
 
-/** The steps of getters become size steps, because feature level 7 has not counted them. */
-function countedSnapshot(error: unknown): unknown {
-  if (!meter.countsSizes || Object(error) !== error) return error;
-  const before = meter.steps + meter.sizeSteps;
-  const { snapshot, steps } = withoutSteps(() => ({
-    snapshot: takeSnapshot(error as object),
-    steps: meter.steps + meter.sizeSteps - before,
-  }));
-  if (steps > 0) ignoringErrors(() => countSizeSteps(steps));
-  return snapshot;
-}
-
-function inheritsFromProxy(value: unknown): boolean {
-  for (let next = value; Object(next) === next; next = Object.getPrototypeOf(next))
-    if (types.isProxy(next)) return true;
-  return false;
+function dataOf(value: unknown, levels: number): unknown {
+  if (Object(value) !== value) return value;
+  if (levels === 0) return "…";
+  if (types.isProxy(value) || types.isBoxedPrimitive(value) || ArrayBuffer.isView(value)) return {};
+  const member = (key: PropertyKey): unknown =>
+    dataOf(Object.getOwnPropertyDescriptor(value, key)?.value, levels - 1);
+  if (Array.isArray(value))
+    return Array.from({ length: Math.min(value.length, MEMBERS_MAX) }, (_, at) => member(at));
+  const keys = Object.keys(value as object).slice(0, MEMBERS_MAX);
+  return Object.fromEntries(keys.map((key) => [key, member(key)]));
 }

@@ -11,8 +11,8 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import type { QueryReport } from "../../observability/query-report.ts";
 import { describeError } from "../output/error-description.ts";
-import { countingThrown } from "../output/thrown-values.ts";
 import { runCall, runStep } from "./metering/budgets.ts";
+import { countingThrown } from "./metering/counted-errors.ts";
 import type { Evaluation, RealmVersion } from "./realm-program.ts";
 import { StaleQueries } from "./stale-queries.ts";
 

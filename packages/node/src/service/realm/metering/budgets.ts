@@ -2,7 +2,8 @@
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
-import { throwingSnapshot } from "../../output/thrown-values.ts";
+import { sizeMeter } from "../../built-ins/size-meter.ts";
+import { throwingSnapshot } from "./counted-errors.ts";
 import {
   CountedCall,
   countSizeSteps,
@@ -18,6 +19,9 @@ import {
 const CHARGED_UNITS_MIN = 128;
 /** The least charge for a call that reaches a limit. It covers loading the modules anew. */
 const FAILURE_UNITS = 40_000;
+
+sizeMeter.count = countSizeSteps;
+sizeMeter.isEnabled = () => meter.countsSizes;
 
 /** The background step that is running. */
 let step: { readonly limits: CallLimits; readonly onLimit: () => void; units: number } | undefined;

@@ -10,7 +10,7 @@ import { fixedNodeEnv, refuseUse, setResourcePolicy } from "../../guard/resource
 import { ENTERED } from "../../hosting/hosting.ts";
 import { describeError } from "../../output/error-description.ts";
 import { RecentCalls } from "../../output/recent-calls.ts";
-import { withoutGetters } from "../../output/take-snapshot.ts";
+import { withoutGetters } from "../../output/thrown-values.ts";
 import { hostingOf } from "../../placement/placement.ts";
 import { countingGuard, runCall, runStep } from "./budgets.ts";
 import { countSteps, resetMeter } from "./meter.ts";

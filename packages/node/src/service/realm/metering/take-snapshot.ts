@@ -1,16 +1,12 @@
 // Copies all that a replica reads of a thrown value. The copy has no getter, proxy or class of the service.
-import { types } from "node:util";
 import { ERROR_SNAPSHOTS } from "@destiny/core/service/values/error-snapshots";
 import { LAST_LINE } from "@destiny/core/service/values/failure-details";
 import { CALLER_TEXT, failureText } from "@destiny/core/service/values/failure-text";
 import { originalOf, withOriginal } from "@destiny/core/service/values/original-error";
-import { noteThrown } from "../realm/metering/meter.ts";
-import { CAUSES_MAX } from "./error-description.ts";
-import { copyFrames, HIDDEN_CAUSES } from "./hidden-stacks.ts";
-
-/** Of a value that is no error, the log shows so many levels, and so many members of each object. */
-const LEVELS = 2;
-const MEMBERS_MAX = 20;
+import { CAUSES_MAX } from "../../output/error-description.ts";
+import { copyFrames, HIDDEN_CAUSES } from "../../output/hidden-stacks.ts";
+import { withoutGetters } from "../../output/thrown-values.ts";
+import { noteThrown } from "./meter.ts";
 
 /** Runs the getters of a thrown value, and registers the copy as its snapshot. */
 export function takeSnapshot(error: object): object {
@@ -28,7 +24,7 @@ export function takeSnapshot(error: object): object {
 }
 
 function copyOf(value: unknown, causes: number): unknown {
-  if (!ignoringErrors(() => value instanceof Error)) return dataOf(value, LEVELS);
+  if (!ignoringErrors(() => value instanceof Error)) return Object(value) === value ? Object(withoutGetters(value)) : value;
   const error = value as Error;
   const copy: Error = Object.create(Error.prototype);
   for (const key of ["name", "message", "stack"] as const) {
@@ -38,24 +34,6 @@ function copyOf(value: unknown, causes: number): unknown {
   copyFrames(error, copy);
   if (causes > 0) copy.cause = copyOf(HIDDEN_CAUSES.get(error) ?? ignoringErrors(() => error.cause), causes - 1);
   return copy;
-}
-
-/** A copy of a value's data, or an error's own message. Runs no getter. */
-export function withoutGetters(value: unknown): unknown {
-  const shown = types.isNativeError(value) ? Object.getOwnPropertyDescriptor(value, "message")?.value : value;
-  return dataOf(shown, LEVELS);
-}
-
-function dataOf(value: unknown, levels: number): unknown {
-  if (Object(value) !== value) return value;
-  if (levels === 0) return "…";
-  if (types.isProxy(value) || types.isBoxedPrimitive(value) || ArrayBuffer.isView(value)) return {};
-  const member = (key: PropertyKey): unknown =>
-    dataOf(Object.getOwnPropertyDescriptor(value, key)?.value, levels - 1);
-  if (Array.isArray(value))
-    return Array.from({ length: Math.min(value.length, MEMBERS_MAX) }, (_, at) => member(at));
-  const keys = Object.keys(value as object).slice(0, MEMBERS_MAX);
-  return Object.fromEntries(keys.map((key) => [key, member(key)]));
 }
 
 /** A getter's error does not replace the call's. The call itself remembers a limit that it has reached. */
