@@ -67,7 +67,7 @@ const WITH_COLLECTIONS = {
   "the removal of parameters": 'new URLSearchParams(equals).delete("a")',
   "the origin of a blob": "times(10, () => blob.origin)",
   "the pattern of an assertion": "times(10, () => assert.doesNotMatch(lines, /\\s{1,50}x/))",
-  "a loose comparison": "times(200, () => assert.notEqual(1, long))",
+  "a loose comparison": 'const digits = "1".repeat(20000); times(200, () => assert.notEqual(1, digits))',
   "a deep comparison": "assert.deepEqual(some, others)",
   "the names of events": "times(100, () => emitter.eventNames())",
   "unlisted members": "times(1000, () => crypto.unknown)",
