@@ -6,9 +6,9 @@ import { EditableService } from "./support/editable-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
-/** The first calls compute so much that they take turns. Then a regular expression backtracks, which is not counted. */
+/** The first calls compute so much that they take turns. Then a regular expression backtracks inside `with`, where calls are not counted. */
 const COSTLY_CALLS = 6;
-const BODY = `for (let i = 0; i < 6e5; i++); if (++state.value > ${COSTLY_CALLS}) /(a+)+b/.test("a".repeat(99));`;
+const BODY = `for (let i = 0; i < 6e5; i++); if (++state.value > ${COSTLY_CALLS}) Function("a", "with (/(a+)+b/) test(a)")("a".repeat(99));`;
 
 test("a function that never returns is logged, SIGTERM ends the replicas, and a corrected service goes on", async () => {
   using service = new EditableService(BODY, "0.7");

@@ -23,7 +23,7 @@ const { OperationRunner } = await load("core/replica/execution/operation-runner"
 const { Schedule } = await load("core/replica/execution/time/schedule");
 const { digestOf } = await load("crypto/hash/sha256");
 const { hostingOf } = await load("node/service/placement/placement");
-const { CountedCall, meter, STEPS_PER_UNIT } = await load("node/service/realm/metering/meter");
+const { CountedCall, meter, STEPS_PER_UNIT, SIZE_MARGIN = 1 } = await load("node/service/realm/metering/meter");
 const { guardService } = await load("node/service/running/guard-service");
 
 const LEVELS = { featureLevel: level ? Number(level) : NEWEST_FEATURE_LEVEL };
@@ -34,8 +34,6 @@ if (LEVELS.featureLevel < 7 || LEVELS.featureLevel > NEWEST_FEATURE_LEVEL)
 const VERSION = { name: "prices", version: "1", rules: "0.7", allow: [] } as const;
 const CALLER = digestOf(Uint8Array.of(1));
 const OCCASION = { caller: CALLER, origin: CALLER, isScheduled: false, seq: 1, entry: 0, time: 1.8e12 };
-/** As in the meter. */
-const SIZE_MARGIN = 3;
 
 /** How a call has ended. */
 export interface Ending {

@@ -52,12 +52,14 @@ function indexOf(key: unknown): number {
 export function store<Value>(owner: unknown, key: unknown, value: Value): Value {
   if (typeof key !== "number" || typeof value !== "number" || !ArrayBuffer.isView(owner))
     chargeStore(owner, key, value);
+  else chargeSize(10);
   return value;
 }
 
 function chargeStore(owner: unknown, key: unknown, value: unknown): void {
   if (meter.call === undefined || Object(owner) !== owner) return;
   const index = indexOf(key);
+  chargeSize(6);
   if (ArrayBuffer.isView(owner)) chargeElement(owner, value);
   else if (index >= 0) chargeItem(owner as object, index);
   else if (key !== "length") chargeSize(typeof key === "number" ? 2 * MEMBER_STEPS : MEMBER_STEPS);
@@ -86,7 +88,6 @@ export function newListSteps(length: number): number {
 }
 
 function chargeItem(owner: object, index: number): void {
-  chargeSize(4);
   if (owner !== lastOwner && isProxy(owner)) return;
   lastOwner = owner;
   if (index in owner) return;

@@ -3,10 +3,10 @@
 import { meter as sharedMeter } from "../../metering/meter.ts";
 import { enter, leave } from "../metering/counters.ts";
 import { read } from "./joined-texts.ts";
-import { after, type BuiltIn, chargeSize, memorySteps, type Price } from "./sizes.ts";
+import { after, type BuiltIn, before, chargeSize, lengthOf, memorySteps, type Price } from "./sizes.ts";
 
 const meter = sharedMeter;
-const CALL_STEPS = 4;
+const CALL_STEPS = 14;
 const { apply, construct } = Reflect;
 const { call } = Function.prototype;
 const CONTAINERS = [Array, Map, Set, Object.getPrototypeOf(Int8Array)];
@@ -55,13 +55,15 @@ function withOwnCall(given: BuiltIn): object {
   return { call: (self: unknown, ...args: unknown[]) => apply(given, self, args) };
 }
 
+const bySource = before((_, [source]) => 300 + 100 * lengthOf(source));
 const byResult = after((made) => 2 * memorySteps(made));
 
-/** As {@link priced}, for `new`. A subclass reaches its built-in constructor by `super`, and is charged for its result. */
+/** As {@link priced}, for `new`. A subclass reaches its built-in constructor by `super`, and is charged here. */
 export function constructed(given: unknown): unknown {
   const found = priced(given);
   if (found !== given || typeof given !== "function" || Object.getPrototypeOf(given) === Function.prototype)
     return found;
+  if (Object.prototype.isPrototypeOf.call(RegExp, given)) return pricedVersion(given as BuiltIn, bySource);
   const isContainer = CONTAINERS.some((each) => Object.prototype.isPrototypeOf.call(each, given));
   return isContainer ? pricedVersion(given as BuiltIn, byResult) : given;
 }

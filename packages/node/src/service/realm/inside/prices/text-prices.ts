@@ -98,7 +98,7 @@ function isLatin1(text: string): boolean {
 /** Charges a conversion of `portable-text.ts`, which handles each run of assigned characters by itself. */
 function converting(stepsOfRun: (run: string) => number): Price {
   return ofText((builtIn, text, args) => {
-    chargeSize(10 + text.length);
+    chargeSize(30 + text.length);
     if (!isLatin1(text)) {
       chargeSize(50 + 3 * text.length);
       convertAsUnicode14(text, (run) => {
