@@ -23,7 +23,7 @@ const object = itemsOf(`
 `);
 const exotic = itemsOf(`
   { length: N } ¦ { length: N * N / 256 } ¦ { raw: { length: N } } ¦ new String("a".repeat(N)) ¦ new Error("a".repeat(N))
-  nest(N / 128, (v) => Object.create(v)) ¦ new Proxy(Array(N).fill(1), {}) ¦ { t: "7".repeat(N), toString() { return this.t } }
+  nest(8, (v) => Object.create(v)) ¦ new Proxy(Array(N).fill(1), {}) ¦ { t: "7".repeat(N), toString() { return this.t } }
 `);
 const bytes = itemsOf(`
   new Uint8Array(N) ¦ Buffer.alloc(N, "aä") ¦ Buffer.alloc(N, 255) ¦ Float64Array.from(times(N / 8, (k) => (k * 7919 % 10007) / 7))

@@ -74,3 +74,16 @@ export function clonedSpreadOf({ properties }: Acorn.ObjectExpression): Node | u
     ? first
     : undefined;
 }
+
+/** The function that a node defines as `toString`, `valueOf` or `Symbol.toPrimitive` of an object. */
+export function conversionDefinedBy(node: Node): (Acorn.Function & Node) | undefined {
+  if (node.type !== "AssignmentExpression" && !("key" in node)) return undefined;
+  const [key, value] = "key" in node ? [node.key, node.value] : [node.left, node.right];
+  return value && "params" in value && isConversionName(key) ? value : undefined;
+}
+
+function isConversionName(node: Node): boolean {
+  return node.type === "MemberExpression"
+    ? isConversionName(node.property)
+    : /^(toString|valueOf|toPrimitive)$/.test(nameOf(node));
+}

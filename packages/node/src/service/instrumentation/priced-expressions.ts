@@ -1,5 +1,5 @@
 import type * as Acorn from "acorn";
-import { clonedSpreadOf, isPath, isSmall, isSpread } from "./expression-kinds.ts";
+import { clonedSpreadOf, conversionDefinedBy, isPath, isSmall, isSpread } from "./expression-kinds.ts";
 import { RUNTIME } from "./insertions.ts";
 import { nameOf, sizeStepsOf } from "./node-steps.ts";
 import type { Planner } from "./planner.ts";
@@ -16,6 +16,8 @@ export class PricedExpressions implements Planner {
   readonly #temporaries: Temporaries;
   readonly #operators: PricedOperators;
   readonly #calls: PricedCalls;
+  /** The functions that convert their object to a primitive. */
+  readonly #conversions = new Set<Node | undefined>();
   readonly #tagged = new Set<Node>();
   /** The enclosing function and its enclosing loops, from the outside in. */
   #regions: readonly Node[] = [];
@@ -32,6 +34,7 @@ export class PricedExpressions implements Planner {
   plan(node: Node): (() => void) | undefined {
     const leave = this.#temporaries.enter(node);
     this.#sizeSteps += sizeStepsOf(node);
+    this.#planConversion(node);
     this.#planOperation(node);
     if (!("body" in node) || Array.isArray(node.body)) return leave;
     const [regions, { withDepth }] = [this.#regions, this.#calls];
@@ -59,6 +62,15 @@ export class PricedExpressions implements Planner {
 
   beginBody(): () => string {
     return this.#temporaries.beginBody();
+  }
+
+  #planConversion(node: Node): void {
+    const pass = (result: Node): void => this.#wraps.add(result, `${RUNTIME}.converted((`, "))");
+    const conversion = conversionDefinedBy(node);
+    if (conversion?.expression) pass(conversion.body);
+    else if (conversion) this.#conversions.add(conversion);
+    else if (node.type === "ReturnStatement" && node.argument && this.#conversions.has(this.#regions[0]))
+      pass(node.argument);
   }
 
   #planOperation(node: Node): void {

@@ -119,6 +119,8 @@ a = text(1e5), b = text(1e5) | a === b
 a = text(1e5), b = text(1e5) | a < b
 a = text(1e5), b = text(1e5) | switch (a) { case b: }
 a = text(1e4) | a * 1
+a = text(1e4), o = { toString() { return a } } | o * 1
+a = new String(text(1e4)) | a * 1
 a = text(1e4) | ({ a }).a++
 a = text(1e4) | Math.round(a)
 a = text(1e4), o = { convert: Number } | o.convert(a)

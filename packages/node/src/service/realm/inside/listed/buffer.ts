@@ -157,8 +157,10 @@ export function bufferModule(): Members {
     ...{ alloc, from, concat, of: (...items: number[]) => from(items) },
     ...membersNamed("allocUnsafe allocUnsafeSlow", () => (size: number) => alloc(size)),
     ...linear(NodeBuffer, "byteLength compare", 1 / BYTES_PER_STEP),
-    isEncoding: (name: unknown) =>
-      typeof name === "string" && name.length <= ENCODING_LENGTH_MAX && NodeBuffer.isEncoding(name),
+    isEncoding(name: unknown): boolean {
+      countSizeSteps(KEPT_STEPS.object);
+      return typeof name === "string" && name.length <= ENCODING_LENGTH_MAX && NodeBuffer.isEncoding(name);
+    },
     isBuffer: (value: unknown) => value instanceof Bytes,
     prototype: Object.assign(Bytes.prototype, methods(), { constructor: Buffer }),
   });

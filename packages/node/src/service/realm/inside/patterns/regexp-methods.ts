@@ -123,7 +123,7 @@ function withCopy(regExp: RegExp, addedFlag: string): { lastIndex?: number } {
   const given = textOf(regExp.flags);
   const flags = given.includes(addedFlag) ? given : given + addedFlag;
   const { source } = compiled(
-    isRegExp(regExp) ? patternOf(regExp).source : textOf(regExp.source),
+    isRegExp(regExp) ? patternOf(regExp).source : textOf(Object(regExp).source),
     flags,
     false,
   );

@@ -44,7 +44,11 @@ function noteChange(table: { readonly size: number }, key: unknown, added: numbe
   const deletions = deletionsByTable.get(table);
   if (added < 0) {
     chargeSize(STEPS.object);
-    deletionsByTable.set(table, { count: (deletions?.count ?? 0) + 1, lastKey: key, renewals: deletions?.renewals ?? 0 });
+    deletionsByTable.set(table, {
+      count: (deletions?.count ?? 0) + 1,
+      lastKey: key,
+      renewals: deletions?.renewals ?? 0,
+    });
   } else if (deletions !== undefined && deletions.lastKey === key) {
     deletions.renewals += 1;
     chargeSize(Math.min(deletions.renewals, table.size) / 3);

@@ -55,6 +55,7 @@ const OTHER_PRICES: PriceList = {
   console: {
     "log info warn error debug trace dir table assert": fixed(PRINT_STEPS, printing),
   },
+  "Symbol.prototype": { "valueOf @toPrimitive": null },
   Error: { captureStackTrace: fixed(ERROR_STEPS) },
   "Function.prototype": { toString: after((text) => 100 + 20 * lengthOf(text)), "@hasInstance": null },
   globalThis: {

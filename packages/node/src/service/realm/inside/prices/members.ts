@@ -63,16 +63,14 @@ function chargeStore(owner: unknown, key: unknown, value: unknown): void {
   if (ArrayBuffer.isView(owner)) chargeElement(owner, value);
   else if (index >= 0) chargeItem(owner as object, index);
   else if (key !== "length") chargeSize(typeof key === "number" ? 2 * MEMBER_STEPS : MEMBER_STEPS);
-  else if (Array.isArray(owner) && !isProxy(owner)) {
-    // Converting an object here would run its method once more.
-    const length = typeof value === "object" ? lengthInList(value) : Number(numeric(value));
-    chargeSize(8 + newListSteps(length - owner.length));
-    rooms().delete(owner);
-  }
+  else if (Array.isArray(owner) && !isProxy(owner)) chargeLength(owner, value);
 }
 
-function lengthInList(value: unknown): number {
-  return Array.isArray(value) ? Number(value) : 0;
+function chargeLength(list: unknown[], value: unknown): void {
+  // Converting another object here would run its method once more.
+  const length = Object(value) === value && !Array.isArray(value) ? 0 : Number(numeric(value));
+  chargeSize(20 + newListSteps(length - list.length));
+  rooms().delete(list);
 }
 
 /** A value that is converted for a typed array. */
@@ -92,7 +90,8 @@ function chargeItem(owner: object, index: number): void {
   lastOwner = owner;
   if (index in owner) return;
   chargeSize(NEW_ITEM_STEPS);
-  if (index < FIRST_ROOM) return chargeSize(index > 0 && index - 1 in owner ? 0 : STEPS.item * (1.5 * index + FIRST_ROOM));
+  if (index < FIRST_ROOM)
+    return chargeSize(index > 0 && index - 1 in owner ? 0 : STEPS.item * (1.5 * index + FIRST_ROOM));
   const room = rooms().get(owner) ?? 0;
   if (index < room) return;
   const length = Array.isArray(owner) && !SPARSE_LISTS.has(owner) ? owner.length : 0;
@@ -133,7 +132,7 @@ export function enumerated<Value>(value: Value): Value {
   if (meter.call === undefined) return value;
   const hasIndexes = typeof value === "string" || Array.isArray(value) || ArrayBuffer.isView(value);
   if (hasIndexes && !SPARSE_LISTS.has(value as object)) {
-    chargeSize(100);
+    chargeSize(typeof value === "string" ? 600 : 150);
     return indexed(value);
   }
   let each = Object(value);

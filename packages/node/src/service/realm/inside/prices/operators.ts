@@ -1,23 +1,30 @@
 // The prices of conversions and of operators. Instrumented code skips them for two numbers.
+import { isDate, isNativeError, isStringObject } from "node:util/types";
 import { digitSteps, productSteps, wordSteps, wordsOf } from "./big-integers.ts";
 import { read } from "./joined-texts.ts";
-import { chargeSize, STEPS } from "./sizes.ts";
+import { chargeSize, lengthOf, STEPS } from "./sizes.ts";
 
 /** The conversion of an object. A list and a service's own method count their work themselves. */
 function objectSteps(value: unknown): number {
   if (typeof value === "function") return 3_000;
-  return typeof value === "object" && value !== null ? 50 : 0;
+  if (typeof value !== "object" || value === null) return 0;
+  if (isDate(value)) return 20;
+  if (isStringObject(value)) return 70 + read(String.prototype.valueOf.call(value)).length;
+  return (
+    70 + (isNativeError(value) ? lengthOf(Reflect.getOwnPropertyDescriptor(value, "message")?.value) : 0)
+  );
 }
 
 /** V8 stops at a first character that is no digit, sign or space. */
 function mayBeNumber(text: string): boolean {
   const first = text.charCodeAt(0);
-  return first <= 0x39 || first >= 0x7f || text.startsWith("Infinity");
+  if (first > 0x39) return text.charAt(0).trim() === "" || text.startsWith("Infinity");
+  return first <= 0x20 || first >= 0x2b;
 }
 
 /** A value that is converted to a number. */
 export function numeric<Value>(value: Value): Value {
-  if (typeof value === "string") chargeSize(12 + (mayBeNumber(read(value)) ? value.length : 0));
+  if (typeof value === "string") chargeSize(20 + (mayBeNumber(read(value)) ? value.length : 0));
   else if (typeof value !== "number")
     chargeSize(typeof value === "bigint" ? wordSteps(wordsOf(value)) : objectSteps(value));
   return value;
@@ -27,7 +34,8 @@ export function numeric<Value>(value: Value): Value {
 export function printed<Value>(value: Value): Value {
   if (typeof value === "number") chargeSize((value | 0) === value ? 6 : STEPS.fraction);
   else if (typeof value === "bigint") chargeSize(digitSteps(wordsOf(value)));
-  else if (typeof value !== "string") chargeSize(value instanceof Date ? 300 : objectSteps(value));
+  else if (typeof value !== "string")
+    chargeSize(typeof value === "object" && isDate(value) ? 300 : objectSteps(value));
   return value;
 }
 

@@ -55,17 +55,23 @@ function withOwnCall(given: BuiltIn): object {
   return { call: (self: unknown, ...args: unknown[]) => apply(given, self, args) };
 }
 
+const pricedClasses = new WeakMap<object, BuiltIn>();
 const bySource = before((_, [source]) => 300 + 100 * lengthOf(source));
-const byResult = after((made) => 2 * memorySteps(made));
+const byResult = after((made) => 50 + 2 * memorySteps(made));
 
 /** As {@link priced}, for `new`. A subclass reaches its built-in constructor by `super`, and is charged here. */
 export function constructed(given: unknown): unknown {
   const found = priced(given);
   if (found !== given || typeof given !== "function" || Object.getPrototypeOf(given) === Function.prototype)
     return found;
-  if (Object.prototype.isPrototypeOf.call(RegExp, given)) return pricedVersion(given as BuiltIn, bySource);
-  const isContainer = CONTAINERS.some((each) => Object.prototype.isPrototypeOf.call(each, given));
-  return isContainer ? pricedVersion(given as BuiltIn, byResult) : given;
+  if (!pricedClasses.has(given)) pricedClasses.set(given, pricedClass(given as BuiltIn));
+  return pricedClasses.get(given);
+}
+
+function pricedClass(given: BuiltIn): BuiltIn {
+  const extendsClass = (base: object): boolean => Object.prototype.isPrototypeOf.call(base, given);
+  if (extendsClass(RegExp)) return pricedVersion(given, bySource);
+  return CONTAINERS.some(extendsClass) ? pricedVersion(given, byResult) : given;
 }
 
 /** For a built-in that calls its argument at this place, as in `texts.map(Number)`. */

@@ -13,13 +13,18 @@ export const PRICES_RUNTIME: object = {
   ...{ name, defined, store, indexed, enumerated, copied, listed, passed, rests },
   iterated(source: unknown): unknown {
     if (typeof source === "string") read(source);
- else if (!Array.isArray(source)) chargeSize(skippingSteps(source));
+    else if (!Array.isArray(source)) chargeSize(skippingSteps(source));
     return source;
   },
   /** The source of a list's pattern with a rest. */
   exhausted(source: unknown): unknown {
     chargeListing(source);
     return source;
+  },
+  /** The result of a method that converts an object. V8 goes on to read that result. */
+  converted(value: unknown): unknown {
+    if (typeof value === "string") chargeSize(value.length);
+    return typeof value === "bigint" ? printed(value) : value;
   },
   /** The value of a `case`. */
   compared(value: unknown): unknown {

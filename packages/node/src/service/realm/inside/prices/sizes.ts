@@ -19,7 +19,7 @@ export const STEPS = {
   entry: 30,
   /** Of a list for which V8 has no fast path. */
   slowItem: 15,
-  comparedCharacter: 1 / 16,
+  comparedCharacter: 0.0625,
   /** Printing a number that is no small integer. */
   fraction: 40,
 } as const;
