@@ -24,6 +24,8 @@ export const [NO_NUMBER, TEXT]: readonly [string, string] = ['!="number"', '=="s
 export class PricedOperators {
   readonly #wraps: Wraps;
   readonly #temporaries: Temporaries;
+  /** The sums that are the left operand of another sum. */
+  readonly #partialSums = new Set<Node>();
 
   constructor(wraps: Wraps, temporaries: Temporaries) {
     this.#wraps = wraps;
@@ -34,10 +36,21 @@ export class PricedOperators {
     const { operator, left, right } = node;
     if (operator === "in") return this.key(left);
     if (takesConstantTime(node)) return;
-    if (operator === "+") this.#temporaries.check(node, TEXT, "joined");
     const name = this.#temporaries.name(0);
-    this.#temporaries.keep(left, name);
+    if (operator === "+") this.#sum(node, name);
+    else this.#temporaries.keep(left, name);
     this.#rightOperand(operator, name, right, 1);
+  }
+
+  /** `a + b + c` becomes `(v = a + b, v = v + c)`, because V8 cannot parse hundreds of nested parentheses. */
+  #sum(node: Acorn.BinaryExpression, name: string): void {
+    const { left } = node;
+    const continues = left.type === "BinaryExpression" && left.operator === "+" && !takesConstantTime(left);
+    const next = `,typeof ${name}${TEXT}&&${RUNTIME}.joined(${name}),${name}=${name}`;
+    if (this.#partialSums.has(node)) this.#wraps.add(node, continues ? "" : `${name}=`, next);
+    else this.#temporaries.check(node, TEXT, "joined");
+    if (continues) this.#partialSums.add(left);
+    else this.#temporaries.keep(left, name);
   }
 
   /** A computed name of a member. The first `held` variables stay as they are. */

@@ -77,6 +77,11 @@ return Set([1])
 return [[...new Uint8Array(new Set([1]))], [...Uint8Array.from("12")], new Uint8Array(new ArrayBuffer(4), 1).length, [3, 10, 2].sort(), [, 1].findIndex((a) => a)]
 return [Object.groupBy([1, 2], (a) => a % 2)[1], new Set([1]).union(new Set([2])).size, [1, 2].values().drop(1).toArray(), new AggregateError([1], "a").errors]
 return [String.raw\`a\${1}\`, ((parts, a) => parts[0] + a)\`a\${1}\`, new Date(0).toISOString(), new Error("a", { cause: 1 }).cause]
+class C extends Set { get size() { return [...this].length } } return new C().add(1).size
+class C extends Map { #n = 0; get size() { return this.#n } set(a, b) { return super.set(a, b) } } return new C([[1, 2]]).get(1)
+for (const a of new Proxy(new Set([1]), { get: (all, key) => all[key].bind(all) })) return a
+const Bound = Map.bind(null); return new Bound() instanceof Bound
+const a = 1; return a + a + a + "b" + (a + a + a) + a
 with ({ a: 1, f() { return this.a } }) return f(1)
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
 const [plain, sized] = [runnerOf(ORDINARY, PLAIN), runnerOf(ORDINARY, LEVEL_8)];
@@ -89,7 +94,7 @@ test.each(ORDINARY)("counting sizes changes no result or message: %s", (body) =>
 const FORMS = {
   T: "x y R.n R[E] (R.n) R.s R.length".split(" "),
   R: "o o R.o R.f(E) R[(E,'f')](E) f(E,E) (R?.o) (R.f)(E) R.valueOf() (E,R)".split(" "),
-  E: `x y 2 'n' T (E+E) (E-E*E) (E<E) (E===E) (E==E) (E>>E) (T+=E) (T*=E) (T=E) (T??=E) (T++) (--T) (-E) \`\${E}\${E}\`
+  E: `x y 2 'n' T (E+E) (E+E+E-E+E+E) (E-E*E) (E<E) (E===E) (E==E) (E>>E) (T+=E) (T*=E) (T=E) (T??=E) (T++) (--T) (-E) \`\${E}\${E}\`
     R?.f(E).n R.u?.f(E).n R.f?.(E)?.[E] R.u?.(E).o.f(E) R?.o?.valueOf().s.charAt(E) f?.(E).n (E\tin\tR) Math.max(E,E)
     (delete\tR?.[E]) ((a=E)=>a+E)() (new\t(class{a=E})).a [...[E]][0] ({[E]:E}).n`.split(/[ \n]+/),
 };
@@ -138,6 +143,7 @@ a = list(2e3) | { const [, ...rest] = a }
 a = wide(200) | for (const key in a) break
 a = wide(100) | (({ k1, ...rest }) => 1)(a)
 a = 2e3 | [].length = a
+a = { length: 2e3 } | Object.assign([], a)
 a = 1e3 | ({})[a] = 1
 a = list(200), A = class extends Set {} | new A(a)
 a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
@@ -158,6 +164,10 @@ const a = list(1e5), o = { is: Array.isArray }; for (const each of a) o.is(a), a
 const byId = {}; for (let i = 0; i < 1e5; i++) byId[i * 7919] = i
 new Set(list(1e5).map((i) => 1.7e12 + i * 1000))
 text(2400, "Vertrag über Lieferungen – ").normalize("NFC")
+const recent = new Set(list(2e4)); for (let i = 0; i < 5e4; i++) recent.delete(i % 2e4), recent.add(i % 2e4)
+const a = text(2e4, "12,"); for (let i = 0; i < a.length; i += 3) parseInt(a.slice(i))
+const keys = list(2e3).map((i) => String(i).padEnd(64)); for (let i = 0; i < 1e4; i++) keys.indexOf(keys[i % 9])
+const a = list(1e4); for (const each of a) Object.isFrozen(a)
 let n = 4.9e6; while (n--); Number(text(1e6))
 `);
 const cheap = runnerOf(CHEAP, LEVEL_8);
@@ -166,10 +176,25 @@ test.each(CHEAP)("a large operand alone fails no call: %s", (body) => {
   expect(cheap(body)).toBeNull();
 });
 
+test("a sum of thousands of terms compiles", () => {
+  const body = `const a = 1; return a${" + a".repeat(3_499)}`;
+  expect(runnerOf([body], LEVEL_8)(body)).toBe(3_500);
+});
+
+test.each([
+  ["the words of an error", "try { a } catch (e) { console.assert(1, e + '') }", "a }", "another }"],
+  ["the hidden members of a function", "Object.assign({}, function () { 'a' })", "'a'", "'use strict'"],
+])("a count does not depend on %s", (_, body, part, other) => {
+  const bodies = [body, body.replace(part, other)];
+  const run = runnerOf(bodies, LEVEL_8);
+  const [first, second] = bodies.map((each) => run(each) ?? work.units);
+  expect(second).toBe(first);
+});
+
 test("a count does not depend on earlier calls", () => {
   const [leaves, reads] = [
-    "const a = text(500); a + a; ({})[text(2e4)]",
-    "text(1000)[0]; ({})[text(2e4, 'b')]",
+    "const a = text(500); a + a; ({})[text(2e4)]; Array.prototype[5e3] = 1",
+    "text(1000)[0]; ({})[text(2e4, 'b')]; for (const key in Array.prototype);",
   ];
   const run = runnerOf([leaves, reads], LEVEL_8);
   const [first, , second] = [reads, leaves, reads].map((body) => run(body) ?? work.units);

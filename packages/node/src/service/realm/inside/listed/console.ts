@@ -3,6 +3,7 @@ import { types } from "node:util";
 import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
 import { wholeStackOf } from "../../../output/hidden-stacks.ts";
 import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
+import { V8_MESSAGE_MAX } from "../prices/sizes.ts";
 import { converted } from "./conversions.ts";
 import { callNode, forNode, sizeOf } from "./node-calls.ts";
 import { type Members, membersNamed } from "./unlisted.ts";
@@ -32,7 +33,7 @@ export function consoleObject(printer: Console, outer: Global): Members {
     (name) =>
       (...given: unknown[]) => {
         const before = meter.sizeSteps;
-        const copies = given.map((each) => printable(each, 0, outer));
+        const copies = given.map((each) => printableArgument(each, outer));
         if (name === "table" && meter.countsSizes) countTable(copies, meter.sizeSteps - before);
         callNode(`console.${name}()`, LINE_STEPS, () => print(name, copies));
       },
@@ -72,6 +73,14 @@ function printableScalar(value: unknown): unknown {
 function printableError(error: Error): string {
   countSizeSteps(PRINT_STEPS.stack);
   return wholeStackOf(error);
+}
+
+/** A short text may have a message of V8, so its length must not count. */
+function printableArgument(value: unknown, outer: Global): unknown {
+  if (!meter.countsSizes || typeof value !== "string" || value.length > V8_MESSAGE_MAX)
+    return printable(value, 0, outer);
+  countSizeSteps(V8_MESSAGE_MAX + PRINT_STEPS.line * value.split("\n").length);
+  return value;
 }
 
 function printable(value: unknown, depth: number, outer: Global): unknown {

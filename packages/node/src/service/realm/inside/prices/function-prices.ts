@@ -1,4 +1,5 @@
 // The built-ins that call or make functions. A function that they make while a module loads may run in a call.
+import { isProxy } from "node:util/types";
 import { checkArguments, enter, levelsOf } from "../metering/counters.ts";
 import { countedSource } from "../metering/generated-functions.ts";
 import { itemsIn } from "./list-prices.ts";
@@ -25,6 +26,8 @@ const bind: Price = (builtIn, self, args) => {
   const bound = apply(builtIn, self, args) as BuiltIn;
   if (priced(self) === self && args.length < 8) return bound;
   chargeSize(400);
+  // `instanceof` asks the target of a bound function for its prototype.
+  if (priced(self) !== self && !isProxy(self)) Object(priced(self)).prototype = Object(self).prototype;
   const counted = apply(builtIn, priced(self), args) as BuiltIn;
   // Each call passes the bound arguments again.
   if (args.length >= 8) setPrice(counted, fixed(STEPS.item * args.length));

@@ -4,6 +4,13 @@ import { wordsOf } from "./big-integers.ts";
 import { read } from "./joined-texts.ts";
 import { chargeSize, lengthOf, perCall, STEPS } from "./sizes.ts";
 
+interface Deletions {
+  readonly count: number;
+  readonly lastKey: unknown;
+  /** How often each key has been added right after its deletion. */
+  readonly renewals: Map<unknown, number>;
+}
+
 /** V8's `String::kMaxHashCalcLength`. */
 const HASHED_LENGTH_MAX = 16_383;
 const BUCKETS = 1_024;
@@ -14,7 +21,7 @@ const longKeys = perCall(() => new Map<number, Set<string>>());
 /** For each large map or set, how many numbers it has taken into each bucket. */
 const bucketsByTable = new WeakMap<object, Uint32Array>();
 /** V8 keeps a table's deleted entries until it next rebuilds the table. */
-const deletionsByTable = new WeakMap<object, { count: number; lastKey: unknown; renewals: number }>();
+const deletionsByTable = new WeakMap<object, Deletions>();
 const bits = new DataView(new ArrayBuffer(8));
 
 /** A text that is looked up in any hash table, such as the members of an object. */
@@ -29,29 +36,31 @@ export function chargeTextKey(key: string): void {
   if (others.size > size) chargeSize(STEPS.character * length);
 }
 
-/** An access to a map or set, which has changed the table's size by `added`. */
-export function chargeKey(table: { readonly size: number }, key: unknown, added: number): void {
+/** An access to a map or set, which had `sizeBefore` entries. */
+export function chargeKey(table: object, key: unknown, sizeBefore: number): void {
+  const size = lengthOf(table);
+  const added = size - sizeBefore;
   if (added > 0) chargeSize(STEPS.entry);
-  if (added !== 0 && table.size >= SMALL_TABLE) noteChange(table, key, added);
+  if (added !== 0 && size >= SMALL_TABLE) noteChange(table, size, key, added);
   if (typeof key === "string") return chargeTextKey(key);
   if (typeof key !== "number" && typeof key !== "bigint") return;
   const compared = typeof key === "number" ? 1 : 2 + wordsOf(key) / 4;
-  chargeSize(compared * (table.size < SMALL_TABLE ? 1 + table.size / 8 : collisions(table, key, added)));
+  chargeSize(compared * (size < SMALL_TABLE ? 1 + size / 8 : collisions(table, size, key, added)));
 }
 
 /** A key that is deleted and added again collides with its own deleted entries. */
-function noteChange(table: { readonly size: number }, key: unknown, added: number): void {
+function noteChange(table: object, size: number, key: unknown, added: number): void {
   const deletions = deletionsByTable.get(table);
   if (added < 0) {
     chargeSize(STEPS.object);
-    deletionsByTable.set(table, {
-      count: (deletions?.count ?? 0) + 1,
-      lastKey: key,
-      renewals: deletions?.renewals ?? 0,
-    });
+    const { count = 0, renewals = new Map() } = deletions ?? {};
+    deletionsByTable.set(table, { count: count + 1, lastKey: key, renewals });
   } else if (deletions !== undefined && deletions.lastKey === key) {
-    deletions.renewals += 1;
-    chargeSize(Math.min(deletions.renewals, table.size) / 3);
+    // Numbers could collide in this map too.
+    const name = typeof key === "number" || typeof key === "bigint" ? `#${hashOf(key)}` : key;
+    const renewals = (deletions.renewals.get(name) ?? 0) + 1;
+    deletions.renewals.set(name, renewals);
+    chargeSize(STEPS.entry + Math.min(renewals, size) / 3);
   }
 }
 
@@ -60,7 +69,7 @@ export function skippingSteps(table: unknown): number {
   return Math.min(deletionsByTable.get(table as object)?.count ?? 0, lengthOf(table)) / 6;
 }
 
-function collisions(table: { readonly size: number }, key: number | bigint, added: number): number {
+function collisions(table: object, size: number, key: number | bigint, added: number): number {
   let buckets = bucketsByTable.get(table);
   if (buckets === undefined) {
     chargeSize(STEPS.byte * 4 * BUCKETS);
@@ -68,9 +77,9 @@ function collisions(table: { readonly size: number }, key: number | bigint, adde
     bucketsByTable.set(table, buckets);
   }
   const bucket = hashOf(key) & (BUCKETS - 1);
-  const count = Math.min(table.size, Math.max(0, (buckets[bucket] as number) + added));
+  const count = Math.min(size, Math.max(0, (buckets[bucket] as number) + added));
   buckets[bucket] = count;
-  return Math.max(4, count - (2 * table.size) / BUCKETS);
+  return Math.max(4, count - (2 * size) / BUCKETS);
 }
 
 /** To be called when a map or set has been emptied. */

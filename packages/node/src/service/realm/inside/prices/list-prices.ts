@@ -26,7 +26,7 @@ const { isView } = ArrayBuffer;
 
 /** The methods of lists take any value with a `length`. */
 export function itemsIn(list: unknown): number {
-  if (Array.isArray(list)) return list.length;
+  if (Array.isArray(list)) return lengthOf(list);
   return Math.max(0, numberAt([(read(list) as ArrayLike<unknown> | undefined)?.length], 0));
 }
 
@@ -70,19 +70,24 @@ const untilFound: Price = (builtIn, self, [test, receiver]) => {
   return found;
 };
 
-/** Charges what comparing a long text or a BigInt with each item costs beyond comparing two words. */
-function chargeComparisons(list: unknown, sought: unknown, length: number): void {
+/** Charges what comparing a long text or a BigInt with each item costs beyond comparing two words. A match from `from` on ends the search. */
+function chargeComparisons(list: unknown, sought: unknown, length: number, from: number): void {
   if (typeof sought === "string" ? sought.length < 48 : typeof sought !== "bigint") return;
   if (!Array.isArray(list) || isProxy(list))
     return chargeSize(length * STEPS.comparedCharacter * lengthOf(sought));
-  chargeSize(passSteps(list, 0.5, length));
-  for (let at = 0; at < length; at += 1) equality(list[at], sought);
+  const steps = passSteps(list, 0.5, length) / length;
+  for (let at = 0; at < length; at += 1) {
+    const item = list[at];
+    if (at % 8 === 0) chargeSize(8 * steps);
+    equality(item, sought);
+    if (at >= from && item === sought) return;
+  }
 }
 
 const searching: Price = (builtIn, self, args) => {
   const [length, steps] = [itemsIn(self), typeof args[0] === "string" ? 1 : 0.25];
   const from = positionAt(args, 1, length, 0);
-  chargeComparisons(self, args[0], length);
+  chargeComparisons(self, args[0], length, builtIn.name === "lastIndexOf" ? length : from);
   if (builtIn.name !== "indexOf" || (length > 0x10_0000 && !isView(self))) {
     chargeSize(passSteps(self, steps, length));
     return apply(builtIn, self, args);

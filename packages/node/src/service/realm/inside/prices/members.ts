@@ -100,7 +100,8 @@ function chargeItem(owner: object, index: number): void {
     rooms().set(owner, 1.5 * index + FIRST_ROOM);
     chargeSize(STEPS.item * (1.5 * index + FIRST_ROOM - Math.max(room, length)));
   } else {
-    SPARSE_LISTS.add(owner);
+    // Queries of one replica share frozen lists with the commands.
+    if (Object.isExtensible(owner)) SPARSE_LISTS.add(owner);
     chargeSize(2 * STEPS.entry);
   }
 }
@@ -122,7 +123,8 @@ export function indexed<Value>(value: Value): Value {
 /** Charges for listing an object's own members, and returns their names. */
 export function chargedKeys(value: unknown): PropertyKey[] {
   if (meter.call === undefined || isProxy(value)) return [];
-  const keys = Reflect.ownKeys(Object(indexed(value)));
+  // Versions of V8 give a function different hidden members.
+  const keys = typeof value === "function" ? Object.keys(value) : Reflect.ownKeys(Object(indexed(value)));
   chargeSize(STEPS.object + listingSteps(keys.length));
   return keys;
 }

@@ -56,9 +56,9 @@ const locking = before((_, [given]) => {
 });
 
 const accessing: Price = (builtIn, self, args) => {
-  const size = (self as Table | undefined)?.size ?? 0;
+  const size = lengthOf(self);
   const result = apply(builtIn, self, [read(args[0]), args[1]]);
-  chargeKey(self as Table, args[0], (self as Table).size - size);
+  chargeKey(self as Table, args[0], size);
   return result;
 };
 const { add } = Set.prototype;
@@ -136,9 +136,13 @@ export const OBJECT_PRICES: PriceList = {
     getOwnPropertyDescriptors: eachMember(0, 150),
     "create defineProperties": eachMember(1, 150),
     setPrototypeOf: fixed(100),
-    "freeze seal preventExtensions isFrozen isSealed": locking,
+    "freeze seal preventExtensions": locking,
+    "isFrozen isSealed": (builtIn, self, args) =>
+      (isProxy(args[0]) || Object.isExtensible(args[0]) ? apply : locking)(builtIn, self, args),
     assign: before((_, [target, ...sources]) => {
-      for (const source of sources) for (const key of chargedKeys(source)) store(target, key, undefined);
+      for (const source of sources)
+        for (const key of chargedKeys(source))
+          store(target, key, key === "length" ? Object.getOwnPropertyDescriptor(source, key)?.value : 0);
       return STEPS.object;
     }),
     fromEntries: eachOfFirst(() => {

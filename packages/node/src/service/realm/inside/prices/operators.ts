@@ -2,7 +2,7 @@
 import { isDate, isNativeError, isStringObject } from "node:util/types";
 import { digitSteps, productSteps, wordSteps, wordsOf } from "./big-integers.ts";
 import { read } from "./joined-texts.ts";
-import { chargeSize, lengthOf, STEPS } from "./sizes.ts";
+import { chargeSize, lengthOf, STEPS, V8_MESSAGE_MAX } from "./sizes.ts";
 
 /** The conversion of an object. A list and a service's own method count their work themselves. */
 function objectSteps(value: unknown): number {
@@ -10,9 +10,8 @@ function objectSteps(value: unknown): number {
   if (typeof value !== "object" || value === null) return 0;
   if (isDate(value)) return 20;
   if (isStringObject(value)) return 70 + read(String.prototype.valueOf.call(value)).length;
-  return (
-    70 + (isNativeError(value) ? lengthOf(Reflect.getOwnPropertyDescriptor(value, "message")?.value) : 0)
-  );
+  if (!isNativeError(value)) return 70;
+  return Math.max(V8_MESSAGE_MAX, lengthOf(Reflect.getOwnPropertyDescriptor(value, "message")?.value));
 }
 
 /** V8 stops at a first character that is no digit, sign or space. */

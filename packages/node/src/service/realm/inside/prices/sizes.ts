@@ -1,4 +1,5 @@
 // A size step stands for at most about 10 ns, and for at most 2.7 bytes that can stay in memory.
+import { isMap, isSet } from "node:util/types";
 import { countSteps, meter as sharedMeter } from "../../metering/meter.ts";
 
 export type BuiltIn = (this: unknown, ...args: unknown[]) => unknown;
@@ -6,6 +7,10 @@ export type BuiltIn = (this: unknown, ...args: unknown[]) => unknown;
 export type Price = (builtIn: BuiltIn, self: unknown, args: unknown[]) => unknown;
 
 const meter = sharedMeter;
+const sizeGetter = (prototype: object) =>
+  Reflect.getOwnPropertyDescriptor(prototype, "size")?.get as (this: unknown) => number;
+/** A subclass may have a `size` of its own. */
+const [mapSize, setSize] = [sizeGetter(Map.prototype), sizeGetter(Set.prototype)];
 
 /** The size steps for one of each. */
 export const STEPS = {
@@ -23,6 +28,9 @@ export const STEPS = {
   /** Printing a number that is no small integer. */
   fraction: 40,
 } as const;
+
+/** Versions of V8 word their errors differently, so messages up to this length have one price. */
+export const V8_MESSAGE_MAX = 512;
 
 /** Counts size steps, and throws at the limit. */
 export function chargeSize(steps: number): void {
@@ -43,10 +51,22 @@ export function perCall<Value>(make: (earlier?: Value) => Value): () => Value {
 
 /** The number of characters, items or entries, where reading that number runs none of a service's code. */
 export function lengthOf(value: unknown): number {
-  if (typeof value === "string" || Array.isArray(value)) return value.length;
+  if (typeof value === "string") return value.length;
+  if (Array.isArray(value)) return listLength(value);
   if (typeof value !== "object") return 0;
   if (ArrayBuffer.isView(value)) return (value as Uint8Array).length ?? 0;
-  return value instanceof Set || value instanceof Map ? value.size : 0;
+  if (value instanceof Map) return isMap(value) ? mapSize.call(value) : 0;
+  return value instanceof Set && isSet(value) ? setSize.call(value) : 0;
+}
+
+/** A list of the state counts each read. Level 7 lacks this read, so its steps become size steps. */
+function listLength(list: unknown[]): number {
+  const { steps } = meter;
+  const { length } = list;
+  const taken = meter.steps - steps;
+  meter.steps = steps;
+  chargeSize(taken);
+  return length;
 }
 
 /** The memory of a new value, without that of its items. */

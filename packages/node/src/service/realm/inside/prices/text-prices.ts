@@ -133,6 +133,23 @@ function parsing(stepsPerCharacter: number): Price {
   );
 }
 
+/** At least as many characters as the number at the beginning of a text has, in any radix. */
+function numberLength(text: string): number {
+  let at = text.length - text.trimStart().length;
+  // A number has at most two signs and a point.
+  for (let others = 0; at < text.length && others <= 3; at += 1) {
+    const code = text.charCodeAt(at);
+    const letter = code | 0x20;
+    if ((code < 0x30 || code > 0x39) && (letter < 0x61 || letter > 0x7a)) others += 1;
+  }
+  return at;
+}
+
+const parsingNumber = before((_, args) => {
+  numeric(args[1]);
+  return 20 + 1.5 * numberLength(firstText(args));
+});
+
 const dating = before((_, [text]) => 40 + 2 * lengthOf(text), withNumbers);
 
 /** V8 throws at once for a longer text. */
@@ -211,11 +228,7 @@ export const TEXT_PRICES: PriceList = {
     Boolean: null,
     Date: dating,
     "Number isFinite isNaN": (builtIn, self, args) => withNumbers(builtIn, self, args.slice(0, 1)),
-    parseFloat: (builtIn, self, [text]) => withNumbers(builtIn, self, [textOf(text)]),
-    parseInt: before((_, args) => {
-      const text = numeric(firstText(args));
-      return numberAt(args, 1) > 10 ? text.length : 0;
-    }),
+    "parseFloat parseInt": parsingNumber,
     String: (builtIn, self, args) =>
       typeof printed(args[0]) === "object" ? joined(apply(builtIn, self, args)) : apply(builtIn, self, args),
     BigInt: before((_, args) => {
