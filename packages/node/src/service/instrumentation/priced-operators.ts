@@ -2,7 +2,7 @@ import type * as Acorn from "acorn";
 import { isConstant, isNullish, isNumber, isSmall, unwrapped } from "./expression-kinds.ts";
 import { RUNTIME } from "./insertions.ts";
 import { nameOf } from "./node-steps.ts";
-import { dropsEarlierValue } from "./replaced-texts.ts";
+import { dropsEarlierValue, extendedOperandOf } from "./replaced-texts.ts";
 import type { Temporaries } from "./temporaries.ts";
 import type { Wraps } from "./wraps.ts";
 
@@ -68,6 +68,7 @@ export class PricedOperators {
   assignment(node: Acorn.AssignmentExpression, regions: readonly Node[]): void {
     const { operator, left, right } = node;
     const target = unwrapped(left);
+    if (extendedOperandOf(node) && dropsEarlierValue(target, regions)) return this.#extension(node);
     if (STORING.has(operator)) return this.#store(target, right);
     if (!isRepeatable(target)) return this.numeric(right);
     const earlier = this.#temporaries.name(2);
@@ -87,6 +88,14 @@ export class PricedOperators {
       this.#wraps.add(right, "", "))");
     }
     this.#rightOperand(operator.slice(0, -1), earlier, right, 3);
+  }
+
+  /** `text = text + part` is counted as `text += part`. */
+  #extension({ left, right }: Acorn.AssignmentExpression): void {
+    const [earlier, result] = [this.#temporaries.name(0), this.#temporaries.name(1)];
+    this.#temporaries.hold(right, 1);
+    this.#wraps.add(right, `(${earlier}=${nameOf(left)},`, ")");
+    this.#temporaries.keep(right, result, `typeof ${result}${TEXT}&&${RUNTIME}.appended(${result},${earlier})`);
   }
 
   update(node: Acorn.UpdateExpression): void {

@@ -18,6 +18,14 @@ export function dropsEarlierValue(target: Node, [owner, ...loops]: readonly Node
   return !usesIn(region).kept.has(name);
 }
 
+/** In `text = text + a + b`, the second `text`. */
+export function extendedOperandOf(node: Node): Node | undefined {
+  if (node.type !== "AssignmentExpression" || node.operator !== "=") return undefined;
+  let first: Node = node.right;
+  while (first.type === "BinaryExpression" && first.operator === "+") first = first.left;
+  return first.type === "Identifier" && first.name === lastNameOf(node.left) ? first : undefined;
+}
+
 function lastNameOf(node: Node): string {
   if (node.type === "MemberExpression") return node.computed ? "" : `.${lastNameOf(node.property)}`;
   return "name" in node ? node.name : "";
@@ -30,13 +38,14 @@ function usesIn(region: Node): Uses {
   return uses;
 }
 
-function collect(node: Node, uses: Uses): void {
+function collect(node: Node, uses: Uses, outer?: Node): void {
+  const extended = extendedOperandOf(node) ?? outer;
   if (node.type === "VariableDeclarator") uses.declared.add(lastNameOf(node.id));
   for (const [role, value] of Object.entries(node)) {
     for (const child of [value].flat()) {
       if (typeof child?.type !== "string") continue;
-      if (!onlyReads(node, role)) uses.kept.add(lastNameOf(child));
-      collect(child, uses);
+      if (child !== extended && !onlyReads(node, role)) uses.kept.add(lastNameOf(child));
+      collect(child, uses, extended);
     }
   }
 }

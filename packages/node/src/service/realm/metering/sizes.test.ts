@@ -94,7 +94,7 @@ test.each(ORDINARY)("counting sizes changes no result or message: %s", (body) =>
 const FORMS = {
   T: "x y R.n R[E] (R.n) R.s R.length".split(" "),
   R: "o o R.o R.f(E) R[(E,'f')](E) f(E,E) (R?.o) (R.f)(E) R.valueOf() (E,R)".split(" "),
-  E: `x y 2 'n' T (E+E) (E+E+E-E+E+E) (E-E*E) (E<E) (E===E) (E==E) (E>>E) (T+=E) (T*=E) (T=E) (T??=E) (T++) (--T) (-E) \`\${E}\${E}\`
+  E: `x y 2 'n' T (E+E) (E+E+E-E+E+E) (E-E*E) (E<E) (E===E) (E==E) (E>>E) (T+=E) (y=y+E+E) (T*=E) (T=E) (T??=E) (T++) (--T) (-E) \`\${E}\${E}\`
     R?.f(E).n R.u?.f(E).n R.f?.(E)?.[E] R.u?.(E).o.f(E) R?.o?.valueOf().s.charAt(E) f?.(E).n (E\tin\tR) Math.max(E,E)
     (delete\tR?.[E]) ((a=E)=>a+E)() (new\t(class{a=E})).a [...[E]][0] ({[E]:E}).n`.split(/[ \n]+/),
 };
@@ -133,6 +133,7 @@ a = text(1e4) | [a].map(parseFloat)
 a = text(1e4), bytes = new Uint8Array(1) | bytes[0] = a
 a = text(1e4) | (a + i)[0]
 a = text(1e4), kept = [] | a += i, kept.push(a), a.endsWith("x")
+a = text(1e4), kept = [] | a = a + i, kept.push(a), a.endsWith("x")
 a = text(1e4) | a.link("")
 a = text(1e5), o = {} | o[a]
 a = 1n << 20000n, b = (a >> 10000n) - 1n | a / b
@@ -168,6 +169,7 @@ const recent = new Set(list(2e4)); for (let i = 0; i < 5e4; i++) recent.delete(i
 const a = text(2e4, "12,"); for (let i = 0; i < a.length; i += 3) parseInt(a.slice(i))
 const keys = list(2e3).map((i) => String(i).padEnd(64)); for (let i = 0; i < 1e4; i++) keys.indexOf(keys[i % 9])
 const a = list(1e4); for (const each of a) Object.isFrozen(a)
+let out = ""; for (let i = 0; i < 6e3; i++) if (!out.endsWith("x")) out = out + "line " + i
 let n = 4.9e6; while (n--); Number(text(1e6))
 `);
 const cheap = runnerOf(CHEAP, LEVEL_8);
