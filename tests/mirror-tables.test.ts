@@ -332,6 +332,25 @@ describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { time
     await sql("drop index by_sum");
   });
 
+  test("keeps its values if it refers to a column that gets another type", async () => {
+    const { write, sql } = await annotated();
+    await sql('create unique index one_sum on t ("the sum")');
+    await sql('create table linked (sum bigint references t ("the sum") on update cascade)');
+    await sql("insert into linked values (1)");
+    for (const type of [z.number(), z.int()]) {
+      await write(versionWith(type, { a: 1 }), [1, 1]);
+      expect(await sql("select * from linked")).toEqual([["1"]]);
+    }
+  });
+
+  test.runIf(kind === "PostgreSQL")("keeps its rows if it inherits from a table of the mirror", async () => {
+    const { write, sql } = await annotated();
+    await sql("create table archive () inherits (t)");
+    await sql("insert into archive values ('a', 7), ('d', 8), ('old', 9)");
+    await write(versionWith(z.int(), { a: 1, d: 4 }), [1, 2]);
+    expect(String(await sql('select "the sum" from t order by 1'))).toBe("1,4,7,8,9");
+  });
+
   test("is named if it prevents a change", async () => {
     const { write, sql } = await annotated();
     const rekeyed = stateOf({ t: { keyType: "number", entries: [] } });
@@ -356,4 +375,17 @@ describe.each(["SQLite", "PostgreSQL"])("what an analyst has made in %s", { time
     await write(stateOf({}));
     expect(await sql("select 1 from destiny_tables where name = 't'")).toEqual([]);
   });
+});
+
+test("PostgreSQL reads few pages for each new row of a table that was analysed while empty", async () => {
+  const database = await targetOf(postgres.url).connect();
+  onTestFinished(() => database.close());
+  await database.run("begin; create table grown (id text primary key, sum bigint); analyze grown");
+  const rows = Array.from({ length: 4_000 }, (_, at) => [`${at}`, at]);
+  await database.put(
+    { name: "grown", keys: [{ name: "id", type: "text" }], columns: [{ name: "sum", type: "integer" }] },
+    rows,
+  );
+  const [read] = await database.select("select pg_stat_get_xact_blocks_fetched('grown'::regclass) as pages");
+  expect(Number(read?.["pages"])).toBeLessThan(2 * rows.length);
 });

@@ -23,6 +23,8 @@ export type Row = readonly Cell[];
 export interface Database {
   /** The statement that begins a transaction which writes. */
   readonly begin: string;
+  /** Before a table's name, leaves out the tables that inherit from it. */
+  readonly only: string;
   typeName(type: ColumnType, isKey: boolean): string;
   run(sql: string): Promise<void>;
   select(sql: string): Promise<Record<string, unknown>[]>;
@@ -36,7 +38,7 @@ export interface Database {
   dependentsOf(table: string, column?: string): Promise<string[]>;
   /** Describes the rights that others have to a table. */
   grantsOf(table: string): Promise<string[]>;
-  /** Gives a column another type and keeps its indexes. Its cells may become NULL. */
+  /** Gives a column another type and keeps its indexes. Its cells must then be written again. */
   retype(table: string, column: Column, before: ColumnType): Promise<void>;
   /** Inserts or updates rows with different keys. A row that is equal already is not written, and fires no trigger. */
   put(table: Table, rows: readonly Row[]): Promise<void>;

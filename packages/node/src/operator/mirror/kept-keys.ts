@@ -18,7 +18,7 @@ export async function keepOnly(
   await fill(kept);
   const isSame = keys.map((key) => `${kept.name}.${quote(key.name)} = ${table}.${quote(key.name)}`);
   await database.run(
-    `delete from ${table} where not exists (select 1 from ${kept.name} where ${isSame.join(" and ")})`,
+    `delete from ${database.only} ${table} where not exists (select 1 from ${kept.name} where ${isSame.join(" and ")})`,
   );
   await database.run(`drop table ${kept.name}`);
 }

@@ -53,6 +53,7 @@ export async function openPostgres(url: PostgresUrl): Promise<Database> {
 
 class PostgresDatabase implements Database {
   readonly begin = "begin";
+  readonly only = "only";
   readonly #client: pg.Client;
 
   constructor(client: pg.Client) {
@@ -117,9 +118,7 @@ class PostgresDatabase implements Database {
   }
 
   async retype(table: string, { name, type }: Column, before: ColumnType): Promise<void> {
-    const canCast = type === "text" || (before === "integer" && type === "number");
-    const cast = canCast ? quote(name) : "null";
-    const cell = type === "json" ? `to_jsonb(${quote(name)})` : cast;
+    const cell = castOf(quote(name), before, type);
     await this.run(
       `alter table ${quote(table)} alter column ${quote(name)} type ${TYPE_NAMES[type]} using ${cell}`,
     );
@@ -130,22 +129,25 @@ class PostgresDatabase implements Database {
     const of = (alias: string, some: readonly Column[]) =>
       `row(${some.map((each) => `${alias}.${quote(each.name)}`)})`;
     const hasKey = `${of("stored", keys)} = ${of("given", keys)}`;
-    const update = `, destiny_updated as (update ${quote(name)} stored set (${namesOf(columns)}) = ${of("given", columns)}
+    const update = `, destiny_updated as (update only ${quote(name)} stored set (${namesOf(columns)}) = ${of("given", columns)}
       from destiny_given given where ${hasKey} and ${of("stored", columns)} is distinct from ${of("given", columns)} returning 1)`;
     // An update may free a value of a user's unique index, so the insert waits for its count.
     const [first, afterIt] =
       columns.length === 0 ? ["", ""] : [update, "and (select count(*) from destiny_updated) >= 0"];
+    // All new rows are found first. A scan of a small table would otherwise pass over each row just inserted.
     await this.select(
-      `with destiny_given (${namesOf(all)}) as (${givenRows(all)}) ${first}
-       insert into ${quote(name)} (${namesOf(all)}) select * from destiny_given given
-       where not exists (select 1 from ${quote(name)} stored where ${hasKey}) ${afterIt}`,
+      `with destiny_given (${namesOf(all)}) as (${givenRows(all)}) ${first},
+       destiny_new as (select * from destiny_given given
+         where not exists (select 1 from only ${quote(name)} stored where ${hasKey}))
+       insert into ${quote(name)} (${namesOf(all)}) select * from destiny_new
+       where (select count(*) from destiny_new) > 0 ${afterIt}`,
       JSON.stringify(rows),
     );
   }
 
   async remove({ name, keys }: Table, rows: readonly Row[]): Promise<void> {
     await this.select(
-      `delete from ${quote(name)} where (${namesOf(keys)}) in (${givenRows(keys)})`,
+      `delete from only ${quote(name)} where (${namesOf(keys)}) in (${givenRows(keys)})`,
       JSON.stringify(rows),
     );
   }
@@ -157,6 +159,14 @@ class PostgresDatabase implements Database {
   async #texts(sql: string, table: string, ...values: unknown[]): Promise<string[]> {
     return (await this.select(sql, quote(table), ...values)).flatMap(Object.values);
   }
+}
+
+/** A column's cell for another type; NULL where a cast could fail. */
+function castOf(column: string, before: ColumnType, type: ColumnType): string {
+  if (type === "json") return `to_jsonb(${column})`;
+  if (before === "number" && type === "integer")
+    return `case when ${column} = trunc(${column}) and abs(${column}) < 1e18 then ${column} end`;
+  return type === "text" || (before === "integer" && type === "number") ? column : "null";
 }
 
 /** Selects the rows of the first parameter, which is a list of lists in JSON. */

@@ -42,6 +42,7 @@ export async function openSqlite(file: string): Promise<Database> {
 
 class SqliteDatabase implements Database {
   readonly begin = "begin immediate";
+  readonly only = "";
   readonly #lock: number;
   readonly #connection: Sqlite.Database;
   readonly #statements = new Map<string, Sqlite.Statement>();
@@ -106,11 +107,12 @@ class SqliteDatabase implements Database {
   async retype(table: string, { name, type }: Column, before: ColumnType): Promise<void> {
     if (TYPE_NAMES[type] === TYPE_NAMES[before]) return;
     const column = quote(name);
-    if (before !== "integer" || type !== "number")
-      await this.run(`update ${quote(table)} set ${column} = null where ${column} not null`);
     // This statement of libSQL changes only the declaration.
     await this.run(`alter table ${quote(table)} alter column ${column} to ${column} ${TYPE_NAMES[type]}`);
     await this.run(`reindex main.${quote(table)}`);
+    // This stores each cell with the new type. A NULL would reach a user's table through ON UPDATE CASCADE.
+    if (before !== "integer" || type !== "number")
+      await this.run(`update ${quote(table)} set ${column} = ${column} where ${column} not null`);
   }
 
   async put({ name, keys, columns }: Table, rows: readonly Row[]): Promise<void> {
