@@ -97,6 +97,12 @@ test("a built version is not replaced by other code, and the next one lists what
   );
 });
 
+test("a build says that an unchanged file of 0.7.0 shares its globals", async () => {
+  const file = JSON.parse(readFileSync(at("app/versions/shop-2.json"), "utf8"));
+  save("earlier.json", JSON.stringify({ ...file, sources: { ...file.sources, globals: undefined } }));
+  expect((await destiny("build", SOURCE, "--out", at("earlier.json"))).stderr).toContain("0.7.0 has built");
+});
+
 test("testService upgrades from the built version to the edited one", async () => {
   save(
     "app/try.mjs",

@@ -4,6 +4,7 @@ import { type BuiltVersion, buildVersion } from "@destiny/node/operator/local/bu
 import { builtPathOf, writeBuilt } from "@destiny/node/service/version-file/built-versions";
 import { describeModuleDifference } from "@destiny/node/service/version-file/module-difference";
 import { outlineOf } from "@destiny/node/service/version-file/outline";
+import { sharesGlobals } from "@destiny/node/service/version-file/shared-globals";
 import { isVersionFile, readVersion } from "@destiny/node/service/version-file/version-file";
 import { Command } from "commander";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -44,6 +45,10 @@ async function build(program: string, { out, replace, json }: BuildOptions): Pro
   const file = out ?? relative(".", builtPathOf(program, service));
   if (!replace && existsSync(file)) checkUnchanged(file, built);
   else writeBuilt(file, built.text);
+  if (sharesGlobals(file))
+    note(
+      `warning: Destiny 0.7.0 has built ${file}, so deleted settings of earlier versions still apply in it: if no cluster has run that file, give --replace`,
+    );
   if (built.isOutsideRealm)
     note(
       "warning: the service runs outside its realm, and the file lacks any data or module that it loads later",
