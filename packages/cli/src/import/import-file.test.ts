@@ -246,6 +246,48 @@ test("equal rows all run, a further one is new, and a repetition runs once", asy
   expect(scene.stored).toHaveLength(6);
 });
 
+test("a new name repeats rows, and a corrected file under the same name needs a choice", async () => {
+  const scene = new Scene();
+  await scene.load([2, 3], { name: "may" });
+  const june = { name: "june" };
+  await scene.load([2, 3], june, scene.path);
+  expect(await scene.load([2, 3], june)).toMatchObject({ importedNow: 0 });
+  for (const path of [undefined, scene.path])
+    await expect(scene.load([2, 3, 4], june, path)).rejects.toThrow("2 of 3 rows were imported before");
+  await scene.run({ ...june, ...SKIP });
+  expect(scene.stored).toEqual([2, 3, 2, 3, 4]);
+});
+
+/** Leaves only what version 0.7.0 wrote. */
+function dropNotes({ notes, folder, path }: Scene): void {
+  notes.clear();
+  for (const name of readdirSync(folder)) if (name.endsWith(".imported")) rmSync(join(folder, name));
+  const { choice: _, ...saved } = JSON.parse(readFileSync(`${path}.import.json`, "utf8"));
+  writeFileSync(`${path}.import.json`, JSON.stringify(saved));
+}
+
+test.for(["beside it", "run again", "continued"])("a sheet of version 0.7.0 is known if %s", async (way) => {
+  const scene = Object.assign(new Scene(), { refuses: [300] });
+  await (way === "continued" ? scene.killAfter(268) : scene.run());
+  dropNotes(scene);
+  if (way !== "beside it") await scene.run();
+  scene.refuses = [];
+  const path = way === "beside it" ? join(scene.folder, "corrected.jsonl") : scene.path;
+  expect(await scene.load([1_501, ...NUMBERS], SKIP, path)).toMatchObject({ skipped: 1_499 });
+  expect(scene.stored.slice(1_499)).toEqual([1_501, 300]);
+});
+
+test("rows of version 0.7.0 are uncertain without the refused ones, and unknown without the sheet", async () => {
+  const scene = Object.assign(new Scene(), { refuses: [3] });
+  await scene.load([2, 3], {}, scene.path);
+  dropNotes(scene);
+  rmSync(join(scene.folder, "rows.refused.jsonl"));
+  await expect(scene.load([2, 4], { out: scene.folder }, `${scene.path}.jsonl`)).rejects.toThrow("may have");
+  await expect(scene.load([2, 4], {}, scene.path)).rejects.toThrow("of other values");
+  await expect(scene.run({ ...SKIP, name: "again" })).rejects.toThrow("put that sheet back");
+  expect(scene.stored).toEqual([2]);
+});
+
 test("a row that was saved in another way is the same row", async () => {
   const scene = new Scene();
   await scene.load([{ a: "é\nx", b: 1 }]);

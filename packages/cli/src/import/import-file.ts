@@ -1,16 +1,15 @@
-import { hash } from "node:crypto";
 import type { JsonSchema } from "@destiny/core/service/values/standard-schema";
 import type { Target } from "@destiny/node/process/import-target";
 import { Failure, UsageError } from "../output/failure.ts";
 import { counted } from "../output/print.ts";
 import { ImportRun, type Job, type Surroundings, type Wishes } from "./import-run.ts";
 import { Argument } from "./reading/argument.ts";
-import { type CheckedFile, checkFile } from "./reading/check-file.ts";
+import { type CheckedFile, checkFile, fileIdOf, SILENT } from "./reading/check-file.ts";
 import { checkIsFile } from "./reading/source-file.ts";
 import type { ReadingOptions } from "./reading/table.ts";
 import { countMarked, marksOf, reportKnown, withoutMarked } from "./recognising/choice.ts";
 import { checkIdentities, identityOf } from "./recognising/identity.ts";
-import { Mark } from "./recognising/known-rows.ts";
+import { type KnownRows, Mark } from "./recognising/known-rows.ts";
 import { ForgottenError } from "./sending/import-calls.ts";
 import { ProgressFile, type Saved } from "./sending/progress-file.ts";
 
@@ -70,7 +69,7 @@ export async function previewFile(
 ): Promise<CheckedFile> {
   const job = await checkedJob(path, options, around);
   if (!options.skipImported) return job.file;
-  const known = await new ImportRun(job, around).knownRows();
+  const known = await new ImportRun(job, around).knownRows({ ...options, isDryRun: true });
   reportKnown(known, around.reporter);
   return withoutMarked(job.file, known.marks);
 }
@@ -97,7 +96,7 @@ async function checkedJob(
   { target, reporter }: Surroundings,
   saved?: Saved,
 ): Promise<Job> {
-  const { command = saved?.command ?? "", name = "", out } = options;
+  const { command = saved?.command ?? "", name, out } = options;
   const versions =
     saved?.open.length === 0 ? [] : versionsOf(saved?.versions ?? [target.service.version], options, target);
   const schema = saved?.command === command ? saved.schema : schemaOf(target, options);
@@ -108,8 +107,8 @@ async function checkedJob(
   const file = await checkFile(path, argument, options, reporter);
   await checkIdentities(file, identity);
   reporter.line(`${counted(file.count, "row")} checked: ${file.table.summary}`);
-  const fileId = hash("sha256", JSON.stringify([file.digest, command, name]));
-  return { path, out, file, fileId, command, schema, versions, argument, identity };
+  const fileId = fileIdOf(file, command, name);
+  return { path, out, name, reading: options, file, fileId, command, schema, versions, argument, identity };
 }
 
 /** Returns the number of rows that this run has executed. */
@@ -122,6 +121,7 @@ async function checkAndSend(
   const { saved } = progress;
   if (saved?.open.length === 0 && (await isComplete(path, options, progress, around))) {
     around.reporter.line("this import was complete already, so nothing is sent");
+    if (options.repeatImported) around.reporter.line("to repeat its rows once more, give a new --name");
     return 0;
   }
   const open = saved?.open.length ? saved : undefined;
@@ -130,8 +130,8 @@ async function checkAndSend(
   const [resumed, begun] = [new ImportRun(job, around), new ImportRun(job, around)];
   try {
     if (open ? await resumed.resume(open, progress) : job.file.count === 0 && !saved) return resumed.executed;
-    const known = await begun.knownRows();
-    if (!mayReplace(options, known.marks)) refuseOtherImport(progress, job.fileId, around.target);
+    const known = await begun.knownRows(options);
+    if (!mayReplace(options, known)) refuseOtherImport(progress, job.fileId, around.target);
     await begun.begin(known, options, progress);
     return resumed.executed + begun.executed;
   } catch (error) {
@@ -141,10 +141,11 @@ async function checkAndSend(
 
 /**
  * A complete import is replaced only after a choice, because every row of a corrected file may have changed.
- * Marked rows lead to that choice, unless the import has a name.
+ * Marked rows lead to that choice, unless the import has a new name.
  */
-function mayReplace({ skipImported, repeatImported, name }: Wishes, marks: Uint8Array): boolean {
-  return skipImported || repeatImported || (name === undefined && countMarked(marks) > 0);
+function mayReplace({ skipImported, repeatImported, name }: Wishes, { marks, sources }: KnownRows): boolean {
+  const hasNewName = name !== undefined && !sources.some((source) => source.name === name);
+  return skipImported || repeatImported || (!hasNewName && countMarked(marks) > 0);
 }
 
 /** Whether the complete import of the progress file is the one that the user asks for. */
@@ -155,11 +156,14 @@ async function isComplete(
   { target, wait }: Surroundings,
 ): Promise<boolean> {
   const { saved } = progress;
-  const silent = { target, wait, reporter: { line: () => undefined, update: () => undefined } };
+  const silent = { target, wait, reporter: SILENT };
   // A changed file need not fit the schema of its earlier import, and is checked again.
   const job = await checkedJob(path, options, silent, saved).catch(() => undefined);
-  if (saved?.choice === undefined || saved.cluster !== target.cluster) {
-    refuseOtherImport(progress, job?.fileId, target);
+  if (saved?.cluster !== target.cluster) refuseOtherImport(progress, job?.fileId, target);
+  if (saved?.choice === undefined) {
+    if (job === undefined || job.fileId !== saved?.id) return false;
+    // This makes the notes that version 0.7.0 has not written.
+    await new ImportRun(job, silent).knownRows({});
     return !options.repeatImported;
   }
   const { fileId, repeats } = saved.choice;

@@ -2,8 +2,15 @@ import { hash } from "node:crypto";
 import type { Target } from "@destiny/node/process/import-target";
 import type { Argument } from "./reading/argument.ts";
 import type { CheckedFile, Reporter } from "./reading/check-file.ts";
-import { reasonHeadingOf } from "./reading/table.ts";
-import { marksOf, packMarks, refuseKnown, reportKnown, withoutMarked } from "./recognising/choice.ts";
+import { type ReadingOptions, reasonHeadingOf } from "./reading/table.ts";
+import {
+  marksOf,
+  packMarks,
+  refuseKnown,
+  reportKnown,
+  reportUnknown,
+  withoutMarked,
+} from "./recognising/choice.ts";
 import { ImportNotes } from "./recognising/import-notes.ts";
 import { type KnownRows, Mark, RowMatcher } from "./recognising/known-rows.ts";
 import type { Identity } from "./recognising/row-digests.ts";
@@ -24,6 +31,8 @@ export interface Surroundings {
 export interface Job extends Pick<Saved, "command" | "schema" | "versions"> {
   readonly path: string;
   readonly out?: string | undefined;
+  readonly name?: string | undefined;
+  readonly reading: ReadingOptions;
   readonly file: CheckedFile;
   readonly fileId: string;
   readonly argument: Argument;
@@ -37,9 +46,9 @@ export interface Wishes {
   readonly name?: string;
 }
 
-/** A separate import sends all its rows, unless it is told to skip some. */
-function wantsRepeats({ skipImported, repeatImported, name }: Wishes): boolean {
-  return repeatImported === true || (name !== undefined && !skipImported);
+interface Comparison extends Wishes {
+  readonly exceptRun?: string;
+  readonly isDryRun?: boolean;
 }
 
 /** Compares a file with other imports, and then begins or continues its import. */
@@ -56,19 +65,20 @@ export class ImportRun {
     this.#notes = new ImportNotes(job, around.target, around.wait);
   }
 
-  async knownRows(exceptRun?: string): Promise<KnownRows> {
+  async knownRows({ exceptRun, skipImported = false, isDryRun = false }: Comparison): Promise<KnownRows> {
     const { file, identity } = this.#job;
     if (this.#around.target.note === undefined)
       this.#around.reporter.line(
         "below feature level 8, only rows that were imported from this folder are recognised",
       );
     const matcher = new RowMatcher(file, identity);
-    for await (const note of this.#notes.read()) {
+    for await (const note of this.#notes.read(isDryRun)) {
       // A refused row has not run, even if an equal row of its import has.
       const hasRefusedFile =
         note.identity.length === 0 && reasonHeadingOf(note.run) === file.table.reasonHeading;
       if (note.run !== exceptRun && !hasRefusedFile) await matcher.add(note);
     }
+    reportUnknown(this.#notes.unknownImports, skipImported, this.#around.reporter);
     return matcher.finish();
   }
 
@@ -77,9 +87,9 @@ export class ImportRun {
     const { fileId, identity, command, schema, versions, argument } = this.#job;
     const { target, reporter } = this.#around;
     const { skipImported = false, repeatImported = false } = wishes;
-    const repeats = wantsRepeats(wishes);
+    const repeats = repeatImported || (!skipImported && (await this.#hasOwnName(known)));
     const mayJoin = skipImported ? known.marks.includes(Mark.Uncertain) : !repeatImported;
-    const joins = mayJoin && (await this.#isSameImport(known));
+    const joins = mayJoin && (await this.#isSameImport(known.sources));
     const marks = joins ? new Uint8Array() : known.marks;
     if (!joins) reportKnown(known, reporter);
     if (!(joins || repeats || skipImported)) refuseKnown(known, identity);
@@ -105,7 +115,7 @@ export class ImportRun {
   async resume(saved: Saved, progress: ProgressFile): Promise<boolean> {
     const [calls, { line }] = [this.#callsOf(saved), this.#around.reporter];
     await calls.mark();
-    const [{ marks }, skipped] = [await this.knownRows(runOf(saved)), marksOf(saved.choice)];
+    const [{ marks }, skipped] = [await this.knownRows({ exceptRun: runOf(saved) }), marksOf(saved.choice)];
     const isOvertaken = saved.choice?.repeats === false && marks.some((mark, at) => mark > 0 && !skipped[at]);
     line(`continuing at row ${saved.open[0]}`);
     await this.#send({ ...saved, versions: this.#job.versions }, calls, progress, isOvertaken);
@@ -114,8 +124,15 @@ export class ImportRun {
     return !isOvertaken;
   }
 
+  /** A name asks for all rows to be sent, unless another import has sent some of them under that name. */
+  async #hasOwnName({ sources }: KnownRows): Promise<boolean> {
+    if (this.#job.name === undefined) return false;
+    const namesakes = sources.filter(({ name }) => name === this.#job.name);
+    return namesakes.length === 0 || this.#isSameImport(namesakes);
+  }
+
   /** Whether only this very import has sent the rows, and its idempotency keys still exist. */
-  async #isSameImport({ sources }: KnownRows): Promise<boolean> {
+  async #isSameImport(sources: KnownRows["sources"]): Promise<boolean> {
     const own = { id: this.#job.fileId, caller: this.#around.target.caller, marker: "" };
     if (sources.length !== 1 || !sources[0]?.run.startsWith(runOf(own))) return false;
     return sources[0].run === runOf({ ...own, marker: await this.#callsOf({ id: own.id }).mark() });

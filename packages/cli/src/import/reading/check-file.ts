@@ -26,6 +26,16 @@ export interface Reporter {
   update(text: string): void;
 }
 
+/** Shows nothing. */
+export const SILENT: Reporter = { line: () => undefined, update: () => undefined };
+
+/** A digest of the file's rows, the command and `--name`. */
+export function fileIdOf({ digest }: CheckedFile, command: string, name = ""): string {
+  return createHash("sha256")
+    .update(JSON.stringify([digest, command, name]))
+    .digest("hex");
+}
+
 /** Reads the whole file. Reports the first mistakes, and throws a {@link UsageError} if there are any. */
 export async function checkFile(
   path: string,

@@ -61,6 +61,17 @@ export function reportKnown(known: KnownRows, { line }: Reporter): void {
       line(`${counted(countMarked(marks, mark), "row")} ${words}: ${rangesOf(known, mark)}`);
 }
 
+/** Says which imports of version 0.7.0 have unknown rows. Throws if the user has asked to skip them. */
+export function reportUnknown(progressFiles: readonly string[], skips: boolean, { line }: Reporter): void {
+  if (progressFiles.length === 0) return;
+  const cause = `rows that version 0.7.0 has imported are not recognised, because the sheet of ${listOf(progressFiles)} has changed, is gone or needs other flags`;
+  if (skips)
+    throw new UsageError(
+      `${cause}: put that sheet back as it was and repeat its command, or remove its imported rows from this file and move that progress file away. Nothing was sent`,
+    );
+  line(`warning: ${cause}`);
+}
+
 /** For an import without a choice: throws if a row may execute twice. */
 export function refuseKnown({ marks, withOtherIdentity }: KnownRows, identity: Identity): void {
   const known = countMarked(marks);

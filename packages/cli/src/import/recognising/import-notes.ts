@@ -1,18 +1,21 @@
 import { basename, dirname } from "node:path";
 import type { Target } from "@destiny/node/process/import-target";
 import { Failure } from "../../output/failure.ts";
-import type { Row } from "../reading/table.ts";
+import type { ReadingOptions, Row } from "../reading/table.ts";
 import type { Wait } from "../sending/import-calls.ts";
 import { ClusterNotes } from "./cluster-notes.ts";
 import { FolderNotes } from "./folder-notes.ts";
 import { digestOfRow, type Identity } from "./row-digests.ts";
 import { comparedOf, notesIn, type StepNote } from "./step-note.ts";
+import { UnnotedImports } from "./unnoted-imports.ts";
 
 interface Place {
   readonly path: string;
   readonly out?: string | undefined;
   readonly command: string;
+  readonly name?: string | undefined;
   readonly identity: Identity;
+  readonly reading: ReadingOptions;
 }
 
 interface Step extends Pick<StepNote, "run" | "settled" | "refused"> {
@@ -25,6 +28,7 @@ interface Step extends Pick<StepNote, "run" | "settled" | "refused"> {
 export class ImportNotes {
   readonly #cluster: ClusterNotes;
   readonly #folder: FolderNotes;
+  readonly #unnoted: UnnotedImports;
   readonly #place: Place;
   /** The rows that other imports have announced since `read`, for each identity as JSON. */
   readonly #claimed = new Map<string, Set<string>>();
@@ -35,24 +39,37 @@ export class ImportNotes {
     this.#place = place;
     this.#cluster = new ClusterNotes(target, command, wait);
     this.#folder = new FolderNotes(out, `${target.cluster} ${command}`, path);
+    this.#unnoted = new UnnotedImports(place, target.cluster);
+  }
+
+  /** After `read`, the progress files of version 0.7.0 whose rows no note has. */
+  get unknownImports(): readonly string[] {
+    return this.#unnoted.unknown;
   }
 
   /** All notes, in no order, and many of them twice. */
-  async *read(): AsyncGenerator<StepNote> {
+  async *read(isDryRun: boolean): AsyncGenerator<StepNote> {
+    for await (const texts of this.#folder.read())
+      for (const note of notesIn(texts)) {
+        this.#unnoted.see(note);
+        yield note;
+      }
+    yield* this.#unnoted.makeNotes(isDryRun ? undefined : this.#folder);
+    // Otherwise `announce` would take the notes just made for those of a simultaneous import.
     for (const store of [this.#folder, this.#cluster])
       for await (const texts of store.read()) yield* notesIn(texts);
   }
 
   /** To be called before a step, and without rows at the end. Throws if another import has announced one of the rows meanwhile. */
   async announce({ run, settled, refused, rows, repeats }: Step): Promise<void> {
-    const { identity, path } = this.#place;
+    const { identity, path, name } = this.#place;
     const from = Math.max(settled, this.#announced);
     const added = rows.slice(from - settled);
     const digestsBy = (each: Identity) => added.map(({ value }) => digestOfRow(value, each)).join("");
     const text = JSON.stringify({
       ...{ run, file: basename(path), day: new Date().toISOString().slice(0, 10), identity, from },
       ...{ values: digestsBy([]), identities: identity.length > 0 ? digestsBy(identity) : "" },
-      ...{ settled, refused, isLast: rows.length === 0 },
+      ...{ name, settled, refused, isLast: rows.length === 0 },
     } satisfies StepNote);
     const check = (others: readonly string[]): void => {
       if (repeats) return;

@@ -6,6 +6,8 @@ export interface StepNote {
   /** The import's id and the place of its marker. Importers with the same `run` make the same calls. */
   readonly run: string;
   readonly file: string;
+  /** The import's `--name`. */
+  readonly name?: string | undefined;
   readonly day: string;
   readonly identity: Identity;
   /** The position of the first of the rows that this note announces. */
@@ -28,6 +30,7 @@ const NOTE = z
   .object({
     ...{ run: text, file: text.max(255), day: z.iso.date(), identity: z.array(z.array(text)) },
     ...{ from: count, values: digests, identities: digests, settled: count, refused: z.array(count) },
+    name: text.optional(),
     isLast: z.boolean(),
   })
   .refine(({ identities, values }) => identities.length <= values.length);

@@ -45,6 +45,30 @@ const SAVED = z.strictObject({
     .optional(),
 });
 
+/** How the name of a progress file ends. */
+export const PROGRESS_ENDING = ".import.json";
+
+interface Naming {
+  readonly out?: string;
+  readonly name?: string | undefined;
+}
+
+/** The files of an import of the sheet `source`. */
+export function pathsOf(
+  source: string,
+  { out = dirname(source), name }: Naming,
+): Record<"path" | "refusedPath" | "draftPath", string> {
+  const [ending, infix] = [extname(source), name === undefined ? "" : `.${name}`];
+  const path = join(out, `${basename(source)}${infix}${PROGRESS_ENDING}`);
+  const refusedPath = join(out, `${basename(source, ending)}${infix}.refused${ending}`);
+  return { path, refusedPath, draftPath: `${refusedPath}.part` };
+}
+
+/** Undefined if the file has other JSON. */
+export function readSaved(path: string): Saved | undefined {
+  return SAVED.safeParse(readJson(path, "run the command again")).data;
+}
+
 /** The progress and the refused rows of one import, which only one process has open. */
 export class ProgressFile {
   readonly path: string;
@@ -54,11 +78,11 @@ export class ProgressFile {
   saved: Saved | undefined;
   readonly #lock: number;
 
-  constructor(source: string, { out = dirname(source), name }: { out?: string; name?: string }) {
-    const [ending, infix] = [extname(source), name === undefined ? "" : `.${name}`];
-    this.path = join(out, `${basename(source)}${infix}.import.json`);
-    this.refusedPath = join(out, `${basename(source, ending)}${infix}.refused${ending}`);
-    this.draftPath = `${this.refusedPath}.part`;
+  constructor(source: string, naming: Naming) {
+    const { path, refusedPath, draftPath } = pathsOf(source, naming);
+    this.path = path;
+    this.refusedPath = refusedPath;
+    this.draftPath = draftPath;
     this.#lock = lock(this.path);
     try {
       removeDraftsOf(this.path);
@@ -111,7 +135,7 @@ export class ProgressFile {
         `${this.refusedPath} is from an earlier import, and would be overwritten: move it`,
       );
     }
-    const { data } = SAVED.safeParse(readJson(this.path, "run the command again"));
+    const data = readSaved(this.path);
     if (data === undefined)
       throw new UsageError(`${this.path} is damaged, or is not the progress of an import`);
     if (data.open.length > 0 && data.refused > 0) this.#writeRefused(new Uint8Array(), data.refusedBytes);
