@@ -5,7 +5,8 @@ import { versionOf } from "@destiny/core/service/interface/version-tag";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { Target } from "@destiny/node/process/import-target";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type ImportOptions, importFile } from "./import-file.ts";
+import { type ImportOptions, importFile, previewFile } from "./import-file.ts";
+import { SILENT } from "./reading/check-file.ts";
 
 const NUMBERS = Array.from({ length: 1_500 }, (_, at) => at + 1);
 const failed = (code: OutcomeCode, text?: string): Outcome => ({ ok: false, code, text });
@@ -306,6 +307,20 @@ test("an identity finds a changed row, also for a colleague who does not name it
   await expect(scene.load([{ id: 2 }], byId)).rejects.toThrow("imported before");
   await expect(scene.load([{ id: 2, sum: 3 }], byId)).rejects.toThrow("earlier imports lack this --identity");
   expect(scene.lines.join()).toContain("imported without this --identity");
+});
+
+test("a file keeps its identity for rows that are appended later", async () => {
+  const scene = new Scene();
+  await scene.load([{ id: 1 }], { identity: ["id"] }, scene.path);
+  for (const sum of [1, 2]) await scene.load([{ id: 1 }, { id: 2, sum }], SKIP, scene.path);
+  expect(scene.stored).toEqual([{ id: 1 }, { id: 2, sum: 1 }]);
+});
+
+test("a dry run names a missing folder of notes", async () => {
+  const target = new Scene();
+  const options = { ...SKIP, command: "add", out: join(target.folder, "none") };
+  const around = { target, reporter: SILENT, wait: async () => undefined };
+  await expect(previewFile(target.path, options, around)).rejects.toThrow("none is missing");
 });
 
 test.for([2, 5])(

@@ -1,5 +1,6 @@
 import type { JsonSchema } from "@destiny/core/service/values/standard-schema";
 import type { Target } from "@destiny/node/process/import-target";
+import { isThere } from "@destiny/system/files/read-text";
 import { Failure, UsageError } from "../output/failure.ts";
 import { counted } from "../output/print.ts";
 import { ImportRun, type Job, type Surroundings, type Wishes } from "./import-run.ts";
@@ -69,6 +70,8 @@ export async function previewFile(
 ): Promise<CheckedFile> {
   const job = await checkedJob(path, options, around);
   if (!options.skipImported) return job.file;
+  if (options.out !== undefined && !isThere(options.out))
+    throw new UsageError(`${options.out} is missing: give --out the folder of the earlier imports`);
   const known = await new ImportRun(job, around).knownRows({ ...options, isDryRun: true });
   reportKnown(known, around.reporter);
   return withoutMarked(job.file, known.marks);
@@ -89,21 +92,21 @@ function schemaOf({ service, roles }: Target, { command, list }: ImportOptions):
   return found.arguments ?? (list ? { type: "array" } : {});
 }
 
-/** With `saved`, the file is read as that import has read it. */
+/** With `saved`, the file is read as that import has read it. The file keeps the identity of its `earlier` import. */
 async function checkedJob(
   path: string,
   options: ImportOptions,
   { target, reporter }: Surroundings,
   saved?: Saved,
+  earlier: Saved | undefined = saved,
 ): Promise<Job> {
   const { command = saved?.command ?? "", name, out } = options;
   const versions =
     saved?.open.length === 0 ? [] : versionsOf(saved?.versions ?? [target.service.version], options, target);
   const schema = saved?.command === command ? saved.schema : schemaOf(target, options);
   const argument = new Argument(schema);
-  const identity = options.identity
-    ? identityOf(options.identity, argument.row, options)
-    : (saved?.choice?.identity ?? []);
+  const kept = earlier?.command === command ? earlier.choice?.identity : undefined;
+  const identity = options.identity ? identityOf(options.identity, argument.row, options) : (kept ?? []);
   const file = await checkFile(path, argument, options, reporter);
   await checkIdentities(file, identity);
   reporter.line(`${counted(file.count, "row")} checked: ${file.table.summary}`);
@@ -125,7 +128,7 @@ async function checkAndSend(
     return 0;
   }
   const open = saved?.open.length ? saved : undefined;
-  const job = await checkedJob(path, options, around, open);
+  const job = await checkedJob(path, options, around, open, saved);
   if (open) refuseOtherImport(progress, job.fileId, around.target);
   const [resumed, begun] = [new ImportRun(job, around), new ImportRun(job, around)];
   try {
