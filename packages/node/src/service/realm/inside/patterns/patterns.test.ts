@@ -211,9 +211,15 @@ test.each<[string, ...Parameters<Call>]>([
   ["a long source", globalThis, "RegExp", LONG],
   ["references to many groups", globalThis, "RegExp", "(?<a>x)\\k<a>|".repeat(200)],
   ["wide classes under a modifier", globalThis, "RegExp", `(?i:${"\\S".repeat(50)})`],
+  ["wide ranges", globalThis, "RegExp", "[\\u0100-\\ud7ff]".repeat(50), "i"],
   ["many properties", globalThis, "RegExp", "\\p{L}".repeat(100), "u"],
 ])("the limit ends %s", (_, ...call) => {
   expect(() => counted(() => priced(...call), 10_000)).toThrow("exceeded its limit");
+});
+
+test("narrow ranges are cheap to compile under the flag i", () => {
+  const source = `[${"\\u2010-\\u2027\\u3001".repeat(500)}]`;
+  expect(counted(() => priced(globalThis, "RegExp", source, "i")).steps).toBeLessThan(3e6);
 });
 
 test("ordinary uses cost few steps for each character", () => {

@@ -6,6 +6,8 @@ const CHARACTER_STEPS = 200;
 const CLASS_STEPS = 4_000;
 /** Under the flag `i`, V8 adds the other case of each member of a class. */
 const FOLDED_CLASS_STEPS = 150_000;
+/** The same for one member of a range, without the flags `u` and `v`. */
+const FOLDED_MEMBER_STEPS = 12;
 const PROPERTY_STEPS = 150_000;
 const FOLDED_PROPERTY_FACTOR = 5;
 const STRING_PROPERTY_STEPS = 4_000_000;
@@ -14,6 +16,10 @@ const NESTING_MAX = 200;
 const REFERENCE_STEPS = 100;
 const GROUP_NAME = /\(\?<[^=!(>]+>/g;
 const CASE_MODIFIER = /\(\?[ms]*i/;
+/** An escape, or a class without the flag `v`. */
+const ESCAPE_OR_CLASS = /\\.|\[(?:\\.|[^\\\]])*/gs;
+/** An escape, or a member or range of the form `\u0100-\u017f` that no further hyphen touches. */
+const ESCAPE_OR_RANGE = /(?<!-)\\u([\da-fA-F]{4})(?:-\\u([\da-fA-F]{4}))?(?!-)|\\./gs;
 const TOKEN = /\\p\{\w{0,12}|\\.|[()[\].|]|-(?=\\u|[^\0-\u07ff])|[^\0-\x7f]/gis;
 
 /** The part of the price that is charged before {@link syntaxSteps} reads the source. */
@@ -24,12 +30,26 @@ export function lengthSteps(source: string): number {
 
 /** The price of a pattern's classes. Throws if the pattern is nested too deeply. */
 export function syntaxSteps(source: string, flags: string): number {
-  const tokens = source.match(TOKEN) ?? [];
+  const [rest, rangeSteps] = /^[^uv]*i[^uv]*$/.test(flags) ? withoutRanges(source) : [source, 0];
+  const tokens = rest.match(TOKEN) ?? [];
   if (nestingOf(tokens, flags.includes("v")) > NESTING_MAX)
     throw new SyntaxError(`Invalid regular expression: more than ${NESTING_MAX} nested groups or classes`);
   const allFlags = CASE_MODIFIER.test(source) ? `${flags}i` : flags;
   const classSteps = tokens.reduce((sum: number, token) => sum + tokenSteps(token, allFlags), 0);
-  return classSteps + repeatedNameSteps(source);
+  return rangeSteps + classSteps + repeatedNameSteps(source);
+}
+
+/** Takes escaped ranges out of the classes, and prices them by their widths. A table of Unicode has hundreds of them. */
+function withoutRanges(source: string): [rest: string, steps: number] {
+  let steps = 0;
+  const take = (part: string, first: string | undefined, last: string | undefined): string => {
+    if (first === undefined) return part;
+    const width = Math.abs(Number.parseInt(last ?? first, 16) - Number.parseInt(first, 16));
+    steps += Math.min(FOLDED_CLASS_STEPS, CHARACTER_STEPS + FOLDED_MEMBER_STEPS * width);
+    return "";
+  };
+  const rest = source.replace(ESCAPE_OR_CLASS, (part) => part.replace(ESCAPE_OR_RANGE, take));
+  return [rest, steps];
 }
 
 /** A reference becomes one instruction for each group of its name. */
