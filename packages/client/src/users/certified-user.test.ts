@@ -2,6 +2,7 @@ import { TICKS_PER_MILLI } from "@destiny/core/kernel/ids";
 import { identityOf } from "@destiny/core/wire/client-id";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { Registration } from "@destiny/core/wire/user-certificate";
+import { USERS_KIND } from "@destiny/core/wire/user-operations";
 import { refusalOfUser, type UserRefusal } from "@destiny/core/wire/user-refusal";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
@@ -28,6 +29,19 @@ function certify({ key = 1, user = "ann", cluster = owner.cluster } = {}): Promi
 }
 
 afterEach(() => void vi.useRealTimers());
+
+test("a key's certificates of one millisecond get rising times, which stay near the clock", async () => {
+  const issue = async (key = 1) =>
+    (await fetchRegistration(await certify({ key }), { ...owner, key: keyOf(key) })).certificate.issuedAt;
+  vi.useFakeTimers({ now: HOUR });
+  expect(await Promise.all([issue(), issue(), issue(2)])).toEqual([HOUR, HOUR + 1, HOUR]);
+  vi.setSystemTime(HOUR + 1);
+  expect(await issue()).toBe(HOUR + 2);
+  for (let count = 0; count < 30; count += 1) await certify();
+  expect(await issue()).toBe(HOUR + 21);
+  vi.setSystemTime(1_000);
+  expect(await issue()).toBe(1_000);
+});
 
 describe("the client's own checks", () => {
   test("accept a text with line ends and spaces", async () => {
@@ -195,7 +209,9 @@ describe("a client", () => {
     reason = "expired";
     await client.submit(Uint8Array.of(1));
     const sent = fakes.flatMap(({ received }) =>
-      received.flatMap((each) => (each.type === "submit" ? each.request.digest : [])),
+      received.flatMap((each) =>
+        each.type === "submit" && each.request.firstKind !== USERS_KIND ? each.request.digest : [],
+      ),
     );
     expect([sent.length > 1, new Set(sent).size]).toEqual([true, 1]);
   });

@@ -8,6 +8,7 @@ import { describeUserRefusal, USER_LIMITS } from "@destiny/core/wire/user-refusa
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { isSoundPoint, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { SigningKey } from "../keys/signing-key.ts";
+import { nextIssueTime } from "./issue-times.ts";
 
 /** What an organisation needs to certify keys. */
 export interface IssuerParts {
@@ -76,9 +77,10 @@ export class Issuer {
     if (typeof validMillis !== "number" || !(validMillis > 0))
       throw new RangeError("validMillis must be a number above 0");
     if (validMillis > USER_LIMITS.validMillisMax) throw new RangeError(describeUserRefusal("valid-too-long"));
-    const issuedAt = Date.now();
+    const key = publicKeyIn(options.key);
+    const issuedAt = nextIssueTime(key);
     const content = {
-      ...{ cluster: this.#cluster, issuer: toDigest(this.key.publicKey), key: publicKeyIn(options.key) },
+      ...{ cluster: this.#cluster, issuer: toDigest(this.key.publicKey), key },
       ...{ organisation: this.organisation, user: this.chosen(options) },
       roles: [...new Set(roles.map((role) => checkedText("a role", role)))],
       ...{ issuedAt, expiresAt: issuedAt + Math.ceil(validMillis) },
