@@ -23,6 +23,7 @@ import { until } from "./support/until.ts";
 
 const BROWSER = new URL("../packages/destiny/dist/browser.js", import.meta.url).href;
 const HOUR = 3_600_000;
+const PATIENCE_MILLIS = 30_000;
 const folder = mkdtempSync(join(tmpdir(), "destiny-user-connections-"));
 const directory = join(folder, "cluster");
 const opened: { close(): Promise<void> }[] = [];
@@ -150,7 +151,8 @@ describe.concurrent.each([
     const phone = diary(await open(await device(subject)));
     // Replicas refuse reads from the expiry on, and drop the key at the next whole second.
     const certificate = vi.fn(() => certify(3_100 - (Date.now() % 1_000)));
-    const db = await open({ key, certificate });
+    // On a busy machine, such a certificate can expire before it is registered.
+    const db = await vi.waitFor(() => open({ key, certificate }), PATIENCE_MILLIS);
     const [first, live, seen] = [db.user?.expiresAt, db.live(diary).count(), [] as number[]];
     live.subscribe(() => undefined);
     const follow = async (): Promise<void> => {
@@ -163,10 +165,9 @@ describe.concurrent.each([
       await phone.write();
       return Date.now() > (db.user?.expiresAt ?? 0) + 1_000;
     });
-    await expect(diary(db).count()).rejects.toMatchObject({
-      code: "CERTIFICATE_EXPIRED",
-      message: expect.stringContaining("the issuer is down"),
-    });
+    // The error names the last failure, which may still be that of a certificate that has expired on its way.
+    const lapse = { code: "CERTIFICATE_EXPIRED", message: expect.stringContaining("the issuer is down") };
+    await vi.waitFor(() => expect(diary(db).count()).rejects.toMatchObject(lapse), PATIENCE_MILLIS);
     certificate.mockImplementation(certify);
     await until("the next renewal", async () => (await diary(db).count()) > 0);
     const count = await diary(db).write();

@@ -48,10 +48,10 @@ test.each([7, 8])(
       });
       const db = await connect(directory, { key, certificate, coordinator, ...PATIENT });
       onTestFinished(() => db.close());
-      return diary(db);
+      return db;
     };
     const laptop = randomBytes(32);
-    const clerk = await signIn(laptop, ["clerk"], 1);
+    const clerk = diary(await signIn(laptop, ["clerk"], 1));
     const stranger = await connect(directory, { coordinator: 0, ...PATIENT });
     onTestFinished(() => stranger.close());
     const isVouched = async ({ count }: typeof clerk): Promise<boolean> => {
@@ -66,8 +66,14 @@ test.each([7, 8])(
       async () => (await isVouched(clerk)) === (featureLevel === 8),
     );
 
-    expect(await (await signIn(randomBytes(32), ["clerk"], 0)).count()).toBe(1);
-    await expect((await signIn(laptop, [], 0)).write()).rejects.toMatchObject({ code: "FORBIDDEN" });
+    const newDevice = () => signIn(randomBytes(32), ["clerk"], 0);
+    const firstReads = await Promise.all([
+      newDevice().then((db) => diary(db).count()),
+      newDevice().then(async (db) => (await db.live(diary).count().values().next()).value),
+      newDevice().then(async (db) => (await db.events(diary, { after: null }).next()).value?.data.count),
+    ]);
+    expect(firstReads).toEqual([1, 1, 1]);
+    await expect(diary(await signIn(laptop, [], 0)).write()).rejects.toMatchObject({ code: "FORBIDDEN" });
     expect(cluster.log(0)).toContain("withheld");
   },
 );

@@ -40,5 +40,6 @@ export const HEAVY_PROCESSES: readonly string[] = [
   "tests/released-raise.test.ts",
   "tests/released-realm.test.ts",
   "tests/released-tests.test.ts",
+  "tests/released-users.test.ts",
   "tests/watched-service.test.ts",
 ];
