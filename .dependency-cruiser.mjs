@@ -50,7 +50,7 @@ const intoReleased = Object.entries(releasedServiceSeams).map(([name, seams]) =>
   from: {
     pathNot: [
       TESTS,
-      `^packages/${name}/src/service/released/`,
+      `^packages/${name}/src/service/(released|.*/released)/`,
       ...seams.map((seam) => `^packages/${seam}\\.ts$`),
     ],
   },
@@ -123,10 +123,11 @@ export default {
     },
     {
       name: "node-only-process-opens-gateways",
-      comment: "Only node/process connects a gateway to a replica. Other folders may use gateway/metrics.",
+      comment:
+        "Only node/process connects a gateway to a replica. Other folders may use gateway/metrics and gateway/registration.",
       severity: "error",
       from: { path: NODE, pathNot: [TESTS, `${NODE}process/`] },
-      to: { path: GATEWAY, pathNot: `${GATEWAY}metrics/` },
+      to: { path: GATEWAY, pathNot: `${GATEWAY}(metrics|registration)/` },
     },
     ...layersOf("replica", REPLICA, replicaPartMayImport, replicaSubfolders),
     ...layersOf("service", SERVICE, servicePartMayImport),

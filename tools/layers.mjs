@@ -195,6 +195,7 @@ export const releasedServiceSeams = {
 /** The gateway's folders, lowest first, under the same rule. */
 export const gatewayFolders = [
   "metrics",
+  "registration",
   "http",
   "idempotency",
   "relay",

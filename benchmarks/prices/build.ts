@@ -23,7 +23,12 @@ const { OperationRunner } = await load("core/replica/execution/operation-runner"
 const { Schedule } = await load("core/replica/execution/time/schedule");
 const { digestOf } = await load("crypto/hash/sha256");
 const { hostingOf } = await load("node/service/placement/placement");
-const { CountedCall, meter, STEPS_PER_UNIT, SIZE_MARGIN = 1 } = await load("node/service/realm/metering/meter");
+const {
+  CountedCall,
+  meter,
+  STEPS_PER_UNIT,
+  SIZE_MARGIN = 1,
+} = await load("node/service/realm/metering/meter");
 const { guardService } = await load("node/service/running/guard-service");
 
 const LEVELS = { featureLevel: level ? Number(level) : NEWEST_FEATURE_LEVEL };

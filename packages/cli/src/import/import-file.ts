@@ -97,8 +97,7 @@ async function checkedJob(
   path: string,
   options: ImportOptions,
   { target, reporter }: Surroundings,
-  saved?: Saved,
-  earlier: Saved | undefined = saved,
+  { saved, earlier = saved }: { saved?: Saved | undefined; earlier?: Saved | undefined } = {},
 ): Promise<Job> {
   const { command = saved?.command ?? "", name, out } = options;
   const versions =
@@ -128,7 +127,7 @@ async function checkAndSend(
     return 0;
   }
   const open = saved?.open.length ? saved : undefined;
-  const job = await checkedJob(path, options, around, open, saved);
+  const job = await checkedJob(path, options, around, { saved: open, earlier: saved });
   if (open) refuseOtherImport(progress, job.fileId, around.target);
   const [resumed, begun] = [new ImportRun(job, around), new ImportRun(job, around)];
   try {
@@ -161,7 +160,7 @@ async function isComplete(
   const { saved } = progress;
   const silent = { target, wait, reporter: SILENT };
   // A changed file need not fit the schema of its earlier import, and is checked again.
-  const job = await checkedJob(path, options, silent, saved).catch(() => undefined);
+  const job = await checkedJob(path, options, silent, { saved }).catch(() => undefined);
   if (saved?.cluster !== target.cluster) refuseOtherImport(progress, job?.fileId, target);
   if (saved?.choice === undefined) {
     if (job === undefined || job.fileId !== saved?.id) return false;

@@ -87,7 +87,7 @@ export class ImportRun {
     const { fileId, identity, command, schema, versions, argument } = this.#job;
     const { target, reporter } = this.#around;
     const { skipImported = false, repeatImported = false } = wishes;
-    const repeats = repeatImported || (!skipImported && (await this.#hasOwnName(known)));
+    const repeats = await this.#repeats(known, wishes);
     const mayJoin = skipImported ? known.marks.includes(Mark.Uncertain) : !repeatImported;
     const joins = mayJoin && (await this.#isSameImport(known.sources));
     const marks = joins ? new Uint8Array() : known.marks;
@@ -109,6 +109,10 @@ export class ImportRun {
       choice: { fileId, identity, repeats, marks: packMarks(marks) },
     };
     await this.#send(start, calls, progress);
+  }
+
+  async #repeats(known: KnownRows, { skipImported, repeatImported }: Wishes): Promise<boolean> {
+    return repeatImported || (!skipImported && (await this.#hasOwnName(known)));
   }
 
   /** Returns false if another import has sent rows of this one meanwhile. This one then ends after its open step. */

@@ -22,7 +22,7 @@ import { encodeUserOperation } from "@destiny/core/wire/user-operations";
 import { userRefusalIn } from "@destiny/core/wire/user-refusal";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { REGISTRAR_LIMITS } from "@destiny/gateway/sign-in/timed-registrar";
+import { REGISTRAR_LIMITS } from "@destiny/gateway/registration/timed-registrar";
 import { CLUSTER, FIRST_EPOCH } from "@destiny/testkit/client/numbered-clients";
 import { until } from "@destiny/testkit/node/mesh-test-bed";
 import { expect, onTestFinished, test, vi } from "vitest";

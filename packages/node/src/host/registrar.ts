@@ -1,4 +1,4 @@
-import { type RegistrarOptions, TimedRegistrar } from "@destiny/gateway/sign-in/timed-registrar";
+import { type RegistrarOptions, TimedRegistrar } from "@destiny/gateway/registration/timed-registrar";
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import type { UserGate } from "../transport/clients/options.ts";
 

@@ -4,7 +4,7 @@ import type { Replica } from "@destiny/core/replica/replica";
 import type { Hello } from "@destiny/core/wire/signed-hello";
 import type { Registration } from "@destiny/core/wire/user-certificate";
 import { USER_REFUSALS, type UserVerdict } from "@destiny/core/wire/user-refusal";
-import { TimedRegistrar } from "@destiny/gateway/sign-in/timed-registrar";
+import { TimedRegistrar } from "@destiny/gateway/registration/timed-registrar";
 import type { EpochHarness } from "../../epochs/epoch-harness.ts";
 import { oneOf } from "../../plan/plan.ts";
 import type { Scene } from "./scene.ts";

@@ -80,7 +80,10 @@ export class UnnotedImports {
   async #sheetOf({ progressPath, saved }: Unnoted): Promise<Sheet | undefined> {
     const stem = join(dirname(this.#place.path), basename(progressPath, PROGRESS_ENDING));
     const infix = extname(stem);
-    for (const { path, name } of [{ path: stem }, { path: stem.slice(0, -infix.length), name: infix.slice(1) }]) {
+    for (const { path, name } of [
+      { path: stem },
+      { path: stem.slice(0, -infix.length), name: infix.slice(1) },
+    ]) {
       const checked = checkFile(path, new Argument(saved.schema), this.#place.reading, SILENT);
       const file = await checked.catch(() => undefined);
       if (file && fileIdOf(file, saved.command, name) === saved.id) return { path, name, file };

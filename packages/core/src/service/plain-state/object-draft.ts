@@ -1,8 +1,8 @@
 import { checkKey } from "../values/canonical-json.ts";
 import { countKeys } from "../values/checked-data.ts";
-import { countAccess } from "../values/function-guard.ts";
+import { countAccess, countSize } from "../values/function-guard.ts";
 import { takeMark } from "../values/inherited-members.ts";
-import { ACCESS_STEPS } from "../values/work.ts";
+import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
 import { Draft, isIndex } from "./draft.ts";
 
 type Members = Record<string, unknown>;
@@ -46,6 +46,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const keys = Object.keys(target);
     countAccess(keys.length * ACCESS_STEPS.key);
     countKeys(keys);
+    countSize(keys[0] !== undefined && isIndex(keys[0]) ? SIZE_STEPS.indexRoom : SIZE_STEPS.container);
     const firstName = keys.findIndex((key) => !isIndex(key));
     if (firstName === -1) return keys;
     const names = keys.splice(firstName);

@@ -87,12 +87,14 @@ export class Transaction implements DraftOwner {
   checkReadable(): void {
     if (this.#mode === "ended") throw new StateOutsideCommandError();
     countAccess(ACCESS_STEPS.member);
+    countSize(SIZE_STEPS.access);
   }
 
   checkWritable(): void {
     this.checkReadable();
     if (this.#mode === "read") throw new PlainDataError("a query does not change the state");
     countAccess(ACCESS_STEPS.change);
+    countSize(SIZE_STEPS.change);
   }
 
   expose(value: unknown, parent: Draft, key: string): unknown {

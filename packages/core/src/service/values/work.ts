@@ -74,7 +74,7 @@ export const SIZE_STEPS = {
   writtenByte: 3,
   measuredByte: 1,
   /** An object or list of a value that is read from a collection or copied into a plain state. */
-  container: 80,
+  container: 120,
   /** A character of a key, a bound or a cursor. */
   keyCharacter: 2,
   /** A part of a key, or a character that a key escapes. */
@@ -82,6 +82,11 @@ export const SIZE_STEPS = {
   /** An item of a plain state's list that is visited, and one that is only moved. */
   item: 8,
   movedItem: 0.0625,
+  /** Any operation on an object or list of a plain state, and a change. */
+  access: 45,
+  change: 400,
+  /** Listing an object with indexes as keys, for which V8 may keep room for a thousand items. */
+  indexRoom: 2_000,
   /** A use of the context. */
   context: 24,
   /** An iterator of a collection or an index. */

@@ -48,6 +48,8 @@ export function sizeStepsOf(node: AnyNode): number {
       return 24;
     case "ClassBody":
       return 1_000;
+    case "YieldExpression":
+      return node.delegate ? 600 : 10;
     case "Property":
       return node.kind === "init" ? 0 : 200;
     case "CallExpression":
@@ -59,6 +61,11 @@ export function sizeStepsOf(node: AnyNode): number {
     default:
       return 0;
   }
+}
+
+/** The size steps of one run of a function's or loop's body. A promise may be rejected, which Node records. */
+export function entrySizeStepsOf(node: AnyNode | undefined): number {
+  return node !== undefined && ("async" in node ? node.async : "await" in node && node.await) ? 1_500 : 0;
 }
 
 /** The name of an identifier, or an empty text. */

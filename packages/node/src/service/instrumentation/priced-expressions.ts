@@ -1,7 +1,7 @@
 import type * as Acorn from "acorn";
 import { clonedSpreadOf, conversionDefinedBy, isPath, isSmall, isSpread } from "./expression-kinds.ts";
 import { RUNTIME } from "./insertions.ts";
-import { nameOf, sizeStepsOf } from "./node-steps.ts";
+import { entrySizeStepsOf, nameOf, sizeStepsOf } from "./node-steps.ts";
 import type { Planner } from "./planner.ts";
 import { PricedCalls } from "./priced-calls.ts";
 import { PricedOperators, TEXT } from "./priced-operators.ts";
@@ -47,12 +47,13 @@ export class PricedExpressions implements Planner {
     };
   }
 
-  beginBlock(patterns: readonly Node[] = []): () => string {
+  beginBlock(patterns?: readonly Node[]): () => string {
     const before = this.#sizeSteps;
+    if (patterns !== undefined) this.#sizeSteps += entrySizeStepsOf(this.#regions.at(-1));
     return () => {
       const steps = this.#sizeSteps - before;
       this.#sizeSteps = before;
-      const rests = patterns.flatMap(restsIn);
+      const rests = patterns?.flatMap(restsIn) ?? [];
       return (
         (steps > 0 ? `${RUNTIME}.size(${steps});` : "") +
         (rests.length > 0 ? `${RUNTIME}.rests(0,${rests});` : "")
@@ -148,19 +149,30 @@ export class PricedExpressions implements Planner {
     for (const each of expressions) this.#temporaries.check(each, '!="string"', "printed");
   }
 
-  #planDestructuring(node: Node, pattern: Node, source: Node): void {
-    // V8 quotes the source in its messages.
+  /** V8 quotes the source of a destructuring in its messages. */
+  #planSource(node: Node, pattern: Node, source: Node): void {
     if (pattern.type === "ArrayPattern") {
-      const through = pattern.elements.at(-1)?.type === "RestElement" ? "exhausted" : "iterated";
+      const through = endsWithRest(pattern.elements) ? "exhausted" : "iterated";
       if (node.type === "VariableDeclarator" && source.type === "Identifier")
         this.#wraps.add(node, `{}=(${RUNTIME}.${through}(${source.name}),0),`, "");
       else this.#wraps.pass(source, through);
-    } else if (pattern.type === "ObjectPattern" && !isPath(source)) this.#wraps.pass(source, "read");
+    }
+    if (pattern.type !== "ObjectPattern") return;
+    if (endsWithRest(pattern.properties)) this.#wraps.pass(source, "indexed");
+    else if (!isPath(source)) this.#wraps.pass(source, "read");
+  }
+
+  #planDestructuring(node: Node, pattern: Node, source: Node): void {
+    this.#planSource(node, pattern, source);
     const rests = restsIn(pattern);
     if (rests.length === 0) return;
     if (node.type === "VariableDeclarator") this.#wraps.add(node, "", `,{}=${RUNTIME}.rests(0,${rests})`);
     else this.#wraps.add(node, `${RUNTIME}.rests(`, `,${rests})`);
   }
+}
+
+function endsWithRest(parts: readonly (Node | null)[]): boolean {
+  return parts.at(-1)?.type === "RestElement";
 }
 
 /** The variables that get the rest of a list or of an object. */

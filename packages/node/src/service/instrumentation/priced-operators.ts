@@ -18,7 +18,8 @@ const PRICES: Readonly<Record<string, string>> = {
 /** These operators assign their right side as it is. */
 const STORING = new Set(["=", "&&=", "||=", "??="]);
 /** For `Temporaries.check`. */
-export const [NO_NUMBER, TEXT]: readonly [string, string] = ['!="number"', '=="string"'];
+export const TEXT = '=="string"';
+const NO_NUMBER = '!="number"';
 
 /** Shows the runtime all operands that are not numbers, before their operator runs. */
 export class PricedOperators {
@@ -95,7 +96,11 @@ export class PricedOperators {
     const [earlier, result] = [this.#temporaries.name(0), this.#temporaries.name(1)];
     this.#temporaries.hold(right, 1);
     this.#wraps.add(right, `(${earlier}=${nameOf(left)},`, ")");
-    this.#temporaries.keep(right, result, `typeof ${result}${TEXT}&&${RUNTIME}.appended(${result},${earlier})`);
+    this.#temporaries.keep(
+      right,
+      result,
+      `typeof ${result}${TEXT}&&${RUNTIME}.appended(${result},${earlier})`,
+    );
   }
 
   update(node: Acorn.UpdateExpression): void {

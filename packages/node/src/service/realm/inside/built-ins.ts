@@ -3,11 +3,14 @@ import { listBuiltIns } from "../../built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../guard/determinism-guard.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
+import { countSizeSteps } from "../metering/meter.ts";
 import { installMetering } from "./metering/runtime.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;
 
+/** A callback that throws makes an error and a rejection. */
+const CALLBACK_STEPS = 3_000;
 const ERRORS = [
   "Error",
   "EvalError",
@@ -128,6 +131,7 @@ function fixClock(): void {
 
 /** Runs a callback when the running call has ended. */
 export function afterCall(callback: Callback, ...args: unknown[]): void {
+  countSizeSteps(CALLBACK_STEPS);
   void Promise.resolve().then(() => callback(...args));
 }
 

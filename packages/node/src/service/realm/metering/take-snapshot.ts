@@ -24,7 +24,8 @@ export function takeSnapshot(error: object): object {
 }
 
 function copyOf(value: unknown, causes: number): unknown {
-  if (!ignoringErrors(() => value instanceof Error)) return Object(value) === value ? Object(withoutGetters(value)) : value;
+  if (!ignoringErrors(() => value instanceof Error))
+    return Object(value) === value ? Object(withoutGetters(value)) : value;
   const error = value as Error;
   const copy: Error = Object.create(Error.prototype);
   for (const key of ["name", "message", "stack"] as const) {
@@ -32,7 +33,8 @@ function copyOf(value: unknown, causes: number): unknown {
     Object.defineProperty(copy, key, { value: typeof text === "string" ? text : "", writable: true });
   }
   copyFrames(error, copy);
-  if (causes > 0) copy.cause = copyOf(HIDDEN_CAUSES.get(error) ?? ignoringErrors(() => error.cause), causes - 1);
+  if (causes > 0)
+    copy.cause = copyOf(HIDDEN_CAUSES.get(error) ?? ignoringErrors(() => error.cause), causes - 1);
   return copy;
 }
 

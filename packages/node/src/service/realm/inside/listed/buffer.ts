@@ -131,7 +131,11 @@ function methods(): Members {
     all[name] = (bytes, args) => forward(bytes, name, args, touched(bytes, args));
   for (const name of NUMBERS.split(/\s+/).flatMap((type) => [`read${type}`, `write${type}`]))
     for (const alias of [name, name.replace("UInt", "Uint")])
-      all[alias] = (bytes, args) => forward(bytes, name, args, 0);
+      all[alias] = (bytes, args) => {
+        // Node converts bytes to a number by way of their text.
+        countSizeSteps(2 * sizeOf(args[0]));
+        return forward(bytes, name, args, 0);
+      };
   return membersNamed(
     Object.keys(all).join(" "),
     (name) =>
@@ -157,10 +161,8 @@ export function bufferModule(): Members {
     ...{ alloc, from, concat, of: (...items: number[]) => from(items) },
     ...membersNamed("allocUnsafe allocUnsafeSlow", () => (size: number) => alloc(size)),
     ...linear(NodeBuffer, "byteLength compare", 1 / BYTES_PER_STEP),
-    isEncoding(name: unknown): boolean {
-      countSizeSteps(KEPT_STEPS.object);
-      return typeof name === "string" && name.length <= ENCODING_LENGTH_MAX && NodeBuffer.isEncoding(name);
-    },
+    isEncoding: (name: unknown) =>
+      typeof name === "string" && name.length <= ENCODING_LENGTH_MAX && NodeBuffer.isEncoding(name),
     isBuffer: (value: unknown) => value instanceof Bytes,
     prototype: Object.assign(Bytes.prototype, methods(), { constructor: Buffer }),
   });

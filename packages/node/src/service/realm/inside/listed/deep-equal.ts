@@ -1,6 +1,7 @@
 // Node's comparison recurses without a limit, and its rules change between versions.
 import { types } from "node:util";
-import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
+import { equality } from "../prices/operators.ts";
 import { converted } from "./conversions.ts";
 import { KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { refuseUnlisted } from "./unlisted.ts";
@@ -27,6 +28,7 @@ export function isDeepEqual(first: unknown, second: unknown, isStrict: boolean):
   const pairs: Pair[] = [[first, second]];
   const isEqual = ([one, other]: Pair): boolean => {
     countSteps(20 + (sizeOf(one) >> 3));
+    if (typeof one === "bigint" && meter.countsSizes) equality(one, other);
     if (!(isObject(one) && isObject(other))) return isObject(one) === isObject(other) && isSame(one, other);
     countSizeSteps(3 * KEPT_STEPS.object);
     const partners = compared.get(one) ?? new Set([one]);

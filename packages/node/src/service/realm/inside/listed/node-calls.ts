@@ -16,7 +16,7 @@ const KEPT_CODES: readonly unknown[] = ["ERR_INVALID_URL", "ERR_ENCODING_INVALID
 export function callNode<Result>(name: string, steps: number, call: () => Result): Result {
   countSteps(CALL_STEPS + (steps > 0 ? Math.ceil(steps) : 0));
   // The callers' prices are for usual input. Awkward input, such as invalid UTF-8, takes several times as long.
-  countSizeSteps(6 * CALL_STEPS + (steps > 0 ? 1.5 * steps : 0));
+  countSizeSteps(4 * CALL_STEPS + (steps > 0 ? 1.5 * steps : 0));
   try {
     return call();
   } catch (thrown) {

@@ -1,6 +1,9 @@
 // The globals and modules of Node that a service has (docs/adr/listed-built-ins.md).
 // All are frozen objects of the realm. A change to these lists, or to what they count, needs new rules.
 import { shadowableAccessor } from "../../../built-ins/freeze-built-ins.ts";
+import { countSizeSteps } from "../../metering/meter.ts";
+import { reading, setPrice } from "../prices/priced-functions.ts";
+import { type BuiltIn, before } from "../prices/sizes.ts";
 import { assertModules } from "./assert.ts";
 import { bufferModule, fromNode } from "./buffer.ts";
 import { consoleObject } from "./console.ts";
@@ -24,6 +27,9 @@ export type GuardedModules = (name: string) => Members;
 const PLACEHOLDERS = `AbortController AbortSignal Blob CryptoKey CustomEvent DOMException Event EventTarget File
   FormData Headers ReadableStream Request Response TransformStream WritableStream`;
 const TIMERS = "setTimeout setInterval setImmediate clearTimeout clearInterval clearImmediate";
+
+/** What every listed function costs, besides what the function charges itself. */
+const leastPrice = reading(before((_, args) => 100 + 30 * args.length));
 
 const modules = new Map<string, object>();
 
@@ -76,18 +82,21 @@ export function nodeGlobals(outer: typeof globalThis, guarded: GuardedModules, i
     ...membersNamed("URL URLSearchParams", (name) => url[name]),
     ...membersNamed(PLACEHOLDERS, placeholder),
   };
-  if (!isTrial) freezeAll([globals, Object.getPrototypeOf(globalThis), ...modules.values()], process.env);
+  if (isTrial) return globals;
+  for (const each of freezeAll(
+    [globals, Object.getPrototypeOf(globalThis), ...modules.values()],
+    process.env,
+  ))
+    if (typeof each === "function") setPrice(each as BuiltIn, leastPrice);
   return globals;
 }
 
 /** Functions of the realm that call those of a guarded copy. */
 function forwarding(owner: object, names: string): Members {
-  return membersNamed(
-    names,
-    (name) =>
-      (...args: unknown[]) =>
-        Reflect.get(owner, name).apply(owner, args),
-  );
+  return membersNamed(names, (name) => (...args: unknown[]) => {
+    countSizeSteps(300 + sizeOf(...args));
+    return Reflect.get(owner, name).apply(owner, args);
+  });
 }
 
 /** These throw in a call, and give a loading package fixed values. */
@@ -122,7 +131,7 @@ function pathModule(posix: Members): object {
 }
 
 /** Freezes all that the roots lead to. Subclasses and instances can still be assigned methods of their own. */
-function freezeAll(roots: readonly object[], except: object): void {
+function freezeAll(roots: readonly object[], except: object): Set<unknown> {
   const found = new Set<unknown>(roots);
   for (const each of found as Set<object>) {
     if (Object(each) !== each || each === except) continue;
@@ -139,4 +148,5 @@ function freezeAll(roots: readonly object[], except: object): void {
     }
     Object.freeze(each);
   }
+  return found;
 }

@@ -4,7 +4,7 @@ import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/values/func
 import { markObject } from "@destiny/core/service/values/inherited-members";
 import { RUNTIME } from "../../../instrumentation/insertions.ts";
 import { countingGuard } from "../../metering/budgets.ts";
-import { countSizeSteps, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, meter, noteThrown } from "../../metering/meter.ts";
 import { PRICES_RUNTIME } from "../prices/runtime.ts";
 import { enter, Frame, leave, levelsOf, step } from "./counters.ts";
 import { countedSource, instrumentGeneratedFunctions } from "./generated-functions.ts";
@@ -34,7 +34,8 @@ export const METERING_RUNTIME: object = {
   caught(steps: number, error: unknown): void {
     noteThrown(error);
     step(THROW_STEPS + steps);
-    countSizeSteps(THROW_STEPS);
+    // For the message of a TypeError, V8 parses the failing function again.
+    if (meter.countsSizes) countSizeSteps((error instanceof TypeError ? 16 : 2) * THROW_STEPS);
   },
   link(value: unknown): unknown {
     isChainCut = value === null || value === undefined;

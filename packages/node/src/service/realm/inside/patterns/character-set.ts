@@ -30,13 +30,17 @@ export class CharacterSet {
     } else {
       const source = typeof given === "number" ? String.fromCodePoint(given) : given;
       this.#others = new RegExp(source, `${flags}y`);
-      for (let code = 0; code < ASCII; code += 1)
-        this.table[code] = Number(this.hasOther(ALL_ASCII, code, code));
+      this.#fillTable();
       this.table[ASCII] = Number((ignoresCase && isUnicode) || MAY_EXCEED_ASCII.test(source));
       this.weight = weightOf(source, isUnicode);
       this.otherSteps = 10 + (this.weight >> 1);
       if (!NAMES_OTHERS.test(source)) this.hasOrdinary = this.hasOther("é", 0, 0xe9);
     }
+  }
+
+  #fillTable(): void {
+    for (let code = 0; code < ASCII; code += 1)
+      this.table[code] = Number(this.hasOther(ALL_ASCII, code, code));
   }
 
   /** Returns the member outside ASCII, or -1. Unicode folds the Kelvin sign to "k", and the long s to "s". */

@@ -297,8 +297,7 @@ export class Matcher {
     // Backtracking does not enter a lookaround again, but restores its groups.
     this.#top = base;
     for (let pair = base; pair < top; pair += 2)
-      if (this.#stackAt(pair) < ~0)
-        this.#push(this.#stackAt(pair), this.#stackAt(pair + 1));
+      if (this.#stackAt(pair) < ~0) this.#push(this.#stackAt(pair), this.#stackAt(pair + 1));
     this.#at = at;
     return hasMatched === isNegated ? undefined : next;
   }

@@ -137,6 +137,7 @@ export class Pattern {
     const groups = this.#hasNames ? Object.create(null) : undefined;
     list.groups = groups;
     if (groups === undefined) return;
-    for (const [group, name] of this.program.names.entries()) if (name !== null) groups[name] = list[group] ?? groups[name];
+    for (const [group, name] of this.program.names.entries())
+      if (name !== null) groups[name] = list[group] ?? groups[name];
   }
 }

@@ -261,7 +261,9 @@ function setFlagsOf({ flags }: Place): string {
 function flagsIn(node: AST.Node, outer: string): string {
   if (node.type !== "Group" || node.modifiers === null) return outer;
   const { add, remove } = node.modifiers;
-  return [..."imsuv"].filter((flag) => (outer + add.raw).includes(flag) && !remove?.raw.includes(flag)).join("");
+  return [..."imsuv"]
+    .filter((flag) => (outer + add.raw).includes(flag) && !remove?.raw.includes(flag))
+    .join("");
 }
 
 /** Accepts the syntax of the newest supported version of Node. */

@@ -64,7 +64,8 @@ function tokenSteps(token: string, flags: string): number {
   if ("()]|".includes(token)) return 3 * CHARACTER_STEPS;
   const ignoresCase = flags.includes("i");
   const factor = ignoresCase ? FOLDED_PROPERTY_FACTOR : 1;
-  if (token.length > 2) return factor * (STRING_PROPERTY.test(token) ? STRING_PROPERTY_STEPS : PROPERTY_STEPS);
+  if (token.length > 2)
+    return factor * (STRING_PROPERTY.test(token) ? STRING_PROPERTY_STEPS : PROPERTY_STEPS);
   if (ignoresCase && isWide(token, flags)) return FOLDED_CLASS_STEPS;
   if (/^([.[]|\\[bdsw])/i.test(token)) return (/[uv]/.test(flags) ? 4 : 1) * CLASS_STEPS;
   return ignoresCase && !/^\\[ -/:-`{-~]/.test(token) ? CLASS_STEPS : CHARACTER_STEPS;
@@ -72,7 +73,11 @@ function tokenSteps(token: string, flags: string): number {
 
 /** Whether a token may stand for thousands of characters whose cases V8 looks up. */
 function isWide(token: string, flags: string): boolean {
-  return /^(-|\\[DSW])/.test(token) || (token === "." && /[uv]/.test(flags)) || (token === "[" && flags.includes("v"));
+  return (
+    /^(-|\\[DSW])/.test(token) ||
+    (token === "." && /[uv]/.test(flags)) ||
+    (token === "[" && flags.includes("v"))
+  );
 }
 
 function nestingOf(tokens: readonly string[], nestsClasses: boolean): number {

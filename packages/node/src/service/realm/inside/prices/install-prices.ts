@@ -27,7 +27,7 @@ import { TEXT_PRICES } from "./text-prices.ts";
 
 const { apply, getPrototypeOf } = Reflect;
 /** V8 collects the stack of a new error. */
-const ERROR_STEPS = 600;
+const ERROR_STEPS = 1_200;
 const PRINT_STEPS = 5_000;
 
 const operandSteps = (value: unknown): number =>
@@ -99,6 +99,12 @@ let ofPatterns: ReturnType<typeof patternPrices> = [];
 export function preparePrices(): void {
   countImplicitJoins();
   ofPatterns = patternPrices();
+  // These are the only setters that convert their value.
+  for (const key of ["input", "$_"]) {
+    const native = Reflect.getOwnPropertyDescriptor(RegExp, key)?.set as BuiltIn;
+    const set = (value: unknown): unknown => native(meter.countsSizes ? printed(value) : value);
+    Object.defineProperty(RegExp, key, { set });
+  }
 }
 
 /** To be called once the realm has its final built-ins. `globals` names those of the language. */
@@ -111,7 +117,7 @@ export function installPrices(globals: readonly string[]): void {
     ...[TEXT_PRICES, LIST_PRICES, OBJECT_PRICES, NESTED_PRICES, OTHER_PRICES].flatMap((list) => [
       ...entriesOf(list),
     ]),
-    ...ofPatterns.map(([each, price]) => [each, reading(calling(1, price))] as const),
+    ...ofPatterns.map(([each, price]) => [each, reading(calling(1, fixed(STEPS.entry, price)))] as const),
     ...always,
   ]);
   for (const [builtIn, price] of prices)

@@ -2,7 +2,7 @@
 import { meter } from "../../metering/meter.ts";
 import { checkArguments } from "../metering/counters.ts";
 import { read } from "./joined-texts.ts";
-import { copied, SPARSE_LISTS } from "./members.ts";
+import { copied, NEW_ITEM_STEPS, SPARSE_LISTS } from "./members.ts";
 import { chargeSize, lengthOf, STEPS } from "./sizes.ts";
 
 /** Whether V8 lacks a fast path for the items of a list. */
@@ -17,13 +17,11 @@ export function isIterable(value: unknown): value is Iterable<unknown> {
 }
 
 /** An iterable with the same items, which are shown to `onItem`. */
-export function watched(source: Iterable<unknown>, onItem: (item: unknown) => void): Iterable<unknown> {
-  return (function* items() {
-    for (const item of source) {
-      onItem(item);
-      yield item;
-    }
-  })();
+export function* watched(source: Iterable<unknown>, onItem: (item: unknown) => void): Iterable<unknown> {
+  for (const item of source) {
+    onItem(item);
+    yield item;
+  }
 }
 
 /** Charges for a new list with the items of a value whose length is known, and returns that length. */
@@ -51,14 +49,14 @@ export function passed(source: unknown): unknown {
   const list = Array.isArray(source) ? source : [...(listed(source) as Iterable<unknown>)];
   const { length } = list;
   checkArguments(length);
-  chargeSize(STEPS.item * length);
+  chargeSize(length * (length > 8 && isSlowList(list) ? STEPS.entry : STEPS.item));
   return list;
 }
 
 /** The rests that a destructuring has made. Returns its first argument. */
 export function rests(value: unknown, ...made: object[]): unknown {
   for (const each of made) {
-    if (Array.isArray(each)) chargeSize(4 * STEPS.object + 2 * STEPS.item * each.length);
+    if (Array.isArray(each)) chargeSize(4 * STEPS.object + NEW_ITEM_STEPS * each.length);
     else copied(Object(each));
   }
   return value;

@@ -13,10 +13,12 @@ const unread = new Uint32Array(SLOTS);
 /** By length: the characters of a dropped text, whose memory the next copy takes over. */
 const reused = new Uint32Array(SLOTS);
 let slotsUsed = 0;
+let lastLength = -1;
 const beginCall = perCall(() => {
   unread.fill(0, 0, slotsUsed);
   reused.fill(0, 0, slotsUsed);
   slotsUsed = 0;
+  lastLength = -1;
 });
 
 function slotOf(text: string): number {
@@ -27,6 +29,8 @@ function slotOf(text: string): number {
 /** Notes the result of a concatenation. */
 export function joined<Value>(text: Value, reusedLength = 0): Value {
   chargeSize(STEPS.object);
+  beginCall();
+  lastLength = typeof text === "string" ? text.length : -1;
   if (typeof text !== "string" || text.length < SHORT_TEXT || meter.call === undefined) return text;
   const slot = slotOf(text);
   slotsUsed = Math.max(slotsUsed, slot + 1);
@@ -43,6 +47,14 @@ export function appended(text: string, earlier: unknown): void {
   unread[slot] = Math.max(0, (unread[slot] as number) - 1);
   reused[slot] = 0;
   joined(text, length);
+}
+
+/** Whether the text may be the one that was joined last. True at most once for each joined text. */
+export function takeLastJoined(text: string): boolean {
+  beginCall();
+  if (text.length !== lastLength) return false;
+  lastLength = -1;
+  return true;
 }
 
 /** To be called before V8 reads a character of a value that may be a text. */

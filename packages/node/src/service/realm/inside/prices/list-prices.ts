@@ -101,6 +101,7 @@ const sorting: Price = (builtIn, self, args) => {
   const length = itemsIn(self);
   const rounds = 32 - Math.clz32(length);
   chargeSize(STEPS.object + length * (args[0] === undefined ? 6 * rounds : 30 + 5 * rounds));
+  chargeSize(isProxy(self) ? 200 * length : 100);
   const [compare] = args;
   if (typeof compare === "function") args[0] = (one: unknown, other: unknown) => numeric(compare(one, other));
   else if (Array.isArray(self) && !isProxy(self)) chargeTextOrder(self, rounds);
@@ -161,6 +162,18 @@ function chargeFlat(list: unknown, levels: number): void {
     if (Array.isArray(item)) chargeFlat(item, levels - 1);
   }
   leave(depth);
+}
+
+/** V8 copies all items one by one unless the receiver is a plain list. */
+function concatSteps(self: unknown, args: unknown[]): number {
+  const isPlain =
+    Array.isArray(self) &&
+    !isProxy(self) &&
+    !Array.isArray(Object.getPrototypeOf(Object(Object.getPrototypeOf(self))));
+  let steps = isPlain ? STEPS.entry : 200;
+  for (const each of [self, ...args])
+    steps += 6 + (Array.isArray(each) ? passSteps(each, isPlain ? STEPS.item : 20) : 0);
+  return steps;
 }
 
 const flattened = after((made) => (Array.isArray(made) ? 20 * made.length : 0));
@@ -230,12 +243,7 @@ export const LIST_PRICES: PriceList = {
     ),
     fill: before((self, args) => 8 + passSteps(self, 2, rangeAt(args, 1, itemsIn(self)))),
     copyWithin: before((self) => 2 * STEPS.slowItem * itemsIn(self), withNumbers),
-    concat: before((self, args) =>
-      [self, ...args].reduce<number>(
-        (sum, each) => sum + 6 + (Array.isArray(each) ? passSteps(each, STEPS.item) : 0),
-        STEPS.object,
-      ),
-    ),
+    concat: before(concatSteps),
     flat: nested((builtIn, self, args) => {
       chargeFlat(self, numberAt(args, 0, 1));
       return apply(builtIn, self, args);

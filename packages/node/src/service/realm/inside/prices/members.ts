@@ -3,6 +3,7 @@ import { isProxy } from "node:util/types";
 import { meter } from "../../metering/meter.ts";
 import { digitSteps } from "./big-integers.ts";
 import { chargeTextKey } from "./hash-keys.ts";
+import { takeLastJoined } from "./joined-texts.ts";
 import { numeric, printed } from "./operators.ts";
 import { chargeSize, perCall, STEPS } from "./sizes.ts";
 
@@ -14,7 +15,7 @@ const FIRST_ROOM = 16;
 /** Adding a named member, which may make a hidden class. */
 const MEMBER_STEPS = 80;
 /** V8 has no fast path for a new index, because the prototype of lists is frozen. */
-const NEW_ITEM_STEPS = 30;
+export const NEW_ITEM_STEPS = 30;
 
 /** An object that is known to be no proxy. */
 let lastOwner: object | undefined;
@@ -25,8 +26,11 @@ export const SPARSE_LISTS: WeakSet<object> = new WeakSet();
 
 /** A computed name of a member. */
 export function name<Key>(key: Key): Key {
-  if (typeof key === "string") chargeTextKey(key);
-  else if (typeof key !== "number") printed(key);
+  if (typeof key === "string") {
+    chargeTextKey(key);
+    // V8 enters a new text in its table of names.
+    if (takeLastJoined(key)) chargeSize(MEMBER_STEPS);
+  } else if (typeof key !== "number") printed(key);
   return key;
 }
 
@@ -36,8 +40,8 @@ export function defined<Key>(key: Key): Key {
   return key;
 }
 
-/** The room for items that an object's first index allocates. */
-function roomSteps(key: unknown): number {
+/** The room for items that an object's first index allocates. V8 goes through that room when it lists the members. */
+export function roomSteps(key: unknown): number {
   const index = indexOf(key);
   return index < GAP_MAX ? 1.5 * STEPS.item * index : 0;
 }
@@ -91,7 +95,11 @@ function chargeItem(owner: object, index: number): void {
   if (index in owner) return;
   chargeSize(NEW_ITEM_STEPS);
   if (index < FIRST_ROOM)
-    return chargeSize(index > 0 && index - 1 in owner ? 0 : STEPS.item * (1.5 * index + FIRST_ROOM));
+    return chargeSize(index > 0 && index - 1 in owner ? 0 : 2 * STEPS.item * (index + FIRST_ROOM));
+  chargeRoom(owner, index);
+}
+
+function chargeRoom(owner: object, index: number): void {
   const room = rooms().get(owner) ?? 0;
   if (index < room) return;
   const length = Array.isArray(owner) && !SPARSE_LISTS.has(owner) ? owner.length : 0;
@@ -125,7 +133,7 @@ export function chargedKeys(value: unknown): PropertyKey[] {
   if (meter.call === undefined || isProxy(value)) return [];
   // Versions of V8 give a function different hidden members.
   const keys = typeof value === "function" ? Object.keys(value) : Reflect.ownKeys(Object(indexed(value)));
-  chargeSize(STEPS.object + listingSteps(keys.length));
+  chargeSize(STEPS.object + roomSteps(keys[0]) / 4 + listingSteps(keys.length));
   return keys;
 }
 
@@ -140,7 +148,11 @@ export function enumerated<Value>(value: Value): Value {
   let each = Object(value);
   while (each !== null && each !== Object.prototype && !isProxy(each)) {
     const keys = Object.keys(each);
-    chargeSize(20 + (indexOf(keys[0]) >= 0 ? 100 + 60 * keys.length : 0) + 2 * listingSteps(keys.length));
+    chargeSize(
+      20 +
+        (indexOf(keys[0]) >= 0 ? 200 + roomSteps(keys[0]) / 2 + 60 * keys.length : 0) +
+        2 * listingSteps(keys.length),
+    );
     each = Object.getPrototypeOf(each);
   }
   return value;

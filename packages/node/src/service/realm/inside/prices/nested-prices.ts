@@ -77,7 +77,7 @@ const stringify: Price = (builtIn, self, [value, replacer, space]) => {
       countingReplacer(typeof replacer === "function" ? (replacer as BuiltIn) : undefined, indentation),
       space,
     );
-  for (const each of indexed(replacer)) chargeSize(textOf(each).length);
+  for (const each of replacer) chargeSize(2 * STEPS.entry + textOf(each).length);
   chargeTree(value, replacer, indentation, []);
   return builtIn.call(self, value, replacer, space);
 };

@@ -2,7 +2,7 @@ import { isProxy } from "node:util/types";
 import { chargeKey, forgetKeys, skippingSteps } from "./hash-keys.ts";
 import { isIterable, watched } from "./iteration.ts";
 import { read } from "./joined-texts.ts";
-import { chargedKeys, indexed, listingSteps, name, store } from "./members.ts";
+import { chargedKeys, indexed, listingSteps, name, roomSteps, store } from "./members.ts";
 import { equality } from "./operators.ts";
 import { calling } from "./priced-functions.ts";
 import {
@@ -39,10 +39,12 @@ const assigning = before((_, [owner, key, value]) => {
 });
 
 /** For a built-in that lists the members of its first argument. */
-function listing(steps: number): Price {
+function listing(steps: number, firstName = (list: unknown[]): unknown => list[0]): Price {
   return (builtIn, self, [given]) => {
     const list = builtIn.call(self, indexed(given)) as unknown[];
-    chargeSize(STEPS.object + listingSteps(list.length) + steps * list.length);
+    chargeSize(
+      STEPS.object + roomSteps(firstName(list)) / 4 + listingSteps(list.length) + steps * list.length,
+    );
     return list;
   };
 }
@@ -130,8 +132,8 @@ export const OBJECT_PRICES: PriceList = {
     getOwnPropertyDescriptor: naming(1, 2 * STEPS.object),
     defineProperty: assigning,
     "keys getOwnPropertyNames": listing(STEPS.item),
-    values: listing(10),
-    entries: listing(STEPS.entry),
+    values: listing(10, () => "name"),
+    entries: listing(STEPS.entry, ([entry]) => Object(entry)[0]),
     getOwnPropertySymbols: eachMember(0, 2),
     getOwnPropertyDescriptors: eachMember(0, 150),
     "create defineProperties": eachMember(1, 150),
@@ -190,11 +192,18 @@ export const OBJECT_PRICES: PriceList = {
   "WeakSet.prototype": { "has delete": null, add: fixed(WEAK_ENTRY_STEPS / 2) },
   Iterator: { from: fixed(TABLE_STEPS) },
   "Iterator.prototype": { "*": iterating, "@iterator": null },
-  Promise: { "*": eachOfFirst(() => () => chargeSize(400)), "resolve reject": fixed(100) },
-  "Promise.prototype": { "*": calling(0, calling(1, fixed(100))) },
+  Promise: {
+    "*": fixed(
+      3_000,
+      eachOfFirst(() => () => chargeSize(400)),
+    ),
+    resolve: fixed(100),
+    reject: fixed(1_500),
+  },
+  "Promise.prototype": { "*": calling(0, calling(1, fixed(600))) },
   globalThis: {
     "Object WeakRef": fixed(STEPS.object),
-    Promise: fixed(100),
+    Promise: fixed(600),
     Set: filling((table, item) => accessing(table.add as BuiltIn, table, [item])),
     Map: filling((table, item, make) =>
       Object(item) === item

@@ -34,7 +34,7 @@ export function printed<Value>(value: Value): Value {
   if (typeof value === "number") chargeSize((value | 0) === value ? 6 : STEPS.fraction);
   else if (typeof value === "bigint") chargeSize(digitSteps(wordsOf(value)));
   else if (typeof value !== "string")
-    chargeSize(typeof value === "object" && isDate(value) ? 300 : objectSteps(value));
+    chargeSize(typeof value === "object" && isDate(value) ? 800 : objectSteps(value));
   return value;
 }
 
@@ -62,7 +62,7 @@ export function equality(left: unknown, right: unknown): void {
 }
 
 /** The operands of `<`. */
-export function order(left: unknown, right: unknown): void {
+function order(left: unknown, right: unknown): void {
   if (typeof left === "string" && typeof right === "string") {
     const length = Math.min(read(left).length, read(right).length);
     // Most long texts differ early.

@@ -1,9 +1,20 @@
 // A built-in is counted where a service's code calls it. The built-ins themselves stay as they are, because Destiny
 // calls them too, as often as its caches demand.
+import { isMap, isSet } from "node:util/types";
 import { meter as sharedMeter } from "../../metering/meter.ts";
 import { enter, leave } from "../metering/counters.ts";
+import { chargeTextKey } from "./hash-keys.ts";
 import { read } from "./joined-texts.ts";
-import { after, type BuiltIn, before, chargeSize, lengthOf, memorySteps, type Price } from "./sizes.ts";
+import {
+  after,
+  type BuiltIn,
+  before,
+  chargeSize,
+  fixed,
+  lengthOf,
+  memorySteps,
+  type Price,
+} from "./sizes.ts";
 
 const meter = sharedMeter;
 const CALL_STEPS = 14;
@@ -28,7 +39,7 @@ function pricedVersion(builtIn: BuiltIn, price: Price, always = false): BuiltIn 
         ? builtIn
         : (...given) => construct(builtIn, given, target === counting ? builtIn : (target as BuiltIn));
     if (meter.call === undefined && !always) return apply(run, this, args);
-    chargeSize(CALL_STEPS);
+    chargeSize(args.length > 8 ? 6 * args.length : CALL_STEPS);
     return price(run, target === undefined ? this : undefined, args);
   };
 }
@@ -57,7 +68,13 @@ function withOwnCall(given: BuiltIn): object {
 
 const pricedClasses = new WeakMap<object, BuiltIn>();
 const bySource = before((_, [source]) => 300 + 100 * lengthOf(source));
-const byResult = after((made) => 50 + 2 * memorySteps(made));
+const byResult = after((made, _, [source]) => {
+  if (!isSet(made) && !isMap(made)) return 100 + 2 * memorySteps(made);
+  const keys: Iterable<unknown> = (isSet(made) ? Set : Map).prototype.keys.call(made);
+  for (const key of keys) if (typeof key === "string") chargeTextKey(key);
+  return 100 + memorySteps(made) + 20 * lengthOf(source);
+});
+const ofError = fixed(1_500);
 
 /** As {@link priced}, for `new`. A subclass reaches its built-in constructor by `super`, and is charged here. */
 export function constructed(given: unknown): unknown {
@@ -71,6 +88,7 @@ export function constructed(given: unknown): unknown {
 function pricedClass(given: BuiltIn): BuiltIn {
   const extendsClass = (base: object): boolean => Object.prototype.isPrototypeOf.call(base, given);
   if (extendsClass(RegExp)) return pricedVersion(given, bySource);
+  if (extendsClass(Error)) return pricedVersion(given, ofError);
   return CONTAINERS.some(extendsClass) ? pricedVersion(given, byResult) : given;
 }
 

@@ -150,7 +150,10 @@ const parsingNumber = before((_, args) => {
   return 20 + 1.5 * numberLength(firstText(args));
 });
 
-const dating = before((_, [text]) => 40 + 2 * lengthOf(text), withNumbers);
+const dating = after(
+  (made) => (typeof made === "string" ? 1_000 : 0),
+  before((_, [text]) => 80 + 2 * lengthOf(text), withNumbers),
+);
 
 /** V8 throws at once for a longer text. */
 const newTextSteps = (length: number): number =>
@@ -221,7 +224,8 @@ export const TEXT_PRICES: PriceList = {
     "*": fixed(STEPS.object, withNumbers),
     constructor: dating,
     "getTime valueOf": null,
-    "toISOString toJSON toString toDateString toTimeString toUTCString @toPrimitive": fixed(150),
+    "toISOString toJSON toUTCString": fixed(200),
+    "toString toDateString toTimeString @toPrimitive": fixed(800),
   },
   "Error.prototype": { toString: after(memorySteps, fixed(STEPS.entry)) },
   globalThis: {
