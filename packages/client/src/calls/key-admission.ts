@@ -1,4 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { userRefusalIn } from "@destiny/core/wire/user-refusal";
 import { RefusedError, RemovedError } from "../client-errors.ts";
@@ -73,6 +74,12 @@ export class KeyAdmission implements UserListener {
     reachability.fail(error);
     client.calls.unanimous?.reset();
     session().rejectAll((isSent) => error.forCall(isSent));
+  }
+
+  /** A call is not signed again, because its first request could still run under a later certificate. */
+  backdated(error: UserRefusedError): void {
+    const { client, session } = this.#parts;
+    if (rulesOf(client.cluster).expectedCallers) session().rejectAll((isSent) => error.forCall(isSent));
   }
 
   replaced(): void {

@@ -1,6 +1,7 @@
 import { TICKS_PER_MILLI } from "@destiny/core/kernel/ids";
 import { identityOf } from "@destiny/core/wire/client-id";
 import { toDigest } from "@destiny/core/wire/reader";
+import { RefusalCode } from "@destiny/core/wire/reply";
 import type { Registration } from "@destiny/core/wire/user-certificate";
 import { USERS_KIND } from "@destiny/core/wire/user-operations";
 import { refusalOfUser, type UserRefusal } from "@destiny/core/wire/user-refusal";
@@ -214,6 +215,33 @@ describe("a client", () => {
       ),
     );
     expect([sent.length > 1, new Set(sent).size]).toEqual([true, 1]);
+  });
+
+  test.each([7, 8])("leaves no call waiting after an earlier-dated replacement: level %i", async (level) => {
+    const texts = [await certify(), await certify()];
+    const { issuedAt } = (await fetchRegistration(texts[0] as string, owner)).certificate;
+    let reason: UserRefusal | undefined;
+    const { open, fakes, cluster } = await replicas(() => reason);
+    for (const fake of fakes) {
+      const { script } = fake;
+      // A replica answers so if a request names a later certificate than the registered one.
+      fake.script = (message, send) => {
+        if (reason || message.type !== "submit" || (message.request.expected?.issuedAt ?? 0) <= issuedAt)
+          return script(message, send);
+        const { client, timestamp } = message.request;
+        send({ type: "refusal", client, timestamp, code: RefusalCode.Busy, coordinator: 0 });
+      };
+    }
+    const certificate = () => {
+      reason = undefined;
+      return texts.pop() as string;
+    };
+    const client = await open({ certificate, cluster: { ...cluster, featureLevel: level } });
+    reason = "replaced-issuer";
+    const call = client.submit(Uint8Array.of(1), { deadlineMillis: 4_000 });
+    if (level === 7) await call;
+    else await expect(call).rejects.toMatchObject({ reason: "replaced-issuer", sent: true });
+    await client.submit(Uint8Array.of(2));
   });
 
   test("does not connect if a new certificate is refused too, or below feature level 7", async () => {

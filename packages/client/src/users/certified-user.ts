@@ -22,6 +22,8 @@ export interface UserListener {
   doubted?(): void;
   /** The key has no valid certificate, and a renewal has failed. Renewals continue. */
   lapsed?(error: UserRefusedError): void;
+  /** A refused certificate gives way to an earlier-dated one, under which requests that name it cannot run. */
+  backdated?(error: UserRefusedError): void;
   /** A refused certificate was replaced, so all links must say hello again. */
   replaced?(): void;
   ended(error: UserRefusedError): void;
@@ -152,11 +154,16 @@ export class CertifiedUser {
   }
 
   #adopt(next: Registration): void {
+    const isEarlier = next.certificate.issuedAt < this.registration.certificate.issuedAt;
     this.registration = next;
     this.#renewIn(renewalMillis(next.certificate, this.#sources.clock()));
     if (this.#refusal === undefined) {
       this.#failures = 0;
       return;
+    }
+    if (isEarlier) {
+      const message = `${describeUserRefusal(this.#refusal)}, and its replacement has an earlier time of issue`;
+      for (const listener of this.listeners) listener.backdated?.(new UserRefusedError(this.#refusal, message));
     }
     this.#refusal = undefined;
     this.error = undefined;
