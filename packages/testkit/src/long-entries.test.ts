@@ -1,58 +1,88 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { Transit } from "@destiny/core/kernel/transit";
 import { newClusterParameters } from "@destiny/core/parameters";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { FixedDelays } from "@destiny/simulator/machine/fixed-delays";
+import { describe, expect, test } from "vitest";
 import { commandOf, Ledger } from "./cluster.ts";
 import { Simulation } from "./simulation.ts";
 
 const [MILLI, SECOND] = [1_000, 1_000_000];
-const N = 4;
-const LONG_MICROS = 600 * MILLI;
+const SECONDS_MAX = 20;
 
 class Worker extends Ledger {
+  onLongCall: (() => void) | undefined;
+
   override apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
-    if (invocation?.work && decodeUtf8(operation) === "long") invocation.work.units += 600_000;
+    if (invocation?.work && decodeUtf8(operation) === "long") {
+      invocation.work.units += 600_000;
+      this.onLongCall?.();
+    }
     return super.apply(operation);
   }
 }
 
-/** Starts a cluster whose O-primary becomes slow after one command. Returns the seconds until it is replaced. */
-function secondsOfSlowPrimary(command: string): number {
-  let lag = 0;
+/** During a long call, a replica's clock advances, and the replica neither sends nor handles anything. */
+function start(protocol: string, callMillis: readonly number[], lag: () => number) {
+  const n = callMillis.length;
+  const busyUntil = callMillis.map(() => 0);
+  let world: Simulation<Worker>["world"] | undefined;
+  const clockOf = (self: number) => () => Math.max(world?.engine.now ?? 0, busyUntil[self] ?? 0);
+  const block = (self: number): void => {
+    const [{ engine }, host] = [present(world, "a world"), world?.host(self)];
+    const until = clockOf(self)() + (callMillis[self] ?? 0) * MILLI;
+    busyUntil[self] = until;
+    host?.pause();
+    engine.after(until - engine.now, () => busyUntil[self] === until && host?.resume());
+  };
+  const delays = { verifyMicros: 50, certifyMicros: 50, combineMicros: 50 };
   const options = {
-    ...{ protocol: present(findProtocol("dqpbft"), "a protocol"), n: N, seed: 1, mesh: { rates: [] } },
-    parameters: newClusterParameters(N),
-    latency: () => ({ micros: (from: number) => MILLI + (from === 0 ? lag : 0) }),
-    service: () => new Worker(),
+    ...{ protocol: present(findProtocol(protocol), "a protocol"), n, seed: 1, mesh: { rates: [] } },
+    parameters: newClusterParameters(n),
+    latency: () => ({ micros: (from: number) => MILLI + (from === 0 ? lag() : 0) }),
+    machine: (self: number) =>
+      Object.assign(new FixedDelays(delays), { handle: clockOf(self), handleOwn: clockOf(self) }),
+    service: (self: number) => Object.assign(new Worker(), { onLongCall: () => block(self) }),
   };
   const cluster = new Simulation(options);
-  const clients = [1, 2, 3].map((coordinator) => cluster.addClient(coordinator));
+  ({ world } = cluster);
+  for (const self of callMillis.keys())
+    Object.assign(present(world.mesh?.linksOf(self), "links"), { now: clockOf(self) });
+  return cluster;
+}
+
+/** The seconds until any primary is replaced, beside a client that repeats a long call. */
+function secondsInView(protocol: string, callMillis: number[], periodMillis: number, lagMillis = 0): number {
+  let lag = 0;
+  const cluster = start(protocol, callMillis, () => lag);
+  const [caller, clients] = [cluster.addClient(1), [1, 2].map((each) => cluster.addClient(each))];
+  const primaries = () => `${cluster.replica(1).status().instances.map(({ primary }) => primary)}`;
   cluster.run(SECOND);
-  cluster.addClient(1).submit([commandOf(command)]);
-  cluster.run(100 * MILLI);
-  lag = 300 * MILLI;
-  let tenths = 0;
-  for (; tenths < 300 && cluster.replica(1).status().instances[N]?.primary === 0; tenths += 1) {
+  const first = primaries();
+  lag = lagMillis * MILLI;
+  let millis = 0;
+  for (; millis < SECONDS_MAX * 1_000 && primaries() === first; millis += 100) {
+    if (millis % periodMillis === 0 && caller.outstanding === 0) caller.submit([commandOf("long")]);
     for (const client of clients) if (client.outstanding === 0) client.submit([commandOf("short")]);
     cluster.run(100 * MILLI);
   }
-  return tenths / 10;
+  return millis / 1_000;
 }
 
-test("only an entry with much work excuses a slow O-primary, and only for eight times its duration", () => {
-  const { onLongEntry } = Transit.prototype;
-  // Simulated time stands still during an execution.
-  const reports = vi.spyOn(Transit.prototype, "onLongEntry").mockImplementation(function (this: Transit, at) {
-    onLongEntry.call(this, at - LONG_MICROS);
+describe.each([
+  ["dqpbft", 4],
+  ["destiny", 3],
+])("%s", (protocol, n) => {
+  test.each([600, 1_000])("replaces an O-primary that is 300 ms late beside calls of %i ms", (millis) => {
+    expect(secondsInView(protocol, new Array(n).fill(millis), 3_500, 300)).toBeLessThan(SECONDS_MAX);
   });
-  onTestFinished(() => reports.mockRestore());
 
-  const usual = secondsOfSlowPrimary("short");
-  expect(reports).not.toHaveBeenCalled();
-  const gained = secondsOfSlowPrimary("long") - usual;
-  expect(gained).toBeGreaterThan(2);
-  expect(gained).toBeLessThan((9 * LONG_MICROS) / SECOND);
+  test.each([
+    [500, 1_000, 1_000, 1_000],
+    [500, 1_000, 500, 500],
+    [1_400, 700, 700, 700],
+  ])("keeps correct primaries if a repeated call takes %i, %i and %i ms", (...millis) => {
+    expect(secondsInView(protocol, millis.slice(0, n), 1_000)).toBe(SECONDS_MAX);
+  });
 });

@@ -35,6 +35,11 @@ export class DelayAccount {
     return Math.max(0, this.#balance - FORGIVEN_SHARE * (time - this.#countedUntil));
   }
 
+  /** Takes back a delay that has turned out to have another cause. */
+  refund(micros: Micros): void {
+    this.#balance = Math.max(0, this.#balance - micros);
+  }
+
   /** Forgives all delays up to `now`. */
   clear(now: Micros): void {
     this.#balance = 0;

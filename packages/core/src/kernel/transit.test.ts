@@ -214,10 +214,10 @@ test.each([
   expect({ isFarSlower: transit.isFarSlower(1), retryDelay: transit.retryDelay }).toEqual(expected);
 });
 
-test("a long entry gives each step twice its duration, for eight times that duration", () => {
-  const { transit, secondsWhile } = stage();
-  transit.onLongEntry(transit.links.now() - 900_000);
-  transit.onLongEntry(transit.links.now() - 100_000);
-  expect(secondsWhile(0, () => transit.stepDelay === 1_800_000)).toBe(7);
-  expect(transit.stepDelay).toBe(0);
+test("long entries explain twice their duration, and at most a timeout after the last one", () => {
+  const { longEntries } = stage().transit;
+  longEntries.add(10e6, 11e6);
+  expect([0, 10e6, 12e6].map((since) => longEntries.explained(since, 20e6))).toEqual([4e6, 2e6, 0]);
+  for (const begunAt of [11e6, 12e6, 13e6]) longEntries.add(begunAt, begunAt + 1e6);
+  expect(longEntries.explained(14e6, 20e6)).toBe(2e6);
 });

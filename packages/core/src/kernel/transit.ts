@@ -2,6 +2,7 @@ import { type Durations, durationsOf } from "./durations.ts";
 import type { FaultModel } from "./fault-model.ts";
 import { QUEUE_MICROS, RATE_MICROS } from "./flow.ts";
 import { type InstanceId, type Micros, peersOf, type ReplicaId } from "./ids.ts";
+import { LongEntries } from "./long-entries.ts";
 import { BATCH_BYTES_MIN, chunkBytesMinOf, type LinkState, type PeerLinks } from "./peer-links.ts";
 
 /**
@@ -18,11 +19,6 @@ const SURVEY_MICROS: Micros = 200_000;
 const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 /** An agreement waits for busy processors this many more times than a round trip: to verify, to sign and to sync. */
 const LOAD_DELAYS = 4;
-/**
- * A peer may need `factor` times as long for an entry as this replica. That excuse lasts for `lasting` times the
- * entry's duration, because a `DelayAccount` forgives delays that are further apart.
- */
-const LONG_ENTRY = { factor: 2, lasting: 8 };
 /** Links are long from this round trip on. Processors have spare time while load causes at most this share of it. */
 const LONG_LINKS = { micros: 20_000, loadShare: 1 / 8 };
 /**
@@ -62,6 +58,7 @@ interface Inflow {
 export class Transit {
   readonly links: PeerLinks;
   readonly durations: Durations;
+  readonly longEntries: LongEntries;
   /** For this long, one peer is believed that a message is on its way. */
   readonly credit: Micros;
   readonly #self: ReplicaId;
@@ -106,10 +103,10 @@ export class Transit {
    * Whether a state transfer is making progress, or waits for the next checkpoint. The checkpointer sets it.
    */
   isFetchingState = false;
-  #longEntry = { micros: 0, until: 0 };
 
   constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks, suspicionDelay: Micros) {
     this.durations = durationsOf(suspicionDelay);
+    this.longEntries = new LongEntries(suspicionDelay);
     this.credit = 2 * suspicionDelay;
     this.#self = self;
     this.#faults = faults;
@@ -248,19 +245,7 @@ export class Transit {
 
   /** The time that load adds to a step of an agreement. */
   get stepDelay(): Micros {
-    return Math.max(LOAD_DELAYS * this.loadDelay, LONG_ENTRY.factor * this.#longEntryMicros);
-  }
-
-  /** Called after an entry with much work. Every correct peer is silent while it executes such an entry. */
-  onLongEntry(begunAt: Micros): void {
-    const now = this.links.now();
-    const micros = Math.min(now - begunAt, this.durations.timeout);
-    const until = now + LONG_ENTRY.lasting * micros;
-    if (until > this.#longEntry.until) this.#longEntry = { micros, until };
-  }
-
-  get #longEntryMicros(): Micros {
-    return this.links.now() < this.#longEntry.until ? this.#longEntry.micros : 0;
+    return LOAD_DELAYS * this.loadDelay;
   }
 
   /** Whether links or processors are so busy that the latency of every coordinator varies. */

@@ -29,6 +29,8 @@ class Recorder implements Service {
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
     const [name, units = 0, copies = 0] = JSON.parse(Buffer.from(operation).toString()) as Call;
     for (let made = 0; made < copies; made += 1) invocation?.schedule(0, operation);
+    for (let index = 0; name === "plan" && index < 200; index += 1)
+      invocation?.schedule(DUE + 1_000 * index, encode(REPORT));
     if (invocation?.work) invocation.work.units += units;
     this.ran.push(name);
     return new Uint8Array(0);
@@ -133,6 +135,20 @@ test("costly deadlines that an outage has gathered hold", () => {
   schedule("seller", REPORT, 500, (index) => DUE + 1_000 * index);
   send("seller", ["early"], START);
   expect(waitOf("bidder", DUE + 3_600_000)).toHaveLength(500);
+});
+
+test("deadlines hold if an outage directly follows the call that has filled the schedule", () => {
+  const { send, waitOf } = open();
+  send("seller", ["plan"], START);
+  expect(waitOf("bidder", DUE + 3_600_000)).toHaveLength(200);
+});
+
+test("a call without a time that fills the schedule causes one round, after which an outage is free", () => {
+  const { stage, waitOf } = open();
+  stage.execute(request("seller", 1, [encodeOperation(OperationKind.Command, encode(["plan"]))]));
+  for (const clock of [START, START + 1]) stage.agree(clock);
+  expect(stage.state.time.now).toBe(START);
+  expect(waitOf("bidder", DUE + 3_600_000)).toHaveLength(200);
 });
 
 test("commands that a call spreads over an idle past get one budget", () => {

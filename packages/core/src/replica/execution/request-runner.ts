@@ -290,6 +290,7 @@ export class RequestRunner {
     }
     quota?.sequences?.begin();
     const stop = this.#runAllowed(running, entry, time);
+    if (typeof time === "number") this.#options.time?.commands.onTimedRequest(time);
     const hasEnded = stop === null || stop === "exceeded";
     const seconds =
       quota?.sequences?.charge(this.#callerOf(request), hasEnded ? request.bytes.length : 0) ?? 0;

@@ -45,6 +45,7 @@ export function roundTasks<Entry extends Delivered>(
     deferredRequests(parts, requests),
     workTurns(parts, requests),
     queuesBehind(parts),
+    budgetStart(parts),
     hasBackground && trimming(parts),
   ].filter((task) => task !== false);
 }
@@ -155,6 +156,7 @@ function workTurns<Entry>(
 ): RoundTask<Entry> {
   return {
     hasWork: () => turns !== undefined && (turns.waiting.size > 0 || turns.wantsEarlyRound),
+    isBehind: () => turns?.hasBacklog === true,
     due: rulesOf(parameters).earlyTurns
       ? () => (turns?.wantsEarlyRound ? 0 : Number.POSITIVE_INFINITY)
       : "never",
@@ -178,6 +180,17 @@ function queuesBehind(parts: TaskParts): RoundTask<Delivered> {
     step({ delivery }) {
       if (commands.isAnyBehind && !commands.hasDue) runQueuesBehind(parts, delivery);
     },
+  };
+}
+
+/** Gets a time after a call without one has filled the schedule. Other work does not wait for that time. */
+function budgetStart({ time }: TaskParts): RoundTask<unknown> {
+  return {
+    hasWork: () => time.commands.budgets?.awaitsTime === true,
+    due: () => 0,
+    needsClocks: () => false,
+    after: Ending.Round,
+    step: () => undefined,
   };
 }
 

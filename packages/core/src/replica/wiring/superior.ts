@@ -102,7 +102,8 @@ function executeTimed(delivery: Delivery, { options: { transit }, state: { execu
   const { chargedWork } = executor;
   const begunAt = transit?.links.now() ?? 0;
   const execution = executor.execute(delivery);
-  if (executor.chargedWork - chargedWork > WORK_LIMITS.totalMax) transit?.onLongEntry(begunAt);
+  if (executor.chargedWork - chargedWork > WORK_LIMITS.totalMax)
+    transit?.longEntries.add(begunAt, transit.links.now());
   return execution;
 }
 

@@ -36,6 +36,7 @@ function reactions({
       links: { ...UNMEASURED_LINKS, now: () => now },
       roundTrip,
       stepDelay,
+      longEntries: { explained: () => 0 },
       areLinksFull,
       isSending: () => true,
       keepsPace: () => keepsPace,

@@ -75,9 +75,10 @@ export class BlockedExecution {
   #examine(awaited: Reference): void {
     const { transit, judge, areOthersWaiting } = this.#options;
     const { instance } = awaited;
+    const { longEntries } = transit;
     const now = transit.links.now();
     if (now - this.#orderedAt > transit.durations.noise) transit.survey();
-    const usual = transit.roundTrip / 2 + transit.stepDelay;
+    const usual = transit.roundTrip / 2 + transit.stepDelay + longEntries.explained(this.#orderedAt, now);
     if (now - this.#orderedAt <= usual + transit.durations.noise) return;
     const from = Math.min(now, this.#examinedUntil);
     this.#examinedUntil = now;
@@ -89,7 +90,9 @@ export class BlockedExecution {
     if ((areLinksFull && !isTrickling) || !areOthersWaiting(instance)) return;
 
     const isObtainable = areLinksFull || this.#isAtCorrectPeer(awaited);
-    judge.charge(instance, isObtainable ? "obtainable batch" : "batch", now - from);
+    const waited = now - from - longEntries.explained(from, now);
+    judge.noteWait(instance, now - this.#since - longEntries.explained(this.#since, now));
+    judge.charge(instance, isObtainable ? "obtainable batch" : "batch", waited);
   }
 
   /** Whether a correct peer has the slot and will answer a Pull. */

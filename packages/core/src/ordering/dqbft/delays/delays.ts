@@ -51,6 +51,7 @@ export class Delays {
       complainOfCoordinator: (peer) => detector.complainOfBlocking(peer),
       complainOfOrder: () => detector.complainOfSlowOrder(),
     });
+    transit.longEntries.onPause = (since, micros) => judge.refund(since, micros);
     this.pulls = new EarlyPulls({
       ...{ ...state, self, transit, n: faults.n, slotsMax: parameters.referencesPerInstanceMax },
       primaryCollects: recipe.disseminate.primaryCollects === true,

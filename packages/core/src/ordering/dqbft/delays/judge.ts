@@ -36,6 +36,8 @@ export class Judge {
   readonly #accounts = new Map<ReplicaId, DelayAccount>();
   /** The peers whose last charge has led to the balance for a complaint. */
   readonly #atLimit = new Set<ReplicaId>();
+  /** By peer: the longest of the charged waits that have ended last, at about the same time. */
+  readonly #lastWaits = new Map<ReplicaId, { readonly micros: Micros; readonly until: Micros }>();
 
   constructor({ noise, patience, timeout }: Durations, now: () => Micros, remedies: Remedies) {
     this.#now = now;
@@ -63,6 +65,20 @@ export class Judge {
     const balance = account.balanceAt(now);
     for (const rule of this.#rules)
       if (balance >= rule.balance && rule.awaited.includes(awaited)) this.#remedies[rule.remedy](peer);
+  }
+
+  /** Notes for {@link refund} how much one wait has been charged so far. */
+  noteWait(peer: ReplicaId, micros: Micros): void {
+    const [last, until] = [this.#lastWaits.get(peer), this.#now()];
+    if (last === undefined || micros >= last.micros - (until - last.until))
+      this.#lastWaits.set(peer, { micros, until });
+  }
+
+  /** Takes back up to `most` of each peer's last wait, if that has ended since `since`. */
+  refund(since: Micros, most: Micros): void {
+    for (const [peer, { micros, until }] of this.#lastWaits)
+      if (until >= since) this.#accounts.get(peer)?.refund(Math.min(micros, most));
+    this.#lastWaits.clear();
   }
 
   balanceOf(peer: ReplicaId, now: Micros): Micros {

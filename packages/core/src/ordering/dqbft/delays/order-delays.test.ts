@@ -24,6 +24,7 @@ function stage({
     roundTrip: roundTrip * 1_000,
     stepDelay: stepDelay * 1_000,
     fullMicros: 0,
+    longEntries: { explained: () => 0 },
     timeFor: () => 0,
     survey: () => {},
     durations: durationsOf(2_000_000),

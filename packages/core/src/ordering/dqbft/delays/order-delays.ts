@@ -122,13 +122,15 @@ class Step implements TimedWait {
     if (now - this.#since <= MACHINES * transit.durations.noise) return this.#onPunctual(now);
     transit.survey();
     // While links are full, a quicker order would not raise the throughput.
-    const waited = now - this.#since - (transit.fullMicros - this.#fullMicrosBefore);
+    const full = transit.fullMicros - this.#fullMicrosBefore;
+    const waited = now - this.#since - full - transit.longEntries.explained(this.#since, now);
     const allowed = this.#allowedFor(exchanges);
     if (waited <= (this.#doublings > 0 ? allowed / 2 : allowed)) return this.#onPunctual(now);
     this.#punctualSince = now;
     if (waited <= allowed || isExcused()) return;
 
     this.charged += waited;
+    judge.noteWait(order.primary, waited);
     judge.charge(order.primary, "order", waited, this.#balanceBefore);
   }
 

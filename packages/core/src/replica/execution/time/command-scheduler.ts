@@ -107,6 +107,13 @@ export class CommandScheduler implements ScheduleSink {
     return Math.floor((this.runningAt + now) / 2) + 1;
   }
 
+  /** Called after the operations of a request that could use the agreed time. */
+  onTimedRequest(now: number): void {
+    if (this.budgets?.awaitsTime !== true) return;
+    this.budgets.onTime(now);
+    this.#time.onChange();
+  }
+
   requestStep(identity: Digest): void {
     this.#options.unfinished.caller = identity;
     this.#time.onChange();

@@ -18,8 +18,9 @@ export class QueueBudgets {
   readonly #order: ScheduleOrder;
   readonly #spent = new Map<QueueId, { readonly units: number; readonly at: number }>();
   /**
-   * The first agreed time since a call has found the schedule empty; 0 until there is one. The time before may
-   * be very old, and that call could spread its commands over the past. So earlier times renew nothing.
+   * The time of the call that has found the schedule empty. If that call had none, the next agreed time, and 0
+   * until then: the time before may be very old, and the call could spread its commands over the past. Earlier
+   * times renew nothing.
    */
   #renewsFrom = 0;
 
@@ -46,6 +47,11 @@ export class QueueBudgets {
   /** Called when a call adds a command to an empty schedule. */
   onFirstCommand(): void {
     this.#renewsFrom = 0;
+  }
+
+  /** Whether the time from which budgets are renewed is still unknown. */
+  get awaitsTime(): boolean {
+    return this.#renewsFrom === 0 && this.#order.first !== undefined;
   }
 
   /** Called with each new agreed time. Forgets the queues whose budgets are whole again. */

@@ -12,7 +12,10 @@ export interface RoundTask<Entry> {
   readonly due: ((reading: CountedReading) => number) | "paced" | "never";
   /** Present if the work can need clocks that agree. Other work also runs while they disagree. */
   needsClocks?(): boolean;
-  /** For work that needs clocks: whether a limit has left some that is due. */
+  /**
+   * Whether a limit has left work that is due; by default, any work that needs no clocks. Only timing depends on
+   * this answer, so replicas may differ in it.
+   */
   isBehind?(): boolean;
   /** As in {@link RoundDemand}. */
   holdsTime?(): boolean;
@@ -46,7 +49,7 @@ export class Rounds<Entry = never> implements RoundDemand {
 
   /** Whether a limit has left work for later entries that could run now. */
   get hasBacklog(): boolean {
-    return this.#hasWorkWithoutClocks || this.#tasks.some((task) => task.isBehind?.());
+    return this.#tasks.some((task) => task.isBehind?.() ?? (task.needsClocks === undefined && task.hasWork()));
   }
 
   get holdsTime(): boolean {

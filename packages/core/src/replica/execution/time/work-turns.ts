@@ -27,6 +27,8 @@ export class WorkTurns implements DirectPart {
   /** Its bytes lie inside this part's record. */
   readonly #unfinished: UnfinishedCommand;
   readonly #debts = new Map<Digest, number>();
+  /** The accounts in debt whose latest work was a long operation. Not replicated: only `hasBacklog` reads it. */
+  readonly #repaying = new Set<Digest>();
   #totalDebt = 0;
   /** The work that is left of the running turn; infinite outside turns. */
   #turnLeft = Number.POSITIVE_INFINITY;
@@ -46,6 +48,15 @@ export class WorkTurns implements DirectPart {
   get wantsEarlyRound(): boolean {
     if (!this.#hasEarlyTurns) return false;
     for (const debt of this.#debts.values()) if (debt >= WORK_LIMITS.earlyRoundDebt) return true;
+    return false;
+  }
+
+  /** Whether turns keep entries busy. Rounds that only repay a long operation have no work. */
+  get hasBacklog(): boolean {
+    for (const caller of this.waiting) if (!this.#repaying.has(accountOf(caller))) return true;
+    if (!this.#hasEarlyTurns) return false;
+    for (const [account, debt] of this.#debts)
+      if (debt >= WORK_LIMITS.earlyRoundDebt && !this.#repaying.has(account)) return true;
     return false;
   }
 
@@ -83,6 +94,8 @@ export class WorkTurns implements DirectPart {
     const identity = accountOf(caller);
     const debt = (this.#debts.get(identity) ?? 0) + Math.ceil(work);
     this.#debts.set(identity, Math.min(debt, WORK_LIMITS.debtMax));
+    if (this.#hasLongDebts && work > WORK_LIMITS.totalMax) this.#repaying.add(identity);
+    else this.#repaying.delete(identity);
   }
 
   /** Counts the work of a request. */
@@ -109,7 +122,10 @@ export class WorkTurns implements DirectPart {
     for (const [identity, debt] of this.#debts) {
       if (!includesLong && this.hasLongDebt(identity)) continue;
       if (debt > units) this.#debts.set(identity, debt - units);
-      else this.#debts.delete(identity);
+      else {
+        this.#debts.delete(identity);
+        this.#repaying.delete(identity);
+      }
     }
   }
 
@@ -153,6 +169,7 @@ export class WorkTurns implements DirectPart {
     this.#totalDebt = 0;
     this.#latest = null;
     this.#debts.clear();
+    this.#repaying.clear();
     this.waiting.clear();
     const record = readRecord(entries);
     if (record === null) return this.#unfinished.read(null);
