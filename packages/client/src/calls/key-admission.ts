@@ -1,19 +1,20 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { userRefusalIn } from "@destiny/core/wire/user-refusal";
 import { RefusedError, RemovedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
+import type { ClientKey } from "../keys/client-key.ts";
 import { UNLISTED_REASON } from "../links/connection-limits.ts";
 import type { Session } from "../session/session.ts";
 import type { CertifiedUser, UserListener } from "../users/certified-user.ts";
 import { isUnlisted, UserRefusedError, userRefusalNamed } from "../users/user-errors.ts";
 import type { Calls } from "./calls.ts";
 import type { Reachability } from "./reachability.ts";
+import { expectedCallerOf } from "./session-options.ts";
 
 interface AdmissionParts {
   readonly user: CertifiedUser | undefined;
-  readonly client: { readonly calls: Calls; readonly cluster: ClusterDescription };
+  readonly client: { readonly calls: Calls; readonly cluster: ClusterDescription; readonly key: ClientKey };
   readonly reachability: Reachability;
   session(): Session;
   /** Opens all links of the client again. */
@@ -79,7 +80,7 @@ export class KeyAdmission implements UserListener {
   /** A call is not signed again, because its first request could still run under a later certificate. */
   backdated(error: UserRefusedError): void {
     const { client, session } = this.#parts;
-    if (rulesOf(client.cluster).expectedCallers) session().rejectAll((isSent) => error.forCall(isSent));
+    if (expectedCallerOf(client.cluster, client.key)) session().rejectAll((isSent) => error.forCall(isSent));
   }
 
   replaced(): void {

@@ -141,7 +141,8 @@ describe("wrong clocks", () => {
     cluster.world.setClockOffset(0, 2 * HOUR_MILLIS);
     cluster.addClient(1).submit(diaryCommands(`at ${cluster.world.wallTime + HOUR_MILLIS} late`));
     cluster.world.run(20 * SECOND);
-    expect(statuses(cluster)[1]).toMatchObject({ executed: 2, time: { scheduled: 1 } });
+    // Two of the entries belong to the round that follows the schedule's first command.
+    expect(statuses(cluster)[1]).toMatchObject({ executed: 4, time: { scheduled: 1 } });
   });
 });
 

@@ -117,9 +117,9 @@ describe("scheduled commands", () => {
 
   test("a reading before the first due time ends no round", () => {
     const stage = new Stage();
-    stage.run(of("a", 1, "at 5000 due"));
+    stage.run(...timed(1, of("a", 1, "at 5000 due")));
     stage.run(stage.reading("host 0", 4_999), stage.reading("host 1", 5_000));
-    expect(stage.state.time.now).toBe(0);
+    expect(stage.state.time.now).toBe(1);
   });
 
   test("more than fit into an entry run in later rounds, in which the time stands still", () => {

@@ -11,6 +11,8 @@ function reactions({
   slots = 20,
   millis = 150,
   stepDelay = 0,
+  explained = 0,
+  refunded = 0,
   roundTrip = 1_000,
   orderedBefore = 0,
   areLinksFull = false,
@@ -36,7 +38,7 @@ function reactions({
       links: { ...UNMEASURED_LINKS, now: () => now },
       roundTrip,
       stepDelay,
-      longEntries: { explained: () => 0 },
+      longEntries: { explained: () => explained },
       areLinksFull,
       isSending: () => true,
       keepsPace: () => keepsPace,
@@ -53,6 +55,7 @@ function reactions({
     now += millis * 1_000;
     execution.onTimer();
     execution.onDecided(2, seq);
+    judge.refund(now, refunded);
   }
   return [...done];
 }
@@ -70,6 +73,8 @@ test.each([
   ],
   ["a few waits that distance mostly explains", { slots: 3, roundTrip: 200_000 }, []],
   ["waits on busy processors", { stepDelay: 200_000 }, []],
+  ["waits during long entries", { explained: 150_000 }, []],
+  ["waits just before long entries", { refunded: 150_000 }, []],
   ["waits on full links", { areLinksFull: true }, []],
   ["a trickle on full links", { areLinksFull: true, keepsPace: false }, ["bypass 2"]],
   ["waits that delay nobody else", { othersWait: false }, []],

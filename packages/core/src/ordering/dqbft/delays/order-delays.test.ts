@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { durationsOf } from "../../../kernel/durations.ts";
+import { LongEntries } from "../../../kernel/long-entries.ts";
 import { UNMEASURED_LINKS } from "../../../kernel/peer-links.ts";
 import type { Transit } from "../../../kernel/transit.ts";
 import { defaultParameters } from "../../../parameters.ts";
@@ -24,7 +25,7 @@ function stage({
     roundTrip: roundTrip * 1_000,
     stepDelay: stepDelay * 1_000,
     fullMicros: 0,
-    longEntries: { explained: () => 0 },
+    longEntries: new LongEntries(2_000_000),
     timeFor: () => 0,
     survey: () => {},
     durations: durationsOf(2_000_000),
@@ -60,7 +61,7 @@ function stage({
   const pass = (millis: number): void => {
     now += millis * 1_000;
   };
-  return { delays, links, complains, pass, complaints: () => complaints };
+  return { transit, judge, delays, links, complains, pass, complaints: () => complaints };
 }
 
 test.each([
@@ -140,3 +141,28 @@ test.each([
     expect(complaints()).toBe(count);
   },
 );
+
+test.each([
+  { before: [1_000], after: [], complains: false },
+  { before: [], after: [500], complains: false },
+  { before: [1_500], after: [], complains: true },
+  { before: [500, 500], after: [], complains: true },
+  { before: [], after: [500, 500], complains: true },
+])("waits of $before ms before and $after ms after entries of 500 ms", ({ before, after, complains }) => {
+  const { transit, judge, delays, links, pass, complaints } = stage();
+  transit.longEntries.onPause = (since, micros) => judge.refund(since, micros);
+  const wait = (millis: number): void => {
+    delays.decision.begin(1, 0);
+    pass(millis);
+    delays.decision.end(1);
+  };
+  for (let entry = 0; entry < 20; entry += 1) {
+    before.forEach(wait);
+    pass(500);
+    transit.longEntries.add(links.now() - 500_000, links.now());
+    after.forEach(wait);
+    // After a shorter pause, the last wait would count as the one just before the next entry.
+    pass(600);
+  }
+  expect(complaints() > 0).toBe(complains);
+});
