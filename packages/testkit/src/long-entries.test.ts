@@ -57,7 +57,11 @@ function secondsInView(protocol: string, callMillis: number[], periodMillis: num
   let lag = 0;
   const cluster = start(protocol, callMillis, () => lag);
   const [caller, clients] = [cluster.addClient(1), [1, 2].map((each) => cluster.addClient(each))];
-  const primaries = () => `${cluster.replica(1).status().instances.map(({ primary }) => primary)}`;
+  const primaries = () =>
+    `${cluster
+      .replica(1)
+      .status()
+      .instances.map(({ primary }) => primary)}`;
   cluster.run(SECOND);
   const first = primaries();
   lag = lagMillis * MILLI;

@@ -163,7 +163,8 @@ export class CertifiedUser {
     }
     if (isEarlier) {
       const message = `${describeUserRefusal(this.#refusal)}, and its replacement has an earlier time of issue`;
-      for (const listener of this.listeners) listener.backdated?.(new UserRefusedError(this.#refusal, message));
+      for (const listener of this.listeners)
+        listener.backdated?.(new UserRefusedError(this.#refusal, message));
     }
     this.#refusal = undefined;
     this.error = undefined;

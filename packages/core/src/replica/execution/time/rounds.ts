@@ -49,7 +49,9 @@ export class Rounds<Entry = never> implements RoundDemand {
 
   /** Whether a limit has left work for later entries that could run now. */
   get hasBacklog(): boolean {
-    return this.#tasks.some((task) => task.isBehind?.() ?? (task.needsClocks === undefined && task.hasWork()));
+    return this.#tasks.some(
+      (task) => task.isBehind?.() ?? (task.needsClocks === undefined && task.hasWork()),
+    );
   }
 
   get holdsTime(): boolean {

@@ -163,14 +163,15 @@ const LATE = "(async () => { for (;;) await 0 })().catch(Object); return 1";
 const ALL = [...ENDLESS, ...DEEP, ...WIDE, UNSEEN, CAUGHT, LOOP, KEEP, LATE];
 const [newest, released] = [once(() => serviceOf(ALL)), once(() => serviceOf(ALL, 'rules: "0.6"'))];
 const allSized = sizedOf(ALL);
+const endlessSized = once(() => serviceOf(ENDLESS, 'rules: "0.7", limits: { work: 20_000 }', true, true));
 
 test.each(ENDLESS)("the limit of work ends, and undoes: %s", (body) => {
   const { run, calls, work } = newest();
   const before = calls();
   expect(() => run(body)).toThrow("limit of 200000 units of work");
   expect([calls(), work.units]).toEqual([before, 200_000]);
-  expect(() => allSized().run(body)).toThrow("limit of 200000 units of work");
-  expect(allSized().work.units).toBe(600_000);
+  expect(() => endlessSized().run(body)).toThrow("limit of 20000 units of work");
+  expect(endlessSized().work.units).toBe(60_000);
 });
 
 test.each(DEEP)("the counted depth ends a call before the stack does: %s", (body) => {

@@ -25,7 +25,11 @@ const TOKEN = /\\p\{\w{0,12}|\\.|[()[\].|]|-(?=\\u|[^\0-\u07ff])|[^\0-\x7f]/gis;
 /** The part of the price that is charged before {@link syntaxSteps} reads the source. */
 export function lengthSteps(source: string): number {
   // Named references, and the members of a class, take quadratic time.
-  return PATTERN_STEPS + source.length * (CHARACTER_STEPS + source.length / 1_000);
+  const quadratic = (source.length * source.length) / 1_000;
+  if (quadratic > STRING_PROPERTY_STEPS) return quadratic + CHARACTER_STEPS * source.length;
+  // An escape such as `\u0100` costs little more than one character.
+  const characters = Math.max(source.length / 3, source.length - 4 * (source.split("\\u").length - 1));
+  return PATTERN_STEPS + CHARACTER_STEPS * characters + quadratic;
 }
 
 /** The price of a pattern's classes. Throws if the pattern is nested too deeply. */

@@ -1,5 +1,5 @@
 // The prices of conversions and of operators. Instrumented code skips them for two numbers.
-import { isDate, isNativeError, isStringObject } from "node:util/types";
+import { isDate, isNativeError, isRegExp, isStringObject } from "node:util/types";
 import { digitSteps, productSteps, wordSteps, wordsOf } from "./big-integers.ts";
 import { read } from "./joined-texts.ts";
 import { chargeSize, lengthOf, STEPS, V8_MESSAGE_MAX } from "./sizes.ts";
@@ -9,6 +9,7 @@ function objectSteps(value: unknown): number {
   if (typeof value === "function") return 3_000;
   if (typeof value !== "object" || value === null) return 0;
   if (isDate(value)) return 20;
+  if (isRegExp(value)) return 250;
   if (isStringObject(value)) return 70 + read(String.prototype.valueOf.call(value)).length;
   if (!isNativeError(value)) return 70;
   return Math.max(V8_MESSAGE_MAX, lengthOf(Reflect.getOwnPropertyDescriptor(value, "message")?.value));
