@@ -20,7 +20,7 @@ import { fitsList, withSeats } from "../changes/seats.ts";
 import type { ExportHead } from "../export/header-check.ts";
 import { openExport, termsAfter } from "../export/restore.ts";
 import { resolveAccessRules } from "../init/access-file.ts";
-import { type ClusterTerms, newParameters, writePublicFiles } from "../init/init-cluster.ts";
+import { type ClusterTerms, plannedParameters, writePublicFiles } from "../init/init-cluster.ts";
 import { checkEmpty, writeNewFolder } from "../init/new-folder.ts";
 import { pinnedDigestOf } from "../init/pinned-program.ts";
 import { type ExportChoice, verifyState } from "./first-state.ts";
@@ -89,7 +89,7 @@ export async function assembleCluster(
 function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | undefined): Genesis {
   const { name = "destiny", admission = "anyone", service, founding } = plan;
   const [{ protocol }] = founders;
-  const parameters = newParameters(protocol, founders.length, plan.parameters, plan);
+  const parameters = plannedParameters(protocol, founders.length, plan);
   const faults = faultsOf(protocol, founders.length, parameters.slowReplicas);
   const seats = founders.map(({ seat }) => seat);
   const gateways = seats.map(({ gatewayKey }) => gatewayKey);

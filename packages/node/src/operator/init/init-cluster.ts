@@ -189,7 +189,7 @@ async function dealKeysAndAddresses(
   log: (line: string) => void,
 ): Promise<DealtKeysAndAddresses> {
   const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
-  const parameters = newParameters(protocol, n, plan.parameters, plan);
+  const parameters = plannedParameters(protocol, n, plan);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
   const addresses = await planAddresses({
     hosts,
@@ -231,12 +231,27 @@ async function dealKeysAndAddresses(
 /**
  * The parameters of a new cluster: the defaults for its size, and the chosen ones. Throws
  * `ConfigurationError` if these do not go together.
+ *
+ * @public
  */
 export function newParameters(
   protocol: string,
   n: number,
   chosen?: Partial<Parameters>,
-  { isOutsideRealm, sharesGlobals }: Pick<ClusterPlan, "isOutsideRealm" | "sharesGlobals"> = {},
+  isOutsideRealm = false,
+): Parameters {
+  return plannedParameters(protocol, n, { parameters: chosen ?? {}, isOutsideRealm });
+}
+
+/** As {@link newParameters}, with all that a plan says about its program. */
+export function plannedParameters(
+  protocol: string,
+  n: number,
+  {
+    parameters: chosen,
+    isOutsideRealm,
+    sharesGlobals,
+  }: Pick<ClusterPlan, "parameters" | "isOutsideRealm" | "sharesGlobals">,
 ): Parameters {
   const parameters = withReplies(newClusterParameters(n, chosen));
   faultsOf(protocol, n, parameters.slowReplicas);
