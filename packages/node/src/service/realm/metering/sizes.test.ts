@@ -162,6 +162,7 @@ let out = ""; for (const each of text(1e4, "ab ")) if (!out.endsWith("  ")) out 
 let rest = text(2e4, "word "), out = ""; while (rest) { out = out + rest[0]; rest = rest.slice(5) }
 const a = text(5e5); let sum = 0; for (let i = 0; i < a.length; i++) sum += a.charCodeAt(i) + (a[i] === "1")
 const a = list(1e5), o = { is: Array.isArray }; for (const each of a) o.is(a), a.at(-1)
+const a = []; for (let i = 5000; i--; ) a[i] = i; for (let i = 0; i < 1000; i++) a.includes(i)
 const byId = {}; for (let i = 0; i < 1e5; i++) byId[i * 7919] = i
 new Set(list(1e5).map((i) => 1.7e12 + i * 1000))
 text(2400, "Vertrag über Lieferungen – ").normalize("NFC")
@@ -191,6 +192,16 @@ test.each([
   const run = runnerOf(bodies, LEVEL_8);
   const [first, second] = bodies.map((each) => run(each) ?? work.units);
   expect(second).toBe(first);
+});
+
+test("the prices stay as they are, because they decide results", () => {
+  const bodies = COSTLY.map((body) => body.replace("i < 1000", "i < 2"));
+  const run = runnerOf(bodies, LEVEL_8);
+  const steps = bodies.map((body) => run(body) ?? Math.round(100 * work.units));
+  expect(steps.join(" ")).toBe(
+    "164262 164262 164262 29263 29416 29417 29307 29273 29322 39435 29419 24270 24355 24355 84352 " +
+      "170500 92536 30682 51323 41845 173843 51189 52329 13787 13900 10899 26411 2449",
+  );
 });
 
 test("a count does not depend on earlier calls", () => {

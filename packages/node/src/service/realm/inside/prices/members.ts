@@ -21,8 +21,8 @@ export const NEW_ITEM_STEPS = 30;
 let lastOwner: object | undefined;
 /** How many items V8 has room for, for each object to which the call has assigned an item. */
 const rooms = perCall(() => new Map<object, number>());
-/** The lists whose items are in a hash table. */
-export const SPARSE_LISTS: WeakSet<object> = new WeakSet();
+/** The lists whose items are in a hash table, each with the number of items that it has got since. */
+export const SPARSE_LISTS: WeakMap<object, number> = new WeakMap();
 
 /** A computed name of a member. */
 export function name<Key>(key: Key): Key {
@@ -109,9 +109,16 @@ function chargeRoom(owner: object, index: number): void {
     chargeSize(STEPS.item * (1.5 * index + FIRST_ROOM - Math.max(room, length)));
   } else {
     // Queries of one replica share frozen lists with the commands.
-    if (Object.isExtensible(owner)) SPARSE_LISTS.add(owner);
+    if (Array.isArray(owner) && Object.isExtensible(owner)) noteSparseItem(owner, index);
     chargeSize(2 * STEPS.entry);
   }
+}
+
+/** V8 makes a list dense again when enough of it is filled, as by a loop from its end. */
+function noteSparseItem(list: unknown[], index: number): void {
+  const count = (SPARSE_LISTS.get(list) ?? 0) + 1;
+  if (3 * count > Math.max(list.length, index)) SPARSE_LISTS.delete(list);
+  else SPARSE_LISTS.set(list, count);
 }
 
 /** Listing so many members. V8 sorts those of a large object each time. */
