@@ -34,7 +34,8 @@ test("a function that never returns is logged, SIGTERM ends the replicas, and a 
     const report = JSON.parse(reportOf(id) ?? "") as { readonly slot: number };
     expect(report).toMatchObject({ level: "error", replica: id, function: "edited", caller });
     expect(report.slot).toBeGreaterThan(1);
-    expect((await destiny("status", "--dir", directory)).code).toBe(1);
+    // A replica that still runs reports its peers as working until they have been silent for some seconds.
+    await until("the status fails", async () => (await destiny("status", "--dir", directory)).code === 1);
 
     const exited = processes.get(id)?.exited;
     await cluster.local.stop();

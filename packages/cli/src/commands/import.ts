@@ -15,6 +15,7 @@ import { type Imported, type ImportOptions, importFile, previewFile } from "../i
 import type { CheckedFile, Reporter } from "../import/reading/check-file.ts";
 import type { Wait } from "../import/sending/import-calls.ts";
 import { EXIT, Failure, UsageError } from "../output/failure.ts";
+import { invocation } from "../output/invocation.ts";
 import { counted, note, printJson, printLine } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
 import { printable, safeJson, write } from "../output/user-text.ts";
@@ -162,7 +163,7 @@ function printResult(result: Imported, { json }: Options): void {
   ].flatMap(([count, words]) => (count === 0 ? [] : `${count} ${words}`));
   if (json) printJson(result);
   else printLine([`${counted(importedNow, "row")} imported`, ...others].join(", "));
-  if (refused + uncertain > 0) process.exitCode = EXIT.failed;
+  if (refused + uncertain > 0) invocation().exitCode = EXIT.failed;
 }
 
 function reporterOf(progress: Progress): Reporter {

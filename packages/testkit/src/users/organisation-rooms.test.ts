@@ -112,7 +112,10 @@ function bundles(units: number, bytes: number): Take {
   };
   const runner = { position: START, units: units - 50, onExecuted() {}, run: () => run };
   const parts = { self: 0, runId: 7, faults, port, hash, callerOf, jobs: { certify() {} } };
-  const reads = new UnanimousReads({ ...parts, serves: () => true } as never, runner as never);
+  const reads = new UnanimousReads(
+    { ...parts, serves: () => true, hasLongDebt: () => false } as never,
+    runner as never,
+  );
   reads.polls.awaitedRuns();
   reads.onExecuted({ value: encodeBatch([request("a", 1, [encodeRunBarrier([7])])], hash) } as never);
   for (const peer of [1, 2]) reads.collector?.onStatus(peer);

@@ -96,14 +96,14 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "vouches after the end of its epoch, and during a state transfer",
     source,
     file: `${REPLICA}/state-queries.ts`,
-    find: "&& this.hasReached(START) ",
+    find: "          this.hasReached(START) &&\n",
     oracle: "S12 linearizability",
   },
   "unanimous-other-epoch": {
     title: "vouches for a bundle of another epoch",
     source,
     file: `${REPLICA}/state-queries.ts`,
-    find: "epoch === state.members.number && ",
+    find: "epoch === state.members.number &&",
     oracle: "S12 linearizability",
   },
   "unanimous-other-caller": {
