@@ -17,8 +17,12 @@ const FULL = ["tests/full/**/*.test.ts"];
 /** Tests of `npm run test:programs`: other projects' programs that use etcd. */
 const PROGRAMS = ["tests/programs/*.test.ts"];
 
+/** Only a hang reaches these limits. A test with processes may take 80 s, and three times as long on a busy machine. */
+const HANG_OF_PROCESSES = { testTimeout: 600_000, hookTimeout: 600_000 };
+const HANG_OF_UNITS = { testTimeout: 180_000, hookTimeout: 180_000 };
+
 /** For files that keep a small machine busy by themselves. */
-const ONE_FILE_AT_A_TIME = { fileParallelism: false, testTimeout: 180_000, hookTimeout: 120_000 };
+const ONE_FILE_AT_A_TIME = { fileParallelism: false, ...HANG_OF_PROCESSES };
 
 /** Node loads the modules itself. Vite would transform them on every run. `vi.mock` needs Vite and is not available. */
 const NATIVE_MODULES = {
@@ -32,8 +36,7 @@ const OF_UNITS = {
   isolate: false,
   // Vitest leaves one processor free, which is half of a small machine.
   maxWorkers: "100%",
-  testTimeout: 60_000,
-  hookTimeout: 120_000,
+  ...HANG_OF_UNITS,
   // The default of one second is too short for a disk on a busy machine.
   expect: { poll: { timeout: 30_000 } },
   ...NATIVE_MODULES,

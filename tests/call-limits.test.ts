@@ -123,7 +123,7 @@ test.each(
     for (let slot = 0; slot < 17; slot += 1) expect(await caller.call("count")).toBe(caller.successes);
     await untilAgreed(cluster);
   },
-  400_000,
+  900_000,
 );
 
 /**

@@ -67,7 +67,7 @@ test.runIf(IS_FULL_RUN).concurrent("the auction's story holds under destiny", as
 
 test.concurrent("the story holds under dqpbft, and two members then trade a lot on the page", async () => {
   const run = runAuction("--protocol", "dqpbft", "--stay", "--seconds", "8");
-  await until("the story ends", () => run.hasEnded || run.printed.includes("Ctrl-C"), 150_000);
+  await until("the story ends", () => run.hasEnded || run.printed.includes("Ctrl-C"), 500_000);
   expectStory(run.printed, "dqpbft");
   const [, site = "", folder = ""] = /The page: (.*)\nThe keys: (.*)/.exec(run.printed) ?? [];
   browser = await openBrowser();
