@@ -8,6 +8,11 @@ interface Modules {
   "core/kernel/rules": typeof import("@destiny/core/kernel/rules");
   "core/replica/execution/operation-runner": typeof import("@destiny/core/replica/execution/operation-runner");
   "core/replica/execution/time/schedule": typeof import("@destiny/core/replica/execution/time/schedule");
+  "core/replica/checkpoints/forms/tree-form": typeof import("@destiny/core/replica/checkpoints/forms/tree-form");
+  "core/replica/state/tree/tree-parts": typeof import("@destiny/core/replica/state/tree/tree-parts");
+  "core/state-tree/hot-nodes": typeof import("@destiny/core/state-tree/hot-nodes");
+  "core/state-tree/node-store": typeof import("@destiny/core/state-tree/node-store");
+  "core/state-tree/state-tree": typeof import("@destiny/core/state-tree/state-tree");
   "crypto/hash/sha256": typeof import("@destiny/crypto/hash/sha256");
   "node/service/placement/placement": typeof import("@destiny/node/service/placement/placement");
   "node/service/realm/metering/meter": typeof import("@destiny/node/service/realm/metering/meter");
@@ -21,6 +26,11 @@ const load = <Name extends keyof Modules>(name: Name): Promise<Modules[Name]> =>
 const { NEWEST_FEATURE_LEVEL } = await load("core/kernel/rules");
 const { OperationRunner } = await load("core/replica/execution/operation-runner");
 const { Schedule } = await load("core/replica/execution/time/schedule");
+const { PartEntries } = await load("core/replica/checkpoints/forms/tree-form");
+const { Part } = await load("core/replica/state/tree/tree-parts");
+const { HotNodes } = await load("core/state-tree/hot-nodes");
+const { MemoryNodes } = await load("core/state-tree/node-store");
+const { StateTree } = await load("core/state-tree/state-tree");
 const { digestOf } = await load("crypto/hash/sha256");
 const { hostingOf } = await load("node/service/placement/placement");
 const {
@@ -85,8 +95,11 @@ export function place(modules: readonly ProgramModule[]): () => Execute {
       { get: () => undefined, put: () => false, delete: () => false, entries: () => [] },
       true,
     );
+    const service = guardService(new placed.Service(placed), LEVELS, () => undefined, { isInRealm: true });
+    const tree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
+    service.state.moveInto?.(new PartEntries(tree, Part.Map));
     const runner = new OperationRunner({
-      service: guardService(new placed.Service(placed), LEVELS, () => undefined, { isInRealm: true }),
+      service,
       parameters: LEVELS,
       explainsFailures: true,
       hash: digestOf,

@@ -70,7 +70,7 @@ export class WatchedChild {
     this.#isLoaded = true;
     const { millis, megabytes } = this.#target.bound;
     return this.#send([name, ...args], {
-      millis: 1.5 * millis,
+      millis: 4 * millis,
       megabytes: 2 * megabytes + 200,
     }) as Answer<Name>;
   }

@@ -51,7 +51,7 @@ class LazyMembers implements ProxyHandler<object> {
   }
 
   ownKeys(target: object): (string | symbol)[] {
-    countSize(SIZE_STEPS.listedKey * this.#listed.length);
+    countSize(3 * SIZE_STEPS.listedKey * this.#listed.length);
     return Reflect.ownKeys(this.#define(target));
   }
 

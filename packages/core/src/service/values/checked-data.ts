@@ -39,6 +39,8 @@ export interface Reading {
 export const DEPTH_MAX = 64;
 /** A shorter text is counted only as a member. */
 const LONG_TEXT = 128;
+/** V8's `kMaxGap` and `kMaxUncheckedFastElementsLength`. */
+const [INDEX_GAP_MAX, ITEM_ROOM_MAX] = [1_024, 5_000];
 /** A shorter text adds no size steps. */
 const SHORT_TEXT = 32;
 
@@ -136,12 +138,12 @@ function countText(length: number, reading: Reading): void {
   else if (reading.isCounted) countSize(length * SIZE_STEPS.character);
 }
 
-/** Counts the listing, checking and sorting of an object's keys. */
+/** Counts the listing, checking and sorting of an object's keys, and the room that a copy needs for its indexes. */
 export function countKeys(keys: readonly string[]): void {
   let characters = 0;
   for (const key of keys) characters += key.length;
   const steps = keys.length > KEPT_KEYS_MAX ? SIZE_STEPS.listedKey : SIZE_STEPS.member;
-  countSize(steps * keys.length + SIZE_STEPS.character * characters);
+  countSize(steps * keys.length + SIZE_STEPS.character * characters + SIZE_STEPS.itemRoom * itemRoomOf(keys));
 }
 
 function passedOn(step: Step, error: unknown, { isCounted }: Reading): unknown {
@@ -177,6 +179,17 @@ export function copyOf(data: CheckedData): Json {
   const copy: Record<string, Json> = {};
   for (let at = 0; at < keys.length; at += 1) copy[keys[at] as string] = copyOf(members[at] as CheckedData);
   return copy;
+}
+
+/** V8 reserves an item for each index up to the highest, unless that would leave a very large gap. */
+function itemRoomOf(keys: readonly string[]): number {
+  let room = 0;
+  for (const key of keys) {
+    if (key >= ":") break;
+    const index = key.length <= 4 ? Number(key) : 0;
+    if (index > room && index < Math.min(1.5 * room + INDEX_GAP_MAX, ITEM_ROOM_MAX)) room = index;
+  }
+  return room;
 }
 
 /** Whether both have the same JSON. */

@@ -83,10 +83,12 @@ export const SIZE_STEPS = {
   item: 8,
   movedItem: 0.0625,
   /** Any operation on an object or list of a plain state, and a change. */
-  access: 45,
+  access: 70,
   change: 400,
   /** Listing an object with indexes as keys, for which V8 may keep room for a thousand items. */
   indexRoom: 2_000,
+  /** The room for one such item in a new object. */
+  itemRoom: 8,
   /** A use of the context. */
   context: 24,
   /** An iterator of a collection or an index. */

@@ -65,16 +65,17 @@ export function labelledCall(name: string, expression: Acorn.AnyNode): string {
   return `${RUNTIME}[${JSON.stringify(printed(expression))},"${name}"](`;
 }
 
-/** Gives an error of V8 the message that it has without instrumentation. */
-export function restoreMessage(error: Error): void {
+/** Gives an error of V8 the message that it has without instrumentation. `countsSizes` is the meter's. */
+export function restoreMessage(error: Error, countsSizes: boolean): void {
   const { message } = error;
-  if (typeof message !== "string" || message.length > MESSAGE_LENGTH_MAX || !message.includes(RUNTIME))
-    return;
-  const restored = message
-    .replace(PRINTED_ITERABLE, (_, label, call, more) => (call ? label + more : label))
-    .replace(`${PRINTED_METHOD}.call`, PRINTED_METHOD)
-    .replaceAll(PRINTED_CALL, "$1");
-  Reflect.set(error, "message", restored);
+  if (typeof message !== "string" || (countsSizes && message.length > MESSAGE_LENGTH_MAX)) return;
+  if (!message.includes(RUNTIME)) return;
+  const withCalls = countsSizes
+    ? message
+        .replace(PRINTED_ITERABLE, (_, label, call, more) => (call ? label + more : label))
+        .replace(`${PRINTED_METHOD}.call`, PRINTED_METHOD)
+    : message;
+  Reflect.set(error, "message", withCalls.replaceAll(PRINTED_CALL, "$1"));
 }
 
 /** An expression as V8 quotes it in a message. */

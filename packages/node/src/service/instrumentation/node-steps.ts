@@ -21,6 +21,8 @@ const STEPS_BY_METHOD = new Map(
 /** V8 collects the stack of a new error. */
 const ERROR_STEPS = 600;
 const CONCATENATION_STEPS = 20;
+/** V8 makes new hidden classes when an object becomes a prototype. */
+const PROTOTYPE_STEPS = 400;
 
 /** An estimate of the steps of one evaluation of a node, without its children. */
 export function stepsOf(node: AnyNode): number {
@@ -45,19 +47,32 @@ export function sizeStepsOf(node: AnyNode): number {
     case "ArrowFunctionExpression":
     case "FunctionExpression":
     case "FunctionDeclaration":
-      return 24;
+      // Each generator function gets a prototype with a hidden class of its own.
+      return node.generator ? 800 : 24;
+    case "Literal":
+      return node.regex ? 100 : 0;
     case "ClassBody":
       return 1_000;
     case "YieldExpression":
       return node.delegate ? 600 : 10;
+    case "UnaryExpression":
+      return node.operator === "delete" ? 20 : 0;
+    default:
+      return memberSizeStepsOf(node);
+  }
+}
+
+function memberSizeStepsOf(node: AnyNode): number {
+  switch (node.type) {
+    case "MemberExpression":
+      return nameOf(node.property) === "__proto__" ? PROTOTYPE_STEPS : 0;
     case "Property":
-      return node.kind === "init" ? 0 : 200;
+      if (node.kind !== "init") return 300;
+      return (nameOf(node.key) || Object(node.key).value) === "__proto__" ? PROTOTYPE_STEPS : 0;
     case "CallExpression":
       return node.callee.type === "MemberExpression" && nameOf(node.callee.property) === "push"
         ? 8 * node.arguments.length
         : 0;
-    case "UnaryExpression":
-      return node.operator === "delete" ? 20 : 0;
     default:
       return 0;
   }

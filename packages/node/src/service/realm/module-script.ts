@@ -9,6 +9,8 @@ export interface Compilation extends Instrumentation {
   readonly isStrict?: boolean | undefined;
   /** Whether the code counts its steps and its depth. */
   readonly isCounted?: boolean | undefined;
+  /** Whether built-ins are not counted in calls whose steps decide nothing, as under earlier rules from level 8. */
+  readonly skipsUnusedSteps?: boolean | undefined;
 }
 
 function kindOf({ isCounted = false, markedMembers = false, countsSizes = false }: Compilation): string {

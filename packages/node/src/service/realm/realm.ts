@@ -10,7 +10,7 @@ import { RUNTIME } from "../instrumentation/insertions.ts";
 import { withHiddenFrames } from "../output/hidden-stacks.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
-import { resetMeter } from "./metering/meter.ts";
+import { meter, resetMeter } from "./metering/meter.ts";
 import { DESTINY, type ModuleGraph } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { type ModulePaths, numberedPaths } from "./module-paths.ts";
@@ -77,7 +77,9 @@ export class Realm implements ModuleRealm {
   /** Puts the added globals of an evaluation in place of those of the evaluation before. */
   enter(instances: ModuleInstances): void {
     if (instances !== this.#entered) this.#exchangeGlobals(instances);
-    resetMeter(instances.compilation.isCounted === true, instances.compilation.countsSizes === true);
+    const { isCounted = false, countsSizes = false, skipsUnusedSteps = false } = instances.compilation;
+    resetMeter(isCounted, countsSizes);
+    meter.skipsUnusedSteps = skipsUnusedSteps;
     this.inside.forgetLastCall();
   }
 

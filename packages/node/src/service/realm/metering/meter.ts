@@ -43,6 +43,8 @@ export const meter: {
   isInstrumented: boolean;
   /** Whether the running evaluation has the rule `countedSizes`. */
   countsSizes: boolean;
+  /** As in the running evaluation's `Compilation`. */
+  skipsUnusedSteps: boolean;
 } = {
   steps: 0,
   sizeSteps: 0,
@@ -54,6 +56,7 @@ export const meter: {
   call: undefined,
   isInstrumented: false,
   countsSizes: false,
+  skipsUnusedSteps: false,
 };
 
 /** One call of a service, or one run of a key function or conversion outside a call. */
@@ -84,7 +87,7 @@ export class CountedCall {
   /** If the code throws after it has reached a limit, throws {@link failure} instead. */
   run<Result>(code: () => Result, isOrdered = false): Result {
     begin(this, this.#limits);
-    meter.ignoresSteps = isOrdered && this.#limits.isCatchable;
+    meter.ignoresSteps = meter.skipsUnusedSteps && isOrdered && this.#limits.isCatchable;
     try {
       return code();
     } catch (error) {
@@ -133,7 +136,7 @@ function noteLimit(limit: Limit, overflow?: Error): Error | undefined {
 /** Looks at an error before other code gets it. An overflow of the real stack counts as the limit of depth. */
 export function noteThrown(error: unknown): void {
   if (error instanceof RangeError && error.message === OVERFLOW) noteLimit("depthMax", error);
-  else if (error instanceof TypeError) restoreMessage(error);
+  else if (error instanceof TypeError) restoreMessage(error, meter.countsSizes);
 }
 
 /** Counts work outside the service's own code. Throws at the limit, and does nothing outside a counted call. */

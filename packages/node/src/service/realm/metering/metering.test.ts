@@ -202,6 +202,11 @@ test("only earlier rules let a call catch the limit of depth", () => {
   expect(released().run(CAUGHT)).toBe(true);
 });
 
+test("level 7 counts the depth of a value while the value is written, as 0.7.0 does", () => {
+  const body = "try { JSON.stringify(nest(n, [1n])) } catch (error) { return error.name }";
+  expect(serviceOf([body], 'rules: "0.6"').run(body, 12_000)).toBe("RangeError");
+});
+
 test("an endless callback of a promise ends too", () => {
   expect([newest().run(LATE), newest().work.units]).toEqual([1, 200_000]);
 });

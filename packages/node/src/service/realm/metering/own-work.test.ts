@@ -75,6 +75,7 @@ const WITH_COLLECTIONS = {
   "a printed table": "console.table(rows)",
 };
 const WITH_PLAIN_STATE = {
+  "the room for the indexes of a stored object": "const a = { 1000: 1 }; state.rooms = Array(1e3).fill(a)",
   "long names in an assigned value": "state.a = labels",
   "escapes in an assigned text": "state.a = controls",
   "a long path": "const inner = state[long]; times(100, () => inner.a)",

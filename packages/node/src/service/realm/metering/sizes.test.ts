@@ -147,6 +147,8 @@ a = 2e3 | [].length = a
 a = { length: 2e3 } | Object.assign([], a)
 a = 1e3 | ({})[a] = 1
 a = list(200), A = class extends Set {} | new A(a)
+a = 1n << 5000n | /x/.test(a)
+a = 2e3, A = class extends Array {} | new A(a)
 a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
 const [earlier, present] = [runnerOf(COSTLY, LEVEL_7, 10_000), runnerOf(COSTLY, LEVEL_8, 10_000)];
@@ -199,8 +201,8 @@ test("the prices stay as they are, because they decide results", () => {
   const run = runnerOf(bodies, LEVEL_8);
   const steps = bodies.map((body) => run(body) ?? Math.round(100 * work.units));
   expect(steps.join(" ")).toBe(
-    "164262 164262 164262 29263 29416 29417 29307 29273 29322 39435 29419 24270 24355 24355 84352 " +
-      "170500 92536 30682 51323 41845 173843 51189 52329 13787 13900 10899 26411 2449",
+    "164282 164282 164282 29273 29526 29437 29317 29283 29352 39485 29439 24324 24429 24429 84382 " +
+      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34719 39569 2585",
   );
 });
 

@@ -73,7 +73,7 @@ export const placeEarlier: Hosting["place"] = (source, version, levels, wanted) 
   const line = program.lineUnder(rules);
   if (typeof line === "string") return line;
   const hasNativeMethods = !rulesOf({ featureLevel: levels.realmLevel ?? levels.featureLevel }).separateSteps;
-  const compiled = { ...rules, isCounted: countedCalls };
+  const compiled = { ...rules, isCounted: countedCalls, skipsUnusedSteps: rulesOf(levels).countedSizes };
   return { program, place, rules: compiled, Service: EarlierService, hasNativeMethods };
 };
 

@@ -3,6 +3,7 @@ import { types } from "node:util";
 import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
 import { wholeStackOf } from "../../../output/hidden-stacks.ts";
 import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
+import { chargeKeys } from "../prices/hash-keys.ts";
 import { V8_MESSAGE_MAX } from "../prices/sizes.ts";
 import { converted } from "./conversions.ts";
 import { callNode, forNode, sizeOf } from "./node-calls.ts";
@@ -96,6 +97,7 @@ function printable(value: unknown, depth: number, outer: Global): unknown {
 function printableObject(value: object, copyOf: (each: unknown) => unknown, outer: Global): unknown {
   if (typeof Object(value).toJSON === "function") return copyOf(Object(value).toJSON());
   if (Array.isArray(value)) return outer.Array.from(value, copyOf);
+  if (meter.countsSizes && (value instanceof Set || value instanceof Map)) chargeKeys(value.keys());
   if (value instanceof Set) return new outer.Set(Array.from(value, copyOf));
   if (value instanceof Map)
     return new outer.Map(Array.from(value, ([key, each]) => [copyOf(key), copyOf(each)]));

@@ -19,6 +19,8 @@ const HASH =
 const CIPHER = /^(aes-(128|192|256)-(cbc|ctr|gcm)|chacha20-poly1305)$/i;
 const SETUP_STEPS = 400;
 const PBKDF2_ROUND_STEPS = 60;
+/** The size steps of the job and the contexts that OpenSSL makes for one derived key. */
+const DERIVATION_STEPS = 3_000;
 const SCRYPT_BLOCK_STEPS = 40;
 
 /** Returns the name of a hash function, or throws if that function is not listed. */
@@ -66,6 +68,7 @@ function pbkdf2Sync(...given: unknown[]): unknown {
   const hash = listedHash(given[4]);
   const blocks = Math.ceil(Number(args[3]) / nodeCrypto.createHash(hash).digest().length);
   const steps = blocks * (PBKDF2_ROUND_STEPS * Number(args[2]) + sizeOf(args[1]));
+  countSizeSteps(DERIVATION_STEPS);
   return fromNode(callCrypto("pbkdf2Sync", steps, ...args, hash));
 }
 
@@ -81,6 +84,7 @@ function scryptSync(...given: unknown[]): unknown {
 
 function hkdfSync(hash: unknown, ...given: unknown[]): unknown {
   const args = given.map(forNode);
+  countSizeSteps(DERIVATION_STEPS);
   return (fromNode(callCrypto("hkdfSync", 10 * Number(args[3]), listedHash(hash), ...args)) as Uint8Array)
     .buffer;
 }

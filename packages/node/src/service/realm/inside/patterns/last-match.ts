@@ -1,4 +1,5 @@
 // `RegExp.$1` and its like. V8 sets them only for its own matches, which include the matcher's tests of characters.
+import { countSizeSteps } from "../../metering/meter.ts";
 
 /** A match, as its text and the start and end of each group, or -1. */
 export interface Spans {
@@ -12,6 +13,7 @@ const GETTERS = NAMES.map((name) => Reflect.getOwnPropertyDescriptor(RegExp, nam
 const ninthGroup = GETTERS[9] as () => string;
 /** As long as this is V8's `$9`, V8 has matched nothing since {@link shown} was set. */
 const MARK = "\uffff\0\ufffe";
+const GETTER_STEPS = 50;
 const MARKER = /()()()()()()()()(.+)/;
 
 let shown: Spans | string[] | undefined;
@@ -32,6 +34,7 @@ export function installLastMatch(): void {
   for (const [key, name] of [...NAMES.map((each) => [each, each] as const), ...Object.entries(ALIASES)]) {
     const at = NAMES.indexOf(name);
     const apply = (native: () => string): unknown => {
+      countSizeSteps(GETTER_STEPS);
       const last = current();
       if (last === undefined) return native();
       return Array.isArray(last) ? last[at] : partOf(last, name);

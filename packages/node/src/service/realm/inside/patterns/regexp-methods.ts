@@ -1,10 +1,11 @@
 // The methods of `RegExp.prototype`, with counted searches (ECMAScript, section 22.2.6). Most let V8's own method work
 // on a stand-in, whose `exec` counts.
 import { countSizeSteps } from "../../metering/meter.ts";
+import { STEPS } from "../prices/sizes.ts";
 import { compiled, isRegExp, patternOf } from "./compiled-patterns.ts";
 import { unseen } from "./last-match.ts";
 import type { Pattern } from "./pattern.ts";
-import { CHARACTER_STEPS, limitOf, PIECE_STEPS, Replacement, textOf } from "./text-prices.ts";
+import { limitOf, PIECE_STEPS, Replacement, textOf } from "./text-prices.ts";
 
 type Found = RegExpExecArray | null;
 
@@ -174,7 +175,7 @@ export function replace(regExp: RegExp, given: unknown, replacer: unknown): stri
   const replacement = new Replacement(replacer);
   const { value } = replacement;
   const flags = loopFlags(regExp);
-  countSizeSteps(text.length * CHARACTER_STEPS);
+  countSizeSteps(text.length * STEPS.character);
   const pattern =
     flags !== "" && typeof value === "string" && !value.includes("$") ? plainPattern(regExp) : undefined;
   if (pattern === undefined)

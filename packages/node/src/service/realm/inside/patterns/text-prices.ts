@@ -1,8 +1,8 @@
 // The prices of replacements, and of `replace` and `split` with a plain text as the pattern.
 import { countSizeSteps } from "../../metering/meter.ts";
+import { numeric, printed } from "../prices/operators.ts";
+import { STEPS } from "../prices/sizes.ts";
 
-/** A character of a new text. */
-export const CHARACTER_STEPS = 0.75;
 /** A part of a text, as an item of a list. */
 export const PIECE_STEPS = 12;
 const CALLBACK_STEPS = 15;
@@ -12,14 +12,14 @@ const LINEAR_SOUGHT_MAX = 250;
 /** Converts as a built-in does. The built-in then gets the result, so a service's `toString` runs once. */
 export function textOf(value: unknown): string {
   if (typeof value === "string") return value;
-  const text = `${value}`;
-  countSizeSteps(text.length * CHARACTER_STEPS);
+  const text = `${printed(value)}`;
+  countSizeSteps(text.length * STEPS.character);
   return text;
 }
 
 /** The most pieces that `split` may return. */
 export function limitOf(given: unknown): number {
-  return (given === undefined ? -1 : +(given as number)) >>> 0;
+  return (given === undefined ? -1 : +(numeric(given) as number)) >>> 0;
 }
 
 /** The second argument of `replace`. */
@@ -33,15 +33,15 @@ export class Replacement {
   constructor(given: unknown) {
     if (typeof given === "function") {
       this.value = (...args) => {
-        const text = `${given(...args)}`;
-        countSizeSteps(text.length * CHARACTER_STEPS);
+        const text = `${printed(given(...args))}`;
+        countSizeSteps(text.length * STEPS.character);
         return text;
       };
       return;
     }
     const template = textOf(given);
     this.value = template;
-    this.#fixedSteps = template.length * CHARACTER_STEPS;
+    this.#fixedSteps = template.length * STEPS.character;
     countSizeSteps(template.length / 16);
     for (let at = template.indexOf("$"); at >= 0; at = template.indexOf("$", at + 2)) {
       const sign = template[at + 1];
@@ -55,7 +55,7 @@ export class Replacement {
 
   /** The steps for one match in `text`, whose longest group has this length. */
   steps(text: string, groupLength: number): number {
-    return this.#fixedSteps + (this.#groups * groupLength + this.#contexts * text.length) * CHARACTER_STEPS;
+    return this.#fixedSteps + (this.#groups * groupLength + this.#contexts * text.length) * STEPS.character;
   }
 }
 

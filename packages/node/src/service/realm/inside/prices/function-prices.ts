@@ -15,7 +15,7 @@ function passing(at: number, next: Price): Price {
   return nested((builtIn, self, args) => {
     const length = itemsIn(args[at]);
     checkArguments(length);
-    chargeSize(STEPS.item * length);
+    chargeSize(STEPS.entry + 2 * STEPS.item * length);
     enter(0, levelsOf({ length }));
     return next(builtIn, self, args);
   });
@@ -25,7 +25,7 @@ const bind: Price = (builtIn, self, args) => {
   chargeSize(STEPS.entry + STEPS.item * args.length);
   const bound = apply(builtIn, self, args) as BuiltIn;
   if (priced(self) === self && args.length < 8) return bound;
-  chargeSize(400);
+  chargeSize(1_500);
   // `instanceof` asks the target of a bound function for its prototype.
   if (priced(self) !== self && !isProxy(self)) Object(priced(self)).prototype = Object(self).prototype;
   const counted = apply(builtIn, priced(self), args) as BuiltIn;

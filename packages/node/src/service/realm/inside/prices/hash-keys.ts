@@ -27,7 +27,7 @@ const bits = new DataView(new ArrayBuffer(8));
 /** A text that is looked up in any hash table, such as the members of an object. */
 export function chargeTextKey(key: string): void {
   const { length } = read(key);
-  if (length <= HASHED_LENGTH_MAX) return chargeSize(length / 4);
+  if (length <= HASHED_LENGTH_MAX) return chargeSize(8 + length / 4);
   const others = longKeys().get(length) ?? new Set();
   chargeSize((others.size + 1) * STEPS.comparedCharacter * length);
   const { size } = others;
@@ -36,9 +36,8 @@ export function chargeTextKey(key: string): void {
   if (others.size > size) chargeSize(STEPS.character * length);
 }
 
-/** An access to a map or set, which had `sizeBefore` entries. */
-export function chargeKey(table: object, key: unknown, sizeBefore: number): void {
-  const size = lengthOf(table);
+/** An access to a map or set, which had `sizeBefore` entries and now has `size`. */
+export function chargeKey(table: object, key: unknown, sizeBefore: number, size: number): void {
   const added = size - sizeBefore;
   if (added > 0) chargeSize(STEPS.entry);
   if (added !== 0 && size >= SMALL_TABLE) noteChange(table, size, key, added);
@@ -46,6 +45,12 @@ export function chargeKey(table: object, key: unknown, sizeBefore: number): void
   if (typeof key !== "number" && typeof key !== "bigint") return;
   const compared = typeof key === "number" ? 1 : 2 + wordsOf(key) / 4;
   chargeSize(compared * (size < SMALL_TABLE ? 1 + size / 8 : collisions(table, size, key, added)));
+}
+
+/** Entering these different keys in an empty table. */
+export function chargeKeys(keys: Iterable<unknown>, table: object = {}): void {
+  let size = 0;
+  for (const key of keys) chargeKey(table, key, size, ++size);
 }
 
 /** A key that is deleted and added again collides with its own deleted entries. */

@@ -29,7 +29,7 @@ export function chargeListing(source: unknown): number {
   const length = lengthOf(read(source));
   // Each character becomes a text, and each entry a list.
   const made = source instanceof Map ? STEPS.entry : STEPS.object;
-  chargeSize(length * (isSlowList(source) ? made : 2 * STEPS.item));
+  chargeSize(isSlowList(source) ? 2 * STEPS.entry + length * made : length * 2 * STEPS.item);
   return length;
 }
 
@@ -49,15 +49,15 @@ export function passed(source: unknown): unknown {
   const list = Array.isArray(source) ? source : [...(listed(source) as Iterable<unknown>)];
   const { length } = list;
   checkArguments(length);
-  chargeSize(length * (length > 8 && isSlowList(list) ? STEPS.entry : STEPS.item));
+  chargeSize(length * (length > 8 && isSlowList(list) ? STEPS.entry : STEPS.object));
   return list;
 }
 
 /** The rests that a destructuring has made. Returns its first argument. */
 export function rests(value: unknown, ...made: object[]): unknown {
   for (const each of made) {
-    if (Array.isArray(each)) chargeSize(4 * STEPS.object + NEW_ITEM_STEPS * each.length);
-    else copied(Object(each));
+    if (Array.isArray(each)) chargeSize(4 * STEPS.object + 2 * NEW_ITEM_STEPS * each.length);
+    else copied(Object(each), 150);
   }
   return value;
 }

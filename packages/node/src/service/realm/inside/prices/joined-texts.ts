@@ -4,6 +4,7 @@ import { meter } from "../../metering/meter.ts";
 import { chargeSize, perCall, STEPS } from "./sizes.ts";
 
 const SHORT_TEXT = 48;
+const JOIN_STEPS = 24;
 const SLOTS = 0x1_0000;
 /** V8 asks the system for the memory of each longer text. */
 const LARGE_TEXT = 65_536;
@@ -28,7 +29,7 @@ function slotOf(text: string): number {
 
 /** Notes the result of a concatenation. */
 export function joined<Value>(text: Value, reusedLength = 0): Value {
-  chargeSize(STEPS.object);
+  chargeSize(JOIN_STEPS);
   beginCall();
   lastLength = typeof text === "string" ? text.length : -1;
   if (typeof text !== "string" || text.length < SHORT_TEXT || meter.call === undefined) return text;
@@ -70,7 +71,7 @@ function chargeCopy(text: string): void {
   const kept = Math.min(reused[slot] as number, length);
   unread[slot] = (unread[slot] as number) - 1;
   reused[slot] = length;
-  chargeSize(STEPS.character * (length - kept) + kept / (length < LARGE_TEXT ? 48 : 6));
+  chargeSize(STEPS.character * (length - kept) + kept / (length < LARGE_TEXT ? 32 : 4));
 }
 
 /** Notes a part of a text. V8 does not copy a part of 13 characters or more, which therefore keeps the whole in memory. */

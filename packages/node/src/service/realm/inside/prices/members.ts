@@ -43,7 +43,7 @@ export function defined<Key>(key: Key): Key {
 /** The room for items that an object's first index allocates. V8 goes through that room when it lists the members. */
 export function roomSteps(key: unknown): number {
   const index = indexOf(key);
-  return index < GAP_MAX ? 1.5 * STEPS.item * index : 0;
+  return index < GAP_MAX ? 200 + 1.5 * STEPS.item * index : 0;
 }
 
 /** NaN for a key that is no index. */
@@ -63,7 +63,7 @@ export function store<Value>(owner: unknown, key: unknown, value: Value): Value 
 function chargeStore(owner: unknown, key: unknown, value: unknown): void {
   if (meter.call === undefined || Object(owner) !== owner) return;
   const index = indexOf(key);
-  chargeSize(6);
+  chargeSize(typeof key === "number" ? 6 : 30);
   if (ArrayBuffer.isView(owner)) chargeElement(owner, value);
   else if (index >= 0) chargeItem(owner as object, index);
   else if (key !== "length") chargeSize(typeof key === "number" ? 2 * MEMBER_STEPS : MEMBER_STEPS);
@@ -73,7 +73,7 @@ function chargeStore(owner: unknown, key: unknown, value: unknown): void {
 function chargeLength(list: unknown[], value: unknown): void {
   // Converting another object here would run its method once more.
   const length = Object(value) === value && !Array.isArray(value) ? 0 : Number(numeric(value));
-  chargeSize(20 + newListSteps(length - list.length));
+  chargeSize(40 + newListSteps(length - list.length));
   rooms().delete(list);
 }
 
@@ -117,6 +117,7 @@ function chargeRoom(owner: object, index: number): void {
 /** V8 makes a list dense again when enough of it is filled, as by a loop from its end. */
 function noteSparseItem(list: unknown[], index: number): void {
   const count = (SPARSE_LISTS.get(list) ?? 0) + 1;
+  if (count === 1) chargeSize(400);
   if (3 * count > Math.max(list.length, index)) SPARSE_LISTS.delete(list);
   else SPARSE_LISTS.set(list, count);
 }
@@ -166,8 +167,8 @@ export function enumerated<Value>(value: Value): Value {
 }
 
 /** A new object whose members were copied from others. */
-export function copied<Made extends object>(made: Made): Made {
+export function copied<Made extends object>(made: Made, steps: number = STEPS.entry): Made {
   const keys = Object.keys(made);
-  chargeSize(STEPS.object + roomSteps(keys[0]) + keys.length * (keys.length <= 16 ? 40 : 160));
+  chargeSize(steps + roomSteps(keys[0]) + keys.length * (keys.length <= 16 ? 40 : 160));
   return made;
 }

@@ -2,6 +2,7 @@
 import { meter } from "../../metering/meter.ts";
 import { enter, leave, VALUE_LEVELS } from "../metering/counters.ts";
 import { shapeOfJson } from "../metering/json-shape.ts";
+import { chargeKeys } from "./hash-keys.ts";
 import { read } from "./joined-texts.ts";
 import { indexed, listingSteps, newListSteps } from "./members.ts";
 import { printed, textOf } from "./operators.ts";
@@ -103,6 +104,7 @@ function chargeGraph(value: unknown, seen: Set<unknown>): void {
   seen.add(value);
   const depth = enter(0, VALUE_LEVELS);
   chargeSize(60 + (Array.isArray(value) ? newListSteps(value.length) : memorySteps(value)));
+  if (value instanceof Map || value instanceof Set) chargeKeys(value.keys());
   const members = membersOf(value);
   chargeSize(STEPS.entry * members.length + listingSteps(members.length));
   for (const member of members) chargeGraph(member, seen);

@@ -43,7 +43,7 @@ function listing(steps: number, firstName = (list: unknown[]): unknown => list[0
   return (builtIn, self, [given]) => {
     const list = builtIn.call(self, indexed(given)) as unknown[];
     chargeSize(
-      STEPS.object + roomSteps(firstName(list)) / 4 + listingSteps(list.length) + steps * list.length,
+      STEPS.entry + roomSteps(firstName(list)) / 4 + listingSteps(list.length) + steps * list.length,
     );
     return list;
   };
@@ -60,7 +60,7 @@ const locking = before((_, [given]) => {
 const accessing: Price = (builtIn, self, args) => {
   const size = lengthOf(self);
   const result = apply(builtIn, self, [read(args[0]), args[1]]);
-  chargeKey(self as Table, args[0], size);
+  chargeKey(self as Table, args[0], size, lengthOf(self));
   return result;
 };
 const { add } = Set.prototype;
@@ -73,7 +73,7 @@ function filling(addItem: (table: Table, item: unknown, make: BuiltIn) => void):
     if (!isIterable(source)) return make(source);
     const table = make() as Table;
     for (const item of read(source)) {
-      chargeSize(8);
+      chargeSize(20);
       addItem(table, item, make);
     }
     return table;
@@ -109,7 +109,7 @@ const iterating = calling(0, (builtIn, self, args) => {
 
 const OF_TABLES = {
   "has delete": accessing,
-  "keys values entries": before((self) => STEPS.object + skippingSteps(self)),
+  "keys values entries": before((self) => 2 * STEPS.entry + skippingSteps(self)),
   forEach: calling(
     0,
     before((self) => 2 * lengthOf(self)),
@@ -136,8 +136,9 @@ export const OBJECT_PRICES: PriceList = {
     entries: listing(STEPS.entry, ([entry]) => Object(entry)[0]),
     getOwnPropertySymbols: eachMember(0, 2),
     getOwnPropertyDescriptors: eachMember(0, 150),
-    "create defineProperties": eachMember(1, 150),
-    setPrototypeOf: fixed(100),
+    create: before((_, [prototype]) => (prototype === null ? 50 : 300), eachMember(1, 150)),
+    defineProperties: eachMember(1, 150),
+    setPrototypeOf: fixed(400),
     "freeze seal preventExtensions": locking,
     "isFrozen isSealed": (builtIn, self, args) =>
       (isProxy(args[0]) || Object.isExtensible(args[0]) ? apply : locking)(builtIn, self, args),
@@ -167,7 +168,7 @@ export const OBJECT_PRICES: PriceList = {
     "deleteProperty getOwnPropertyDescriptor": naming(1, 2 * STEPS.object),
     "set defineProperty": assigning,
     ownKeys: listing(10),
-    setPrototypeOf: fixed(100),
+    setPrototypeOf: fixed(400),
     preventExtensions: locking,
   },
   Map: { groupBy: grouping(addTo) },

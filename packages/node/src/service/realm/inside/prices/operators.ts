@@ -1,5 +1,5 @@
 // The prices of conversions and of operators. Instrumented code skips them for two numbers.
-import { isDate, isNativeError, isRegExp, isStringObject } from "node:util/types";
+import { isDate, isNativeError, isProxy, isRegExp, isStringObject } from "node:util/types";
 import { digitSteps, productSteps, wordSteps, wordsOf } from "./big-integers.ts";
 import { read } from "./joined-texts.ts";
 import { chargeSize, lengthOf, STEPS, V8_MESSAGE_MAX } from "./sizes.ts";
@@ -8,10 +8,11 @@ import { chargeSize, lengthOf, STEPS, V8_MESSAGE_MAX } from "./sizes.ts";
 function objectSteps(value: unknown): number {
   if (typeof value === "function") return 3_000;
   if (typeof value !== "object" || value === null) return 0;
-  if (isDate(value)) return 20;
+  if (isDate(value)) return 30;
+  if (isProxy(value)) return 400;
   if (isRegExp(value)) return 250;
   if (isStringObject(value)) return 70 + read(String.prototype.valueOf.call(value)).length;
-  if (!isNativeError(value)) return 70;
+  if (!isNativeError(value)) return 120;
   return Math.max(V8_MESSAGE_MAX, lengthOf(Reflect.getOwnPropertyDescriptor(value, "message")?.value));
 }
 
@@ -32,7 +33,7 @@ export function numeric<Value>(value: Value): Value {
 
 /** A value that is converted to a text. */
 export function printed<Value>(value: Value): Value {
-  if (typeof value === "number") chargeSize((value | 0) === value ? 6 : STEPS.fraction);
+  if (typeof value === "number") chargeSize((value | 0) === value ? 16 : STEPS.fraction);
   else if (typeof value === "bigint") chargeSize(digitSteps(wordsOf(value)));
   else if (typeof value !== "string")
     chargeSize(typeof value === "object" && isDate(value) ? 800 : objectSteps(value));
@@ -79,7 +80,7 @@ function withBigInt(value: bigint, other: unknown): void {
   if (typeof other === "string") chargeSize(digitSteps(read(other).length / 19));
   else
     chargeSize(
-      typeof other === "bigint" ? 4 + Math.min(wordsOf(value), wordsOf(other)) / 4 : 2 + objectSteps(other),
+      typeof other === "bigint" ? 10 + Math.min(wordsOf(value), wordsOf(other)) / 4 : 6 + objectSteps(other),
     );
 }
 

@@ -3,8 +3,9 @@
 import { isMap, isSet } from "node:util/types";
 import { meter as sharedMeter } from "../../metering/meter.ts";
 import { enter, leave } from "../metering/counters.ts";
-import { chargeTextKey } from "./hash-keys.ts";
+import { chargeKeys } from "./hash-keys.ts";
 import { read } from "./joined-texts.ts";
+import { newListSteps } from "./members.ts";
 import {
   after,
   type BuiltIn,
@@ -17,10 +18,10 @@ import {
 } from "./sizes.ts";
 
 const meter = sharedMeter;
-const CALL_STEPS = 14;
+const CALL_STEPS = 24;
 const { apply, construct } = Reflect;
 const { call } = Function.prototype;
-const CONTAINERS = [Array, Map, Set, Object.getPrototypeOf(Int8Array)];
+const CONTAINERS = [Map, Set, Object.getPrototypeOf(Int8Array)];
 /** V8 makes the error for calling this value's `call`. */
 const NO_FUNCTION = Object.freeze({ call: 0 });
 
@@ -70,10 +71,11 @@ const pricedClasses = new WeakMap<object, BuiltIn>();
 const bySource = before((_, [source]) => 300 + 100 * lengthOf(source));
 const byResult = after((made, _, [source]) => {
   if (!isSet(made) && !isMap(made)) return 100 + 2 * memorySteps(made);
-  const keys: Iterable<unknown> = (isSet(made) ? Set : Map).prototype.keys.call(made);
-  for (const key of keys) if (typeof key === "string") chargeTextKey(key);
+  chargeKeys((isSet(made) ? Set : Map).prototype.keys.call(made), made);
   return 100 + memorySteps(made) + 20 * lengthOf(source);
 });
+/** V8 allocates the room for a length at once. */
+const byLength = before((_, [length]) => (typeof length === "number" ? newListSteps(length) : 0), byResult);
 const ofError = fixed(1_500);
 
 /** As {@link priced}, for `new`. A subclass reaches its built-in constructor by `super`, and is charged here. */
@@ -89,6 +91,7 @@ function pricedClass(given: BuiltIn): BuiltIn {
   const extendsClass = (base: object): boolean => Object.prototype.isPrototypeOf.call(base, given);
   if (extendsClass(RegExp)) return pricedVersion(given, bySource);
   if (extendsClass(Error)) return pricedVersion(given, ofError);
+  if (extendsClass(Array)) return pricedVersion(given, byLength);
   return CONTAINERS.some(extendsClass) ? pricedVersion(given, byResult) : given;
 }
 

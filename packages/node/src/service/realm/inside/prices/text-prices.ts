@@ -100,7 +100,7 @@ function converting(stepsOfRun: (run: string) => number): Price {
   return ofText((builtIn, text, args) => {
     chargeSize(30 + text.length);
     if (!isLatin1(text)) {
-      chargeSize(50 + 3 * text.length);
+      chargeSize(250 + 8 * text.length);
       convertAsUnicode14(text, (run) => {
         chargeSize(80 + stepsOfRun(run));
         return "";
@@ -192,7 +192,7 @@ export const TEXT_PRICES: PriceList = {
   },
   String: {
     "fromCharCode fromCodePoint": after(memorySteps, withNumbers),
-    raw: before((_, [parts]) => STEPS.entry * Number(Object(parts).raw?.length), joining),
+    raw: before((_, [parts]) => 2 * STEPS.entry * Number(Object(parts).raw?.length), joining),
   },
   Number: { "isFinite isInteger isNaN isSafeInteger": null },
   "Number.prototype": {
