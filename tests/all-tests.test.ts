@@ -1,8 +1,10 @@
 // How `npm run test:all` records its pieces. Small shell commands stand for the tests.
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, test, vi } from "vitest";
+import { CURRENT } from "./support/released-builds.ts";
+import { run } from "./support/shell.ts";
 
 const load = (name: string) => import(new URL(`../tools/all-tests/${name}.mjs`, import.meta.url).href);
 const [{ Journal }, { runPieces }, { summaryOf }] = await Promise.all(
@@ -61,4 +63,19 @@ test("a pass counts only for the same digest, and not after a failure with that 
   expect(statuses()).toEqual(["passed", "missing"]);
   await runPieces([pieceWith("new"), pieceWith("new", "false")], 1, later);
   expect(statuses()).toEqual(["passed", "failed"]);
+});
+
+test("--this-commit disregards a pass at another commit, although the inputs are the same", async () => {
+  // This npm passes at once.
+  writeFileSync(join(folder, "npm"), "#!/bin/sh\n", { mode: 0o755 });
+  const tool = ["env", `PATH=${folder}:${process.env["PATH"]}`, process.execPath, "tools/all-tests.mjs"];
+  const file = join(folder, "outcomes.jsonl");
+  const runPiece = async () => {
+    const printed = await run(CURRENT, ...tool, "^bugs:core$", "--this-commit", "--folder", folder);
+    expect(printed).toMatch(/1 passed at \S+, this checkout/);
+    return JSON.parse(readFileSync(file, "utf8").trim().split("\n").at(-1) ?? "");
+  };
+  const first = await runPiece();
+  writeFileSync(file, `${JSON.stringify({ ...first, commit: "aaaa" })}\n`);
+  expect((await runPiece()).digest).toBe(first.digest);
 });

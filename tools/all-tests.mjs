@@ -6,13 +6,14 @@ import { allPieces } from "./all-tests/pieces.mjs";
 import { runPieces } from "./all-tests/run-pieces.mjs";
 import { durationsOf, lineOf, summaryOf } from "./all-tests/summary.mjs";
 
-const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--seeds N] [--missing] [--status] [--durations] [--folder PATH]
+const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--seeds N] [--missing] [--this-commit] [--status] [--durations] [--folder PATH]
 
 Runs the pieces that have not passed with their present inputs. Delete the folder to begin a new run, with new seeds.
   PATTERN        only the pieces whose names match these regular expressions, in this order
   --jobs         pieces at a time, 1 if absent
   --seeds        at most this many seeds for each campaign; such pieces have names of their own
   --missing      do not repeat the pieces that have failed
+  --this-commit  disregard the outcomes of other commits
   --status       run nothing, and list the pieces
   --durations    run nothing, and list the test files, the slowest first
   --folder       where outcomes and logs are kept, test-results if absent`;
@@ -23,6 +24,7 @@ const { values: flags, positionals: patterns } = parseArgs({
     jobs: { type: "string", default: "1" },
     seeds: { type: "string" },
     missing: { type: "boolean" },
+    "this-commit": { type: "boolean" },
     status: { type: "boolean" },
     durations: { type: "boolean" },
     folder: { type: "string", default: "test-results" },
@@ -50,7 +52,7 @@ function chosenOf(pieces) {
 
 async function main() {
   checkCounts();
-  const journal = new Journal(flags.folder, currentCommit());
+  const journal = new Journal(flags.folder, currentCommit(), flags["this-commit"]);
   const pieces = await allPieces({ first: journal.firstSeed, max: flags.seeds });
   const inputs = new Inputs(readCheckout());
   const chosen = chosenOf(pieces).map((piece) => ({ ...piece, digest: inputs.digestOf(piece) }));

@@ -16,7 +16,7 @@ export class Journal {
   #file;
   #outcomes;
 
-  constructor(folder, commit) {
+  constructor(folder, commit, onlyThisCommit = false) {
     this.#folder = folder;
     this.#file = join(folder, "outcomes.jsonl");
     this.commit = commit;
@@ -25,10 +25,12 @@ export class Journal {
     if (!existsSync(seedFile)) writeFileSync(seedFile, `${randomInt(1_000, 1_000_000) * 1_000}\n`);
     this.firstSeed = Number(readFileSync(seedFile, "utf8"));
     const lines = existsSync(this.#file) ? readFileSync(this.#file, "utf8").split("\n").filter(Boolean) : [];
-    this.#outcomes = lines.map((line) => JSON.parse(line));
+    this.#outcomes = lines
+      .map((line) => JSON.parse(line))
+      .filter((outcome) => !onlyThisCommit || outcome.commit === commit);
   }
 
-  /** The last outcome of a piece with the same digest of its inputs, at whatever commit. */
+  /** The last outcome of a piece with the same digest of its inputs. */
   outcomeOf({ name, digest }) {
     const attempts = this.#outcomes.filter((outcome) => outcome.name === name && outcome.digest === digest);
     const last = attempts.at(-1);
