@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
 import type { Client } from "@destiny/client/client";
 import { serviceClient } from "@destiny/client/service-client";
 import { Random } from "@destiny/core/kernel/random";
@@ -24,20 +25,53 @@ const SEEDS = (IS_FULL_RUN ? [1, 2] : [1]).map(
   (seed) => seed + Number(process.env["DESTINY_TEST_SAMPLE"] ?? 0),
 );
 const [DEPTH, ARGUMENTS, WORK] = [/limit of \d+ nested/, /limit of \d+ arguments/, /limit of \d+ units/];
+const LOOPS = [0, 262_144] as const;
 
-/** Replica 0 stays warm, 1 is restarted, 2 has no optimiser, and 3 has another version of Node. */
-async function startUnequal(source: string): Promise<TestCluster> {
+type Range = readonly [low: number, high: number];
+
+/** The smallest size that fails. The guesses are tried first, and a wrong guess only takes time. */
+async function bisect(
+  fails: (size: number) => Promise<boolean>,
+  [low, high]: Range,
+  guesses: readonly number[] = [],
+): Promise<number> {
+  while (high - low > 1) {
+    const size = guesses.find((each) => low < each && each < high) ?? (low + high) >> 1;
+    [low, high] = (await fails(size)) ? [low, size] : [size, high];
+  }
+  return high;
+}
+
+/** Sizes on both sides of the loop's limit. One process finds them with a fraction of the four replicas' work. */
+async function guessLoops(module: string): Promise<number[]> {
+  const { default: service } = await import(pathToFileURL(module).href);
+  const { loop, count } = testService(service).client("ann") as unknown as Record<
+    "loop" | "count",
+    (size: number) => Promise<number>
+  >;
+  // The loop may read the stored count, which has two digits when the cluster's search begins.
+  for (let calls = 0; calls < 16; calls += 1) await count(0);
+  const limit = await bisect(async (size) => (await loop(size).catch(() => null)) === null, LOOPS);
+  return [limit - 4, limit + 4];
+}
+
+function writeModule(source: string): string {
   const folder = mkdtempSync(join(tmpdir(), "destiny-costly-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const module = join(folder, "service.mjs");
   symlinkSync(join(CURRENT, "node_modules"), join(folder, "node_modules"));
   writeFileSync(module, source);
+  return module;
+}
+
+/** Replica 0 stays warm, 1 is restarted, 2 has no optimiser, and 3 has another version of Node. */
+async function startUnequal(module: string): Promise<TestCluster> {
   const other = await installedNode(process.versions.node.startsWith("24.") ? 22 : 24);
   const cluster = await TestCluster.make({ replicas: 4, protocol: "dqpbft", module, service: ID });
   onTestFinished(() => cluster.close());
   for (const [index, node] of [[process.execPath, "--no-opt", "--no-maglev"], [other]].entries()) {
     const args = [entryPath(), "--config", cluster.local.replicaDirectory(2 + index), "--program", module];
-    const { child } = new Program(folder, [...node, ...args]);
+    const { child } = new Program(dirname(module), [...node, ...args]);
     onTestFinished(() => void child.kill("SIGKILL"));
   }
   await Promise.all([0, 1].map((id) => cluster.local.startReplica(id)));
@@ -80,14 +114,13 @@ class Caller {
   }
 
   /** Bisects to the smallest size that fails, where any difference between replicas would show. */
-  async findLimit(name: string, message: RegExp, [low, high]: readonly [number, number]): Promise<number> {
-    while (high - low > 1) {
-      const size = (low + high) >> 1;
+  findLimit(name: string, message: RegExp, range: Range, guesses?: readonly number[]): Promise<number> {
+    const fails = async (size: number): Promise<boolean> => {
       const outcome = await this.call(name, size);
       if (typeof outcome === "string") expect(outcome).toMatch(message);
-      [low, high] = typeof outcome === "string" ? [low, size] : [size, high];
-    }
-    return high;
+      return typeof outcome === "string";
+    };
+    return bisect(fails, range, guesses);
   }
 }
 
@@ -96,16 +129,18 @@ test.each(
 )(
   "unequal replicas agree around each limit, with the rules $rules and the seed $seed",
   async ({ seed, rules }) => {
-    const cluster = await startUnequal(costlyService(new Random(seed), rules));
+    const module = writeModule(costlyService(new Random(seed), rules));
+    const guesses = IS_FULL_RUN ? [] : await guessLoops(module);
+    const cluster = await startUnequal(module);
     const caller = new Caller(await cluster.client({ deadlineMillis: 90_000 }));
     const [depthMax, argumentsMax] = rules === "0.7" ? [1_000, 50_000] : [20_000, 131_072];
-    const searches: [string, RegExp, [number, number]][] = [
+    const searches: Parameters<Caller["findLimit"]>[] = [
       ["recurse", DEPTH, [0, depthMax]],
       ["validate", DEPTH, [0, depthMax / 2]],
       ["nest", DEPTH, [depthMax / 2 - 16, depthMax / 2]],
       ["spread", ARGUMENTS, [argumentsMax - 2, argumentsMax + 2]],
     ];
-    if (rules === "0.7") searches.push(["loop", WORK, [0, 262_144]]);
+    if (rules === "0.7") searches.push(["loop", WORK, LOOPS, guesses]);
     const limits: number[] = [];
     for (const search of searches) limits.push(await caller.findLimit(...search));
     await untilAgreed(cluster);
