@@ -19,33 +19,34 @@ const isChosen = (path) =>
   COMPARED.test(path) && (filters.length === 0 || filters.some((each) => path.includes(each)));
 
 /** The verdict on one release; undefined if the release has none of the chosen files. */
-function compare(version) {
+function compare(version, folder) {
+  const archive = flags.recorded
+    ? recordOf(version)
+    : archiveOf(RELEASES[version], (path) => isChosen(path) || SUPPORT.test(path), join(folder, "tests.tar"));
+  const sources = unpack(archive, folder).filter((path) => path.endsWith(".ts"));
+  if (!sources.some(isChosen)) return undefined;
+  redirectMovedImports(folder, sources);
+  console.log(`The tests of ${version}:`);
+  const listed = listedIn(differences, version);
+  const skipped = listed.filter(
+    ({ file, error }) => error === null && sources.includes(file) && isChosen(file),
+  );
+  const unrun = skipped
+    .filter(({ test }) => test === "(file)")
+    .map((each) => ({ ...each, status: "skipped" }));
+  const files = sources.filter((path) => isChosen(path) && !unrun.some(({ file }) => file === path));
+  const names = skipped.map(({ test }) => test);
+  const verdict = verdictOf(version, [...runTests(folder, files, names), ...unrun], listed);
+  for (const problem of verdict.problems) console.log(`${problem}\n`);
+  return verdict;
+}
+
+/** The verdicts on releases whose tests take turns in one copy of the checkout. */
+function compareInCopy(versions) {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "destiny-released-")));
   try {
     copyCheckout(folder);
-    const archive = flags.recorded
-      ? recordOf(version)
-      : archiveOf(
-          RELEASES[version],
-          (path) => isChosen(path) || SUPPORT.test(path),
-          join(folder, "tests.tar"),
-        );
-    const sources = unpack(archive, folder).filter((path) => path.endsWith(".ts"));
-    if (!sources.some(isChosen)) return undefined;
-    redirectMovedImports(folder, sources);
-    console.log(`The tests of ${version}:`);
-    const listed = listedIn(differences, version);
-    const skipped = listed.filter(
-      ({ file, error }) => error === null && sources.includes(file) && isChosen(file),
-    );
-    const unrun = skipped
-      .filter(({ test }) => test === "(file)")
-      .map((each) => ({ ...each, status: "skipped" }));
-    const files = sources.filter((path) => isChosen(path) && !unrun.some(({ file }) => file === path));
-    const names = skipped.map(({ test }) => test);
-    const verdict = verdictOf(version, [...runTests(folder, files, names), ...unrun], listed);
-    for (const problem of verdict.problems) console.log(`${problem}\n`);
-    return verdict;
+    return versions.flatMap((version) => compare(version, folder) ?? []);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -56,7 +57,9 @@ if (flags.record) {
   for (const version of versions)
     console.log(archiveOf(RELEASES[version], (path) => RECORDED.test(path), recordOf(version)));
 } else {
-  const verdicts = versions.flatMap((version) => compare(version) ?? []);
+  // A record has only test files, so it leaves nothing that the next release's tests could import.
+  const groups = flags.recorded ? [versions] : versions.map((version) => [version]);
+  const verdicts = groups.flatMap(compareInCopy);
   const none = `No test file of ${Object.keys(RELEASES).join(" or ")} matches the arguments.`;
   console.log(verdicts.map(({ summary }) => summary).join("\n") || none);
   process.exitCode = verdicts.length > 0 && verdicts.every(({ problems }) => problems.length === 0) ? 0 : 1;

@@ -1,4 +1,13 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -46,9 +55,16 @@ export async function releasedBuild(commit: string): Promise<string> {
   }
 }
 
-/** CI builds the last release in every run, and needs only its packages' JavaScript, which `tsc` does not write. */
+/** CI builds the releases from 0.6.0 on in every run, and needs only their JavaScript, which `tsc` does not write. */
 function omitTypeCheck(manifest: string): void {
   writeFileSync(manifest, readFileSync(manifest, "utf8").replace(/(?<="build": ")[^&"]*tsc -b && /, ""));
+}
+
+/** A release's installation keeps this addon if its stamp has the digest of the release's sources, and else compiles its own. */
+function offerAddon(folder: string): void {
+  const files = ["Release/destiny_bls.node", "stamp"].map((name) => `packages/crypto/native/build/${name}`);
+  if (files.every((file) => existsSync(join(CURRENT, file))))
+    for (const file of files) cpSync(join(CURRENT, file), join(folder, file));
 }
 
 async function build(commit: string, folder: string): Promise<void> {
@@ -58,10 +74,12 @@ async function build(commit: string, folder: string): Promise<void> {
   });
   await run(CURRENT, "git", "archive", "--output", join(folder, "sources.tar"), commit);
   await run(folder, "tar", "-xf", "sources.tar");
+  offerAddon(folder);
   const certificates = process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"] ?? "";
   const npm = ["env", `NODE_EXTRA_CA_CERTS=${certificates}`, "npm"];
   await run(folder, ...npm, "ci", "--include=dev", "--no-audit", "--no-fund");
-  if (commit === LAST_RELEASE.commit) omitTypeCheck(join(folder, "package.json"));
+  if (RELEASES.some((each) => each.commit === commit && each.version >= "0.6.0"))
+    omitTypeCheck(join(folder, "package.json"));
   await run(folder, ...npm, "run", "build");
   writeFileSync(join(folder, ".built"), "");
 }

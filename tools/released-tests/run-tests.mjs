@@ -1,6 +1,6 @@
 // Runs test files in a copy of the checkout, with the settings that the releases gave Vitest.
 import { spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 
 const FROM_SOURCES = { conditions: ["source"] };
@@ -33,6 +33,8 @@ function configurationOf(files, skipped) {
  */
 export function runTests(folder, files, skipped) {
   writeFileSync(join(folder, "vitest.config.mjs"), configurationOf(files, skipped));
+  // If Vitest crashes, the outcomes of an earlier run in this folder must not count.
+  rmSync(join(folder, "outcomes.json"), { force: true });
   const reporters = ["released-tests", "all-tests"].map((tool) => `--reporter=./tools/${tool}/reporter.mjs`);
   spawnSync(process.execPath, ["node_modules/vitest/vitest.mjs", "run", ...reporters], {
     cwd: folder,
