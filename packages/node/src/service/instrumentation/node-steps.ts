@@ -23,6 +23,10 @@ const ERROR_STEPS = 600;
 const CONCATENATION_STEPS = 20;
 /** V8 makes new hidden classes when an object becomes a prototype. */
 const PROTOTYPE_STEPS = 400;
+const STEPS_BY_ACCESSOR = new Map([
+  ["__proto__", PROTOTYPE_STEPS],
+  ["flags", 40],
+]);
 
 /** An estimate of the steps of one evaluation of a node, without its children. */
 export function stepsOf(node: AnyNode): number {
@@ -65,7 +69,7 @@ export function sizeStepsOf(node: AnyNode): number {
 function memberSizeStepsOf(node: AnyNode): number {
   switch (node.type) {
     case "MemberExpression":
-      return nameOf(node.property) === "__proto__" ? PROTOTYPE_STEPS : 0;
+      return STEPS_BY_ACCESSOR.get(nameOf(node.property)) ?? 0;
     case "Property":
       if (node.kind !== "init") return 300;
       return (nameOf(node.key) || Object(node.key).value) === "__proto__" ? PROTOTYPE_STEPS : 0;

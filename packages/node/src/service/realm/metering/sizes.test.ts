@@ -149,6 +149,8 @@ a = 1e3 | ({})[a] = 1
 a = list(200), A = class extends Set {} | new A(a)
 a = 1n << 5000n | /x/.test(a)
 a = 2e3, A = class extends Array {} | new A(a)
+a = 1n << 5000n | Date.parse(a)
+a = new Proxy(list(1e3), {}) | a.lastIndexOf(-1)
 a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
 const [earlier, present] = [runnerOf(COSTLY, LEVEL_7, 10_000), runnerOf(COSTLY, LEVEL_8, 10_000)];
@@ -202,7 +204,7 @@ test("the prices stay as they are, because they decide results", () => {
   const steps = bodies.map((body) => run(body) ?? Math.round(100 * work.units));
   expect(steps.join(" ")).toBe(
     "164282 164282 164282 29273 29526 29437 29317 29283 29352 39485 29439 24324 24429 24429 84382 " +
-      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34719 39569 2585",
+      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34719 39569 31858 135989 2585",
   );
 });
 

@@ -4,6 +4,7 @@ import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
 import { wholeStackOf } from "../../../output/hidden-stacks.ts";
 import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
 import { chargeKeys } from "../prices/hash-keys.ts";
+import { printed } from "../prices/operators.ts";
 import { V8_MESSAGE_MAX } from "../prices/sizes.ts";
 import { converted } from "./conversions.ts";
 import { callNode, forNode, sizeOf } from "./node-calls.ts";
@@ -36,6 +37,8 @@ export function consoleObject(printer: Console, outer: Global): Members {
         const before = meter.sizeSteps;
         const copies = given.map((each) => printableArgument(each, outer));
         if (name === "table" && meter.countsSizes) countTable(copies, meter.sizeSteps - before);
+        // Node copies the options, and each character of a text would become a member.
+        if (name === "dir") countSizeSteps(VALUE_STEPS * sizeOf(copies[1]));
         callNode(`console.${name}()`, LINE_STEPS, () => print(name, copies));
       },
   );
@@ -67,7 +70,7 @@ function countText(text: string): string {
 function printableScalar(value: unknown): unknown {
   if (typeof value === "function") return "[Function]";
   if (typeof value === "symbol") countText(value.description ?? "");
-  return typeof value === "string" ? countText(value) : converted(value);
+  return typeof value === "string" ? countText(value) : converted(meter.countsSizes ? printed(value) : value);
 }
 
 /** The text may be V8's, so its length must not count. */

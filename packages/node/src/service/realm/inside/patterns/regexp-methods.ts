@@ -200,6 +200,7 @@ export function split(regExp: RegExp, given: unknown, limit: unknown): unknown[]
   const countMax = limitOf(limit);
   if (text === "") return countMax > 0 && pattern.find(text, 0) === null ? [text] : [];
   if (!pattern.mayBeEmpty) return piecesOf(pattern, text, countMax).pieces;
+  countSizeSteps(20 * PIECE_STEPS);
   // An empty match at the end of the text is no separator, and must not become the last match.
   const { pieces, lastMatchAt } = unseen(() => piecesOf(pattern, text, countMax));
   if (lastMatchAt >= 0) pattern.find(text, lastMatchAt);

@@ -1,4 +1,5 @@
 // The prices of going through an iterable where none of a service's code runs for each item.
+import { isProxy } from "node:util/types";
 import { meter } from "../../metering/meter.ts";
 import { checkArguments } from "../metering/counters.ts";
 import { read } from "./joined-texts.ts";
@@ -7,7 +8,7 @@ import { chargeSize, lengthOf, STEPS } from "./sizes.ts";
 
 /** Whether V8 lacks a fast path for the items of a list. */
 export function isSlowList(list: unknown): boolean {
-  return !Array.isArray(list) || !Object.isExtensible(list) || SPARSE_LISTS.has(list);
+  return !Array.isArray(list) || isProxy(list) || !Object.isExtensible(list) || SPARSE_LISTS.has(list);
 }
 
 export function isIterable(value: unknown): value is Iterable<unknown> {

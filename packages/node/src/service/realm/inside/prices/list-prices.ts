@@ -32,7 +32,8 @@ export function itemsIn(list: unknown): number {
 
 /** Going through so many items, at `steps` each where V8 has a fast path. */
 function passSteps(list: unknown, steps: number, count = itemsIn(list)): number {
-  return count * (count > 8 && isSlowList(list) && !isView(list) ? Math.max(steps, STEPS.slowItem) : steps);
+  if (count <= 8 || !isSlowList(list) || isView(list)) return count * steps;
+  return count * Math.max(steps, (isProxy(list) ? 4 : 1) * STEPS.slowItem);
 }
 
 function positionAt(args: unknown[], at: number, length: number, absent: number): number {
@@ -57,11 +58,11 @@ function eachItem(steps: number, next: Price = apply): Price {
 const untilFound: Price = (builtIn, self, [test, receiver]) => {
   if (typeof test !== "function") return builtIn.call(self, test);
   const length = itemsIn(self);
-  chargeSize(length / (isSlowList(self) && length > 0x10_0000 ? 1 / STEPS.slowItem : 64));
+  chargeSize(STEPS.entry + length / (isSlowList(self) && length > 0x10_0000 ? 1 / STEPS.slowItem : 64));
   let [last, runs] = [0, 0];
   const found = builtIn.call(self, (item: unknown, at: number, list: unknown) => {
     [last, runs] = [at, runs + 1];
-    chargeSize(2);
+    chargeSize(6);
     return apply(test, receiver, [item, at, list]);
   });
   // `some` and `every` skip holes without a callback.
@@ -156,7 +157,7 @@ function joinItems(list: ArrayLike<unknown>, separator: unknown): string {
 function chargeFlat(list: unknown, levels: number): void {
   const depth = enter(0, VALUE_LEVELS);
   const length = itemsIn(list);
-  chargeSize(20 + 20 * length);
+  chargeSize((isProxy(list) ? 4 : 1) * (20 + 20 * length));
   for (let at = 0; levels >= 1 && at < length; at += 1) {
     const item = (list as unknown[])[at];
     if (Array.isArray(item)) chargeFlat(item, levels - 1);
@@ -202,7 +203,7 @@ function allocating(bytesPerItem: number): Price {
     if (Object(args[0]) !== args[0]) return 80 + STEPS.byte * bytesPerItem * Math.max(0, numberAt(args, 0));
     for (const each of args.slice(1)) numeric(each);
     args[0] = elementsOf(args[0]);
-    return 80 + STEPS.byte * bytesPerItem * itemsIn(args[0]);
+    return 200 + STEPS.byte * bytesPerItem * itemsIn(args[0]);
   });
 }
 
@@ -233,11 +234,14 @@ export const LIST_PRICES: PriceList = {
   "Array.prototype": {
     ...OF_ALL_LISTS,
     pop: null,
-    push: before((_, args) => STEPS.item * args.length),
+    push: before((self, args) => (isSlowList(self) ? 100 : STEPS.item) * args.length),
     "shift unshift": moving,
     splice: converting(2, after(memorySteps, moving)),
     "toReversed with": converting(1, copying),
-    toSpliced: converting(2, copying),
+    toSpliced: converting(
+      2,
+      before((self) => STEPS.object * itemsIn(self), copying),
+    ),
     slice: before(
       (self, args) => STEPS.object + passSteps(self, STEPS.item, rangeAt(args, 0, itemsIn(self))),
     ),

@@ -28,8 +28,8 @@ export const SPARSE_LISTS: WeakMap<object, number> = new WeakMap();
 export function name<Key>(key: Key): Key {
   if (typeof key === "string") {
     chargeTextKey(key);
-    // V8 enters a new text in its table of names.
-    if (takeLastJoined(key)) chargeSize(MEMBER_STEPS);
+    // V8 enters a new text in its table of names, and a pattern's `flags` calls eight getters.
+    if (takeLastJoined(key) || key === "flags") chargeSize(MEMBER_STEPS);
   } else if (typeof key !== "number") printed(key);
   return key;
 }

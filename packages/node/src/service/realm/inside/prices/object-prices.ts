@@ -196,7 +196,7 @@ export const OBJECT_PRICES: PriceList = {
   Promise: {
     "*": fixed(
       3_000,
-      eachOfFirst(() => () => chargeSize(400)),
+      eachOfFirst(() => () => chargeSize(3_000)),
     ),
     resolve: fixed(100),
     reject: fixed(1_500),

@@ -6,16 +6,8 @@ import { enter, leave } from "../metering/counters.ts";
 import { chargeKeys } from "./hash-keys.ts";
 import { read } from "./joined-texts.ts";
 import { newListSteps } from "./members.ts";
-import {
-  after,
-  type BuiltIn,
-  before,
-  chargeSize,
-  fixed,
-  lengthOf,
-  memorySteps,
-  type Price,
-} from "./sizes.ts";
+import { printed } from "./operators.ts";
+import { after, type BuiltIn, before, chargeSize, lengthOf, memorySteps, type Price } from "./sizes.ts";
 
 const meter = sharedMeter;
 const CALL_STEPS = 24;
@@ -76,7 +68,10 @@ const byResult = after((made, _, [source]) => {
 });
 /** V8 allocates the room for a length at once. */
 const byLength = before((_, [length]) => (typeof length === "number" ? newListSteps(length) : 0), byResult);
-const ofError = fixed(1_500);
+const ofError = before((_, args) => {
+  for (const each of args) if (typeof each === "bigint") printed(each);
+  return 1_500;
+});
 
 /** As {@link priced}, for `new`. A subclass reaches its built-in constructor by `super`, and is charged here. */
 export function constructed(given: unknown): unknown {

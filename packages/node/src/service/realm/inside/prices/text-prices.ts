@@ -152,7 +152,7 @@ const parsingNumber = before((_, args) => {
 
 const dating = after(
   (made) => (typeof made === "string" ? 1_000 : 0),
-  before((_, [text]) => 80 + 2 * lengthOf(text), withNumbers),
+  before((_, [text]) => 80 + 2 * lengthOf(typeof text === "bigint" ? printed(text) : text), withNumbers),
 );
 
 /** V8 throws at once for a longer text. */
