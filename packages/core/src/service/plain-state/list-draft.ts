@@ -50,7 +50,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
 
   ownKeys(target: unknown[]): (string | symbol)[] {
     this.owner.checkReadable();
-    countSize(SIZE_STEPS.listedKey * (3 + target.length));
+    countSize(SIZE_STEPS.listedKey * (3 + 2 * target.length));
     return Reflect.ownKeys(target);
   }
 

@@ -55,6 +55,8 @@ export function sizeStepsOf(node: AnyNode): number {
       return node.generator ? 800 : 24;
     case "Literal":
       return node.regex ? 100 : 0;
+    case "TaggedTemplateExpression":
+      return 120;
     case "ClassBody":
       return 1_000;
     case "YieldExpression":

@@ -31,7 +31,7 @@ const ERROR_STEPS = 1_200;
 const PRINT_STEPS = 5_000;
 
 const operandSteps = (value: unknown): number =>
-  typeof value === "function" ? 0 : STEPS.item * lengthOf(read(printed(value)));
+  typeof value === "function" ? 200 : STEPS.item * lengthOf(read(printed(value)));
 
 /** The price of each built-in that no list names. */
 const bySizes: Price = before(

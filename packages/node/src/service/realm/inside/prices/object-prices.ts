@@ -20,6 +20,8 @@ import {
 type Table = Map<unknown, unknown> & Set<unknown>;
 
 const { apply } = Reflect;
+/** About the most members that a built-in function has and does not list. */
+const HIDDEN_MEMBERS = 24;
 const TABLE_STEPS = 80;
 /** The collector visits each entry of a weak table repeatedly. */
 const WEAK_ENTRY_STEPS = 150;
@@ -50,7 +52,10 @@ function listing(steps: number, firstName = (list: unknown[]): unknown => list[0
 }
 
 const eachMember = (at: number, steps: number): Price =>
-  before((_, args) => 20 + steps * chargedKeys(args[at]).length);
+  before(
+    (_, args) =>
+      20 + steps * (chargedKeys(args[at]).length + (typeof args[at] === "function" ? HIDDEN_MEMBERS : 0)),
+  );
 
 const locking = before((_, [given]) => {
   if (Array.isArray(given)) return isProxy(given) || Object.isFrozen(given) ? 8 : 20 + 8 * given.length;
