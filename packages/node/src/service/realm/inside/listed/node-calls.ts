@@ -9,7 +9,7 @@ import { STEPS } from "../prices/sizes.ts";
 const CALL_STEPS = 30;
 const ERROR_STEPS = 2_000;
 /** The size steps of a byte that stays in memory, of a small object, and of an object that OpenSSL or ICU holds. */
-export const KEPT_STEPS = { byte: STEPS.byte, object: 100, nativeObject: 1_500 } as const;
+export const KEPT_STEPS = { byte: STEPS.byte as number, object: 100, nativeObject: 1_500 } as const;
 /** The codes that programs test for, and that all versions of Node give alike. */
 const KEPT_CODES: readonly unknown[] = ["ERR_INVALID_URL", "ERR_ENCODING_INVALID_ENCODED_DATA"];
 
