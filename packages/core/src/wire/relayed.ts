@@ -86,6 +86,12 @@ export const PACE_MILLIS_MAX = 5_000;
 export const HANG_UP: ReplicaId = 0xfffc;
 
 /**
+ * The recipient of the empty message by which a page asks for the optional members of notices. Such a page
+ * inquires about late requests instead of repeating them. Gateways up to version 0.7.0 ignore the message.
+ */
+export const TAKES_REPORTS: ReplicaId = 0xfffb;
+
+/**
  * A relay's WebSocket. A page can set no header there, so it offers its hello and its token as subprotocols,
  * in hexadecimal. The gateway's first message is the relay's name. All other messages are whole frames.
  */

@@ -7,7 +7,14 @@ import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeReadReply, ReadRefusal } from "@destiny/core/wire/client-reads";
-import { encodeBroken, encodeHeartbeat, encodeRelayed, HANG_UP, PACE } from "@destiny/core/wire/relayed";
+import {
+  encodeBroken,
+  encodeHeartbeat,
+  encodeRelayed,
+  HANG_UP,
+  PACE,
+  TAKES_REPORTS,
+} from "@destiny/core/wire/relayed";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { Writer } from "@destiny/core/wire/writer";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
@@ -178,6 +185,28 @@ test("a link goes through whichever gateway reaches the replica", async () => {
   second.say(0, "cut");
   await eventually(() => expect(events.up).toHaveBeenLastCalledWith(0, 1, expect.any(Number)));
   expect(link.up).toBe(true);
+  link.close();
+});
+
+test("a page asks for reports, and gets only those of the gateway through which its link is up", async () => {
+  const [current, released] = [await openGateway(), await openGateway()];
+  const { events, link } = openLinks([current.url, released.url]);
+  const wish = Buffer.from(encodeRelayed({ replica: TAKES_REPORTS, message: new Uint8Array(0) }));
+  await eventually(() => expect(current.state.body.includes(wish)).toBe(true));
+  const queue = { wait: 0, batchBytes: 0, isProgressing: false };
+  const notice = { client, latest: 0, assigns: true, crowded: false };
+  current.say(0, "cut");
+  current.send(0, encodeNotice({ ...notice, queue }, true));
+  await eventually(() => expect(released.streams).toHaveLength(1));
+  released.send(0, encodeNotice(notice));
+  released.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+  await eventually(() => expect(link.up).toBe(true));
+  expect(events.notice.mock.calls).toEqual([[0, notice]]);
+  current.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+  released.say(0, "cut");
+  await eventually(() => expect(events.notice).toHaveBeenLastCalledWith(0, { ...notice, queue }));
+  current.send(0, encodeNotice({ ...notice, queue, uploadWait: 0 }, true));
+  await eventually(() => expect(events.notice.mock.lastCall?.[1].uploadWait).toBe(0));
   link.close();
 });
 

@@ -44,6 +44,8 @@ interface Gateway {
   epoch: number;
   /** The replicas to which the relay has a link, and the coordinator that each of them named. */
   readonly welcomes: Map<ReplicaId, ReplicaId>;
+  /** The lasting part of each replica's latest notice. */
+  readonly notices: Map<ReplicaId, Notice>;
   /** The replicas that the relay was asked to reach. The gateway gets a signed hello for no other replica. */
   readonly dialled: Map<ReplicaId, LinkUser>;
 }
@@ -69,6 +71,7 @@ export class GatewayLinks {
       failures: 0,
       epoch: 0,
       welcomes: new Map(),
+      notices: new Map(),
       dialled: new Map(),
     }));
   }
@@ -171,6 +174,8 @@ export class GatewayLinks {
     if (!gateway.dialled.has(replica)) return;
     const challenge = decodeChallenge(message);
     if (challenge !== null) return void this.#answerChallenge(gateway, replica, challenge.binding);
+    const notice = decodeNotice(message);
+    if (notice !== null) return this.#onNotice(gateway, replica, bounded(notice));
     const path = this.#paths.get(replica);
     const broken = decodeBroken(message);
     if (path === undefined) {
@@ -185,11 +190,21 @@ export class GatewayLinks {
     this.#pass(gateway, { replica, message }, path);
   }
 
+  /**
+   * A notice tells the client whether the link takes inquiries, which depends on the gateway's version. So the
+   * client gets only the notices of the gateway through which the link is up.
+   */
+  #onNotice(gateway: Gateway, replica: ReplicaId, notice: Notice): void {
+    const { client, latest, assigns, crowded, queue } = notice;
+    gateway.notices.set(replica, { client, latest, assigns, crowded, ...(queue && { queue }) });
+    const path = this.#paths.get(replica);
+    if (path?.up === true && this.#gateways[path.gateway] === gateway)
+      path.user.events.notice(replica, notice);
+  }
+
   #pass(gateway: Gateway, { replica, message }: Relayed, path: Path): void {
     const read = decodeReadReply(message);
     if (read !== null) return path.user.events.read?.(replica, this.#unlessBehind(gateway, read));
-    const notice = decodeNotice(message);
-    if (notice !== null) return path.user.events.notice(replica, bounded(notice));
     const reply = decodeReplicaMessage(message);
     if (reply.type !== "welcome") {
       if (isSafe(reply)) path.user.events.message(replica, reply);
@@ -214,7 +229,7 @@ export class GatewayLinks {
    * it.
    */
   #noteWelcome(gateway: Gateway, replica: ReplicaId, message: Uint8Array): void {
-    if (decodeNotice(message) !== null || decodeReadReply(message) !== null) return;
+    if (decodeReadReply(message) !== null) return;
     const reply = decodeReplicaMessage(message);
     if (reply.type === "welcome") gateway.welcomes.set(replica, reply.coordinator);
   }
@@ -246,6 +261,10 @@ export class GatewayLinks {
   }
 
   #up(replica: ReplicaId, path: Path, coordinator: ReplicaId): void {
+    const notice = this.#gateways[path.gateway]?.notices.get(replica);
+    if (!path.up && notice !== undefined) path.user.events.notice(replica, notice);
+    // The client may have closed the link because of the notice.
+    if (this.#paths.get(replica) !== path) return;
     path.up = true;
     path.user.events.up(replica, coordinator, (performance.now() - path.dialledAt) * 1000);
   }
@@ -260,6 +279,7 @@ function forgetRelay(gateway: Gateway): void {
   gateway.relay?.close();
   gateway.relay = undefined;
   gateway.welcomes.clear();
+  gateway.notices.clear();
   gateway.dialled.clear();
 }
 

@@ -15,6 +15,7 @@ import {
   RELAY_SOCKET,
   RELAYED_OVERHEAD_BYTES,
   type Relayed,
+  TAKES_REPORTS,
 } from "@destiny/core/wire/relayed";
 import { Writer } from "@destiny/core/wire/writer";
 import { openRelaySocket, type RelaySocket } from "./relay-socket.ts";
@@ -76,7 +77,7 @@ export class GatewayRelay {
       events.graceMillis,
     );
     this.#hello = hello;
-    this.send(PACE, new Uint8Array(0));
+    for (const feature of [PACE, TAKES_REPORTS]) this.send(feature, new Uint8Array(0));
     this.#socket = openRelaySocket(this.#url, hello, token);
     this.#socket?.addEventListener("message", ({ data }) => this.#onSocketMessage(data));
     for (const type of ["error", "close"]) this.#socket?.addEventListener(type, () => this.#onSocketEnd());

@@ -1,7 +1,14 @@
 import type { LinkUser } from "@destiny/client/links/link-user";
+import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { DecodeError } from "@destiny/core/wire/reader";
-import { encodeBroken, encodeRelayed, HANG_UP, SIGNS_HELLOS } from "@destiny/core/wire/relayed";
+import {
+  encodeBroken,
+  encodeRelayed,
+  HANG_UP,
+  SIGNS_HELLOS,
+  TAKES_REPORTS,
+} from "@destiny/core/wire/relayed";
 import { encodeChallenge, encodeSignedHello } from "@destiny/core/wire/signed-hello";
 import { expect, test, vi } from "vitest";
 import { RelayLinks } from "./relay-links.ts";
@@ -61,4 +68,15 @@ test("a page frees a link by hanging up, but not at any rate", () => {
     send(HANG_UP, new Uint8Array(2));
   }
   expect(owner.end).toHaveBeenCalled();
+});
+
+test.each([false, true])("a page gets reports of the queue only if it has asked (%s)", (asks) => {
+  const { owner, events, send } = scene();
+  if (asks) send(TAKES_REPORTS);
+  const queue = { wait: 0, batchBytes: 0, isProgressing: false };
+  const notice = { client, latest: 0, assigns: true, crowded: false, queue };
+  events.notice(0, notice);
+  expect(owner.write).toHaveBeenLastCalledWith(
+    encodeRelayed({ replica: 0, message: encodeNotice(notice, asks) }),
+  );
 });

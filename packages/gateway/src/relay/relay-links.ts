@@ -6,7 +6,14 @@ import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeReadReply } from "@destiny/core/wire/client-reads";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
-import { encodeBroken, encodeRelayed, HANG_UP, type Relayed, SIGNS_HELLOS } from "@destiny/core/wire/relayed";
+import {
+  encodeBroken,
+  encodeRelayed,
+  HANG_UP,
+  type Relayed,
+  SIGNS_HELLOS,
+  TAKES_REPORTS,
+} from "@destiny/core/wire/relayed";
 import {
   decodeChallenge,
   decodeSignedHello,
@@ -41,6 +48,8 @@ export class RelayLinks {
   readonly #challenges = new Map<ReplicaId, { readonly binding: Digest; answer(hello: Uint8Array): void }>();
   /** Whether the client answers challenges. Pages up to version 0.5.0 do not. */
   #signsHellos = false;
+  /** Pages up to version 0.7.0 get no reports of the queue, and so send no inquiries. */
+  #takesReports = false;
   #hangUpsPaidAt = 0;
   /** The most links that the page has had at once. */
   #linksMost = 1;
@@ -57,6 +66,7 @@ export class RelayLinks {
     if (this.#isClosed) return;
     if (replica === HANG_UP) return this.#hangUp(new Reader(message).u16());
     this.#signsHellos ||= replica === SIGNS_HELLOS;
+    this.#takesReports ||= replica === TAKES_REPORTS;
     if (!this.#links.has(replica)) this.#dial(replica);
     if (message.length === 0) return;
     const answer = decodeChallenge(message);
@@ -112,7 +122,7 @@ export class RelayLinks {
           this.#challenges.delete(replica);
           pass(encodeBroken(message));
         },
-        notice: (_, notice) => pass(encodeNotice(notice)),
+        notice: (_, notice) => pass(encodeNotice(notice, this.#takesReports)),
         message: (_, reply) => pass(encodeReplicaMessage(reply)),
         read: (_, reply) => pass(encodeReadReply(reply)),
       },
