@@ -66,7 +66,8 @@ function createSequencer(
       isCheckpointDue: () => superior.isCheckpointDue(),
       assign: (request) => {
         superior.assign(request);
-        if (assignments.settle(request)) detector.settleAssignment(request.client);
+        assignments.settle(request);
+        detector.assignmentRelay.update();
       },
     },
   });

@@ -67,7 +67,7 @@ class Dqbft implements Orderer {
     this.#jobs = new Jobs(this.#port);
     const components = createComponents({ recipe, context, port: this.#port, jobs: this.#jobs });
     const { state, failures, sequencer, orderPrimary } = components;
-    const router = new NoticeRouter(context, this.#port, components);
+    const router = new NoticeRouter(context, components);
     this.#state = state;
     this.#failures = failures;
     this.#sequencer = sequencer;
@@ -142,11 +142,7 @@ class Dqbft implements Orderer {
 
   /** Relays a client's request for another coordinator to the O-instance's primary, which must order it. */
   #reassign(request: AssignRequest): void {
-    const { assignments, instances } = this.#state;
-    const { detector } = this.#failures;
-    if (assignments.offer(request)) detector.onAssignment(request.client);
-    const { primary } = instances.order;
-    if (primary !== this.#context.self) this.#port.send(primary, request);
+    if (this.#state.assignments.offer(request)) this.#failures.detector.assignmentRelay.update();
     this.#router.settle(null);
   }
 
@@ -256,7 +252,7 @@ class Dqbft implements Orderer {
 
   #onMessage(from: ReplicaId, message: Message): void {
     const { relays, gapFilling, reinstatement, detector } = this.#failures;
-    if (message instanceof AssignRequest) this.#onAssignRequest(message);
+    if (message instanceof AssignRequest) this.#onAssignRequest(from, message);
     else if (message instanceof Complaint) detector.onComplaint(message);
     else if (message instanceof Contradiction) detector.convict(message);
     else if (message instanceof HeaderRelay) relays.onRelay(from, message);
@@ -277,10 +273,10 @@ class Dqbft implements Orderer {
     else reinstatement.onTimer(timer);
   }
 
-  #onAssignRequest(request: AssignRequest): void {
-    // Every replica relays the request, so most copies are duplicates or arrive after it has executed.
+  #onAssignRequest(from: ReplicaId, request: AssignRequest): void {
+    // Several replicas relay the request, so a copy may arrive after it has executed.
     if (request.valid !== true || !this.#context.superior.wants(request)) return;
-    if (this.#state.assignments.offer(request)) this.#failures.detector.onAssignment(request.client);
+    if (this.#state.assignments.offer(request, from)) this.#failures.detector.assignmentRelay.update();
   }
 }
 

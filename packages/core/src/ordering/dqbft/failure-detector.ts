@@ -14,6 +14,7 @@ import type { OrdererContext } from "../orderer.ts";
 import { Blame } from "../suspicion/blame.ts";
 import { Duty, type Key } from "../suspicion/stopwatches.ts";
 import type { Watch, WatchAccount } from "../suspicion/watch.ts";
+import { AssignmentRelay } from "./assignment-relay.ts";
 import type { Assignments } from "./assignments.ts";
 import { Expectations } from "./expectations.ts";
 import type { GapFilling } from "./gap-filling.ts";
@@ -53,6 +54,7 @@ export interface FailureDetectorOptions {
  * leads to a complaint about that primary.
  */
 export class FailureDetector {
+  readonly assignmentRelay: AssignmentRelay;
   readonly #options: FailureDetectorOptions;
   readonly #blame: Blame;
   readonly #watches: readonly Watch[];
@@ -82,6 +84,7 @@ export class FailureDetector {
       const isOrder = instance === instances.orderInstance;
       return this.#blame.watch({ instance, agreement, period, help, isUrgent: isOrder, mayRest: !isOrder });
     });
+    this.assignmentRelay = new AssignmentRelay(options, this.#watch(instances.orderInstance));
     this.#expectations = new Expectations(faults.n);
     this.#unorderedSlots = instances.all.map(() => 0);
     this.#unfilledSlots = new Array<SequenceNumber>(faults.n).fill(0);
@@ -110,6 +113,7 @@ export class FailureDetector {
   /** Called at each tick of the timer that drives the stopwatches of all instances. */
   onTimer(): void {
     this.#updateOutdated();
+    this.assignmentRelay.tick();
     this.#blame.onTimer();
   }
 
@@ -190,38 +194,20 @@ export class FailureDetector {
     }
   }
 
-  /** Starts timing the O-primary for a client's reassignment request. */
-  onAssignment(client: Digest): void {
-    this.#watch(this.#options.instances.orderInstance).start(Duty.Assign, client);
-  }
-
-  /** Stops timing a client's reassignment request, after that request or a newer one has executed. */
-  settleAssignment(client: Digest): void {
-    this.#watch(this.#options.instances.orderInstance).stop(Duty.Assign, client);
-  }
-
-  /**
-   * Called when an O-value is accepted. `served` lists the clients that it reassigns. If there are any, the
-   * stopwatches of the remaining reassignment requests restart.
-   */
-  onOrdering(served: readonly Digest[]): void {
+  /** Called when an O-value is accepted or decided. */
+  onOrdering(): void {
     const watch = this.#watch(this.#options.instances.orderInstance);
     watch.count(Duty.Order);
-    if (served.length === 0) return;
-    for (const client of served) watch.stop(Duty.Assign, client);
-    watch.restart(Duty.Assign);
+    watch.count(Duty.Assign);
+    this.assignmentRelay.update();
   }
 
   /** Restarts the waits of an instance that has entered a view. */
   onEntered(instance: InstanceId): void {
-    const { instances, assignments } = this.#options;
+    const { instances } = this.#options;
     const watch = this.#watch(instance);
     watch.follow();
-    if (instance === instances.orderInstance) {
-      watch.stopAll(Duty.Assign);
-      for (const { client } of assignments.unproposed) watch.start(Duty.Assign, client);
-      return;
-    }
+    if (instance === instances.orderInstance) return this.assignmentRelay.onEntered();
     watch.stopAll(Duty.Proposal);
     if (!this.#isLedByCoordinator(instance)) return;
     for (const client of this.#expectations.of(instance)) this.#expectFrom(instance, client);
@@ -251,7 +237,7 @@ export class FailureDetector {
     if (instance === instances.orderInstance) return this.#updateOrderPause();
     const { known, low } = instances.of(instance);
     const isFull = known >= low + proposalWindowOf(context.parameters.disseminationWindow);
-    this.#pauseWhileWindowIsFull(instance, Duty.Proposal, isFull);
+    this.#pauseWhileWindowIsFull(instance, [Duty.Proposal], isFull);
     this.#updateOrderStopwatches(instance);
   }
 
@@ -272,19 +258,19 @@ export class FailureDetector {
     const { low } = instances.order;
     this.#pauseWhileWindowIsFull(
       instances.orderInstance,
-      Duty.Order,
+      [Duty.Order, Duty.Assign],
       log.accepted >= low + proposalWindowOf(context.parameters.orderWindow),
     );
   }
 
-  #pauseWhileWindowIsFull(instance: InstanceId, duty: Duty, full: boolean): void {
+  #pauseWhileWindowIsFull(instance: InstanceId, duties: readonly Duty[], full: boolean): void {
     if (full === this.#fullWindows.has(instance)) return;
     if (full) {
       this.#fullWindows.add(instance);
-      this.#watch(instance).pause(duty);
+      for (const duty of duties) this.#watch(instance).pause(duty);
     } else {
       this.#fullWindows.delete(instance);
-      this.#watch(instance).resume(duty);
+      for (const duty of duties) this.#watch(instance).resume(duty);
     }
   }
 
@@ -345,24 +331,12 @@ export class FailureDetector {
       return;
     }
     if (duty === Duty.Fill) return gapFilling.ask(instance);
+    if (duty === Duty.Assign) return this.assignmentRelay.onLate();
     const { primary } = instances.order;
-    if (primary === context.self) return;
-    if (duty === Duty.Order) {
-      const home = Number(key);
-      const evidence = instances.of(home).certificate(log.next(home));
-      if (evidence !== null) instances.port(home).send(primary, evidence.message);
-    } else if (duty === Duty.Assign) {
-      this.#repeatAssignment(String(key));
-    }
-  }
-
-  /** The primary ignores the request of a client that has lost its admission, so the wait for it ends. */
-  #repeatAssignment(client: Digest): void {
-    const { context, instances, assignments, port } = this.#options;
-    const request = assignments.unproposed.find((each) => each.client === client);
-    if (request === undefined) return;
-    if (context.superior.wants(request)) port.send(instances.order.primary, request);
-    else if (assignments.settle(request)) this.settleAssignment(client);
+    if (duty !== Duty.Order || primary === context.self) return;
+    const home = Number(key);
+    const evidence = instances.of(home).certificate(log.next(home));
+    if (evidence !== null) instances.port(home).send(primary, evidence.message);
   }
 
   #isLedByCoordinator(instance: ReplicaId): boolean {

@@ -1,5 +1,4 @@
 import type { Standing } from "../../agreement/agreement.ts";
-import type { Port } from "../../effects/port.ts";
 import type { Configuration } from "../../kernel/configurations.ts";
 import type { InstanceId, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { Anchor } from "../../wire/anchor.ts";
@@ -22,8 +21,6 @@ import type { DqbftState } from "./state.ts";
  */
 export class NoticeRouter {
   readonly #context: OrdererContext;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly #port: Port;
   readonly #n: number;
   readonly #state: DqbftState;
   readonly #failures: FailureHandling;
@@ -35,9 +32,8 @@ export class NoticeRouter {
   /** The newest configuration for which the instances were reconfigured. */
   #configuration: Configuration = 0;
 
-  constructor(context: OrdererContext, port: Port, components: Components) {
+  constructor(context: OrdererContext, components: Components) {
     this.#context = context;
-    this.#port = port;
     this.#n = context.faults.n;
     this.#state = components.state;
     this.#failures = components.failures;
@@ -177,7 +173,8 @@ export class NoticeRouter {
   }
 
   #onAccepted(list: OrderList): void {
-    this.#failures.detector.onOrdering(this.#state.assignments.onAccepted(list));
+    this.#state.assignments.onAccepted(list);
+    this.#failures.detector.onOrdering();
     this.#delays.onAccepted(list);
   }
 
@@ -200,18 +197,12 @@ export class NoticeRouter {
     superior.moved();
   }
 
-  // Handles a new O-view (dqbft.md 6). The O-log is rebuilt from the NewView's proposals, and every replica
-  // sends the new O-primary its assignments that are not proposed.
+  // Handles a new O-view (dqbft.md 6). The O-log is rebuilt from the NewView's proposals.
   #onOrderEntered(): void {
     this.#state.log.reopen();
     this.#delays.order.onOrderView();
     this.#state.assignments.reopen(this.#state.log.pending);
     this.#failures.relays.onSlot();
-    const { self, parameters } = this.#context;
-    const { primary } = this.#state.instances.order;
-    if (primary === self) return;
-    for (const reassignment of this.#state.assignments.unproposed.slice(0, parameters.assignmentsMax))
-      this.#port.send(primary, reassignment);
   }
 
   #onLeft(instance: InstanceId): void {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { AssignRequest, Certificate, type Evidence, MessageKind, Proposal } from "../../wire/messages.ts";
-import { Assignments } from "./assignments.ts";
+import { Assignments, RELAYED_MAX } from "./assignments.ts";
 import { Headers } from "./headers.ts";
 import { OrderQueue, type OrderQueueLimits } from "./order-queue.ts";
 import { type Entry, OrderList } from "./order-value.ts";
@@ -144,7 +144,7 @@ test("H35: of a D-instance that decides far later than others only what is decid
   expect(stage.take()).toEqual(["0:1"]);
 });
 
-test("assignments go first, at most a of them, one per client and the newest", () => {
+test("assignments follow the references, at most a of them, one per client and the newest", () => {
   const stage = new Stage();
   stage.offer(0, 1);
   for (const [client, nonce] of [
@@ -157,7 +157,7 @@ test("assignments go first, at most a of them, one per client and the newest", (
     stage.assignments.offer(assign(client, nonce));
   }
   expect(stage.queue.available()).toBe(3);
-  expect(stage.take()).toEqual(["assign x3", "assign y1", "0:1"]);
+  expect(stage.take()).toEqual(["0:1", "assign x3", "assign y1"]);
   expect(stage.take()).toEqual(["assign z1"]);
   expect(stage.queue.available()).toBe(0);
 });
@@ -186,12 +186,10 @@ test("after a view change of the O-instance, entries that are no longer accepted
   const stage = new Stage();
   stage.assignments.offer(assign("x", 1));
   stage.assignments.offer(assign("y", 2));
-  expect(
-    stage.assignments.onAccepted(new OrderList([{ type: "assign", request: assign("y", 2) }], true)),
-  ).toEqual(["y"]);
+  stage.assignments.onAccepted(new OrderList([{ type: "assign", request: assign("y", 2) }], true));
   expect(stage.take()).toEqual(["assign x1"]);
   stage.assignments.reopen([new OrderList([{ type: "assign", request: assign("x", 1) }], true)]);
-  expect(stage.assignments.unproposed.map(({ client }) => client)).toEqual(["y"]);
+  expect(stage.assignments.oldest.map(({ request }) => request.client)).toEqual(["y"]);
   expect(stage.take()).toEqual(["assign y2"]);
 });
 
@@ -206,4 +204,35 @@ test("the order queue stays bounded under any requests of clients", () => {
   const stage = new Stage({ assignmentsMax: 2000, entriesMax: 4000 });
   for (let i = 0; i < 1500; i += 1) stage.assignments.offer(assign(`client ${i}`, 1));
   expect(stage.queue.available()).toBe(1024);
+});
+
+test("each peer has its turn and a bounded room, although other clients have taken all places", () => {
+  const stage = new Stage();
+  for (let i = 0; i < 1500; i += 1) stage.assignments.offer(assign(`own ${i}/`, 1));
+  for (let i = 0; i < 1500; i += 1) stage.assignments.offer(assign(`flood ${i}/`, 1), 1);
+  stage.assignments.offer(assign("x", 1), 2);
+  expect(stage.assignments.waiting).toBe(1024 + RELAYED_MAX + 1);
+  expect([stage.take(), stage.take()]).toEqual([
+    ["assign own 0/1", "assign flood 0/1"],
+    ["assign x1", "assign own 1/1"],
+  ]);
+});
+
+test("an assignment that arrives after its proposal is not awaited, unless it has executed without effect", () => {
+  const { assignments } = new Stage();
+  assignments.onAccepted(new OrderList([{ type: "assign", request: assign("x", 1) }], true));
+  assignments.offer(assign("x", 1));
+  expect(assignments.waiting).toBe(0);
+  assignments.settle(assign("x", 1));
+  assignments.offer(assign("x", 1));
+  expect(assignments.waiting).toBe(1);
+});
+
+test("a client's newer assignment continues its wait, until an earlier one is proposed", () => {
+  const { assignments } = new Stage();
+  const waits = () => assignments.oldest.map(({ request, firstNonce }) => request.client + firstNonce);
+  for (const request of [assign("x", 1), assign("y", 1), assign("x", 2)]) assignments.offer(request);
+  expect(waits()).toEqual(["x1", "y1"]);
+  assignments.onAccepted(new OrderList([{ type: "assign", request: assign("x", 1) }], true));
+  expect(waits()).toEqual(["y1", "x2"]);
 });

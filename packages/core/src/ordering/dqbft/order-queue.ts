@@ -61,18 +61,20 @@ export class OrderQueue {
   }
 
   /**
-   * Builds the next proposal: first reassignment requests, then references to the slots that may be ordered.
+   * Builds the next proposal: references to the slots that may be ordered, then reassignment requests. In
+   * the other order, execution would skip the commands of the moving clients in these slots.
    */
   take(): OrderProposal {
     const { n, entriesMax, assignmentsMax } = this.#limits;
     const moves = this.#assignments.take(Math.min(assignmentsMax, entriesMax));
-    const entries: Entry[] = moves.map((request) => ({ type: "assign", request }));
+    const entries: Entry[] = [];
     const evidence = this.#orderable(entriesMax - moves.length);
     for (const { instance, message } of evidence) {
       entries.push(this.#reference(instance, message.seq));
       // If the proposal is full, the next one begins with the D-instances that had no turn.
-      if (entries.length === entriesMax) this.#nextInstance = (instance + 1) % n;
+      if (entries.length + moves.length === entriesMax) this.#nextInstance = (instance + 1) % n;
     }
+    for (const request of moves) entries.push({ type: "assign", request });
     return { entries, evidence };
   }
 

@@ -15,7 +15,7 @@ export const Duty = {
   Fill: 3,
   /** The time for which the O-primary may still refer to proposals of a view that has ended: `grace`. */
   Stale: 4,
-  /** From holding a client's reassignment request until the O-primary proposes it. */
+  /** From the moment at which a reassignment request is the oldest here until the O-primary proposes it. */
   Assign: 5,
 } as const;
 export type Duty = (typeof Duty)[keyof typeof Duty];

@@ -99,7 +99,7 @@ export const USER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "users-awaited-assignment": {
     title: "suspects the primary for the assignment of a client that has lost its admission",
     source,
-    file: "packages/core/src/ordering/dqbft/failure-detector.ts",
+    file: "packages/core/src/ordering/dqbft/assignment-relay.ts",
     find: "context.superior.wants(request)",
     replace: "true",
     test: [`${TESTS}/replicas.test.ts`, "the primary is not suspected"],
