@@ -70,6 +70,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   check: async () => (await import("./commands/check.ts")).checkCommand(),
   sim: async () => (await import("./commands/sim.ts")).simCommand(),
   "sim-slow": async () => (await import("./commands/sim-slow.ts")).simSlowCommand(),
+  "sim-crowd": async () => (await import("./commands/sim-crowd.ts")).simCrowdCommand(),
   "sim-links": async () => (await import("./commands/sim-links.ts")).simLinksCommand(),
   view: async () => (await import("./commands/view.ts")).viewCommand(),
   experiment: async () => (await import("./commands/experiment.ts")).experimentCommand(),

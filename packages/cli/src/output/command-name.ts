@@ -39,7 +39,7 @@ export const COMMAND_GROUPS = {
   "Use a service of your own:": ["call", "events", "import", "mirror"],
   "Use it from any language:": ["gateway"],
   "Look at it:": ["status", "data", "inspect", "verify", "follow", "audit", "calls", "rows", "versions"],
-  "Measure and test:": ["bench", "load", "check", "sim", "sim-links", "sim-slow", "view"],
+  "Measure and test:": ["bench", "load", "check", "sim", "sim-links", "sim-slow", "sim-crowd", "view"],
   "Evaluate the protocols as the paper does:": ["experiment", "claims"],
 } as const;
 
