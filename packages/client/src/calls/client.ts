@@ -328,7 +328,6 @@ export class Client {
       dial: (replica) => this.#links.dial(replica, this.#cluster, this.#clientId, this.#createLinkEvents()),
       hangUp: this.#parts.sharesLinks ? undefined : (replica) => this.#hangUp(replica),
       send: (replica, message) => this.#links.send(replica, message),
-      graceMicros: () => this.graceMillis * 1000,
       isSigning: () => this.#links.isSigning,
       trusts: (replica) => this.#links.get(replica)?.isTrusted === true,
       verify: (job) => void this.#verify(job),

@@ -78,7 +78,7 @@ export class SharedLinks {
       },
       notice: (from, notice) => {
         notify((each) => each.notice(from, notice));
-        const { moveTo: _advice, ...lasting } = notice;
+        const { moveTo: _advice, uploadWait: _answer, ...lasting } = notice;
         latest.notice = (each) => each.notice(from, { ...lasting, crowded: false });
       },
       message: (from, reply) => {

@@ -18,7 +18,6 @@ type Verdict = "leave" | ReplicaId | null;
  */
 export class Judge {
   readonly #ranking: Ranking;
-  readonly #grace: () => Micros;
   /** Latencies are averaged over this time. */
   readonly #periodMicros: Micros;
   /** The mean latency and the mean bytes in flight of the best period. */
@@ -34,9 +33,8 @@ export class Judge {
   #untilDoubt: Micros;
   #leftAt: Micros = Number.NEGATIVE_INFINITY;
 
-  constructor(ranking: Ranking, grace: () => Micros = () => 0) {
+  constructor(ranking: Ranking) {
     this.#ranking = ranking;
-    this.#grace = grace;
     this.#periodMicros = ranking.durations.timeout / 2;
     this.#untilDoubt = ranking.durations.recovery;
   }
@@ -46,27 +44,15 @@ export class Judge {
     return this.#recent.latency;
   }
 
-  /** When a call that has waited `since` that time, among these bytes in flight, is overdue. */
-  overdueAt(since: Micros, bytes: number, microsMax: Micros = NEVER): Micros {
-    const expected = Math.max(this.#expected(bytes, since), this.#former?.latency ?? 0);
-    const micros = Math.ceil(MARGIN * Math.max(this.#ranking.durations.timeout, 2 * expected));
-    return Math.max(since, this.#leftAt) + Math.min(micros, microsMax) + this.#grace();
-  }
-
   /** Takes a reply to a request that was sent at `sentAt` among these bytes in flight. */
   answered(coordinator: ReplicaId, sentAt: Micros, bytes: number, now: Micros): Verdict {
     if (sentAt < this.#leftAt) return null;
     const expected = this.#expected(bytes, now);
     this.#measure(now - sentAt, bytes, now);
     if (this.#former !== null) return this.#compare(coordinator, this.#former, now);
-    const isLate = now - sentAt > MARGIN * expected + BUSY_MILLIS * 1000 + this.#grace();
+    const isLate = now - sentAt > MARGIN * expected + BUSY_MILLIS * 1000;
     const isSlow = isLate && this.#ranking.charge(coordinator, sentAt + expected, now);
     return isSlow || this.#untilDoubt <= 0 ? "leave" : null;
-  }
-
-  /** Asks for a trial although no reply is late, unless the result of the last trial still holds. */
-  doubt(now: Micros): void {
-    if (now >= this.#tolerated.until) this.#untilDoubt = 0;
   }
 
   /** Called when the client leaves a slow coordinator. An overdue call gives no latency for a trial. */
@@ -124,7 +110,7 @@ export class Judge {
     sums.bytes += bytes;
     if (now - sums.since < period) return;
     const means = { latency: sums.latency / sums.count, bytes: sums.bytes / sums.count };
-    const isQuick = means.latency <= 2 * BUSY_MILLIS * 1000 + this.#grace();
+    const isQuick = means.latency <= 2 * BUSY_MILLIS * 1000;
     if (isQuick && this.#untilDoubt > 0) this.#untilDoubt = NEVER;
     this.#untilDoubt -= Math.min(sums.latency, now - sums.since);
     if (this.#former !== null || means.latency < this.#bestFor(means.bytes)) this.#best = means;

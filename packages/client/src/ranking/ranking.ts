@@ -117,11 +117,6 @@ export class Ranking {
     return now < (this.#standings.get(replica)?.pauses[fault]?.until ?? 0);
   }
 
-  /** The number of replicas that are avoided as slow coordinators. */
-  countSlow(now: Micros): number {
-    return [...this.#standings.keys()].filter((replica) => this.isAvoided(replica, "slow", now)).length;
-  }
-
   #standingOf(replica: ReplicaId): Standing {
     let standing = this.#standings.get(replica);
     if (standing === undefined) {

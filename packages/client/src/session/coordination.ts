@@ -5,7 +5,7 @@ import type { Ranking } from "../ranking/ranking.ts";
 
 /**
  * Maximum number of redirects followed between two replies. Further hints are ignored, so that a redirect
- * loop cannot hold up the retry steps.
+ * loop cannot keep the client from moving.
  */
 const REDIRECTS_MAX = 3;
 
@@ -13,6 +13,10 @@ const REDIRECTS_MAX = 3;
  * Tracks which replica a client believes to be its coordinator. A wrong belief affects latency, never safety.
  */
 export class Coordination {
+  /** Whether f + 1 replicas, or all that the client has heard, let clients choose their coordinator. */
+  hasChoice = false;
+  /** Whether f + 1 replicas have reported that clients cannot choose. */
+  hasNoChoice = false;
   readonly #faults: FaultModel;
   readonly #ranking: Ranking;
   /** For each replica, the coordinator that this replica last named for the client. */
@@ -25,8 +29,6 @@ export class Coordination {
   #redirects = 0;
   /** The number of assignment requests since the last reply. */
   #attempts = 0;
-  /** Whether the pending assignment request leaves a coordinator that still works. */
-  #isVoluntaryMove = false;
   /** For each replica, whether it has reported that clients may choose their coordinator. */
   readonly #choices = new Map<ReplicaId, boolean>();
 
@@ -71,21 +73,33 @@ export class Coordination {
     this.#awayReports.set(from, new Set(away));
   }
 
-  /** Whether f + 1 replicas report that this coordinator is away. */
+  /** Whether this coordinator itself, or f + 1 replicas, report that it is away. */
   isAway(replica: ReplicaId): boolean {
+    if (this.#awayReports.get(replica)?.has(replica) === true) return true;
     let count = 0;
     for (const away of this.#awayReports.values()) if (away.has(replica)) count += 1;
     return count >= this.#faults.oneCorrect;
   }
 
-  /** Records whether a replica lets clients choose their coordinator. Protocols with one proposer do not. */
-  hintChoice(from: ReplicaId, assigns: boolean): void {
-    this.#choices.set(from, assigns);
+  /** A coordinator that was away may have been reinstated since. */
+  forgetAway(): void {
+    this.#awayReports.clear();
   }
 
-  /** Whether f + 1 replicas have reported that clients cannot choose their coordinator. */
-  get hasNoChoice(): boolean {
-    return [...this.#choices.values()].filter((assigns) => !assigns).length >= this.#faults.oneCorrect;
+  /** Records whether a replica lets clients choose their coordinator. Protocols with one proposer do not. */
+  hintChoice(from: ReplicaId, assigns: boolean): void {
+    if (this.#choices.get(from) === assigns) return;
+    const offers = [...this.#choices.set(from, assigns).values()].filter(Boolean).length;
+    this.hasChoice = offers >= Math.min(this.#choices.size, this.#faults.oneCorrect);
+    this.hasNoChoice = this.#choices.size - offers >= this.#faults.oneCorrect;
+  }
+
+  offersChoice(replica: ReplicaId): boolean {
+    return this.#choices.get(replica) === true;
+  }
+
+  deniesChoice(replica: ReplicaId): boolean {
+    return this.#choices.get(replica) === false;
   }
 
   /**
@@ -93,26 +107,24 @@ export class Coordination {
    * choose, and is not away.
    */
   mayChoose(replica: ReplicaId): boolean {
-    return this.#choices.get(replica) === true && !this.isAway(replica);
+    return this.offersChoice(replica) && !this.isAway(replica);
   }
 
   /**
    * Returns the next candidate for coordinator: the best other replica of the ranking that satisfies `may`.
-   * Replicas that are not away are preferred, and of equal ones the first behind `after`.
+   * Replicas that are not away are preferred, and `seed` decides among equal ones.
    */
-  successor(
-    may: (replica: ReplicaId) => boolean,
-    after: ReplicaId | null = this.#coordinator,
-  ): ReplicaId | undefined {
-    const candidates = this.#ranking.besides(this.#coordinator ?? 0, after ?? 0).filter(may);
+  successor(may: (replica: ReplicaId) => boolean, seed: number): ReplicaId | undefined {
+    const used = this.#coordinator ?? 0;
+    // The seeds fall evenly on the other replicas, and 0 begins with the lowest id.
+    const place = seed % Math.max(1, this.#faults.n - 1);
+    const candidates = this.#ranking.besides(used, place < used ? place - 1 : place).filter(may);
     return candidates.find((replica) => !this.isAway(replica)) ?? candidates[0];
   }
 
-  /** Whether our coordinator is away and a candidate exists that is not away. */
-  mustLeave(may: (replica: ReplicaId) => boolean): boolean {
-    if (this.#coordinator === null || !this.isAway(this.#coordinator)) return false;
-    const next = this.successor(may);
-    return next !== undefined && !this.isAway(next);
+  /** Whether the client has moved since its last reply. */
+  get hasMoved(): boolean {
+    return this.#attempts > 0;
   }
 
   /**
@@ -124,28 +136,16 @@ export class Coordination {
   }
 
   /** Records an assignment request and adopts the coordinator that the request names. */
-  requestReassignment(reassignment: AssignRequest): void {
+  moveBy(reassignment: AssignRequest): void {
     this.#reassignment = reassignment;
     this.#coordinator = reassignment.coordinator;
     this.#attempts += 1;
-    this.#isVoluntaryMove = false;
     this.#coordinatorHints.clear();
   }
 
-  /**
-   * Like {@link requestReassignment}, but for leaving a coordinator that still works. The old coordinator
-   * still answers earlier requests, so those replies do not confirm the assignment.
-   */
-  moveBy(reassignment: AssignRequest): void {
-    this.requestReassignment(reassignment);
-    this.#isVoluntaryMove = true;
-  }
-
-  /** Resets the failover state, because the request with this timestamp was answered. */
+  /** Called for the reply with this timestamp. The old coordinator may have proposed a request from before the move. */
   served(timestamp: number): void {
-    const isLate =
-      this.#isVoluntaryMove && this.#reassignment !== null && timestamp < this.#reassignment.nonce;
-    if (!isLate) this.#reassignment = null;
+    if (timestamp > (this.#reassignment?.nonce ?? 0)) this.#reassignment = null;
     this.#redirects = 0;
     this.#attempts = 0;
     this.#awayReports.clear();

@@ -1,15 +1,24 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { QueueReport } from "@destiny/core/wire/client-link";
 import { RETRY_MILLIS } from "../ranking/durations.ts";
 import type { SessionPort } from "./session-port.ts";
 
-type LinksPort = Pick<SessionPort, "dial" | "hangUp" | "isSigning" | "graceMicros">;
+type LinksPort = Pick<SessionPort, "dial" | "hangUp" | "isSigning">;
 type LinkState = "dialling" | "up" | "down";
+
+/** One opening of a link. */
+interface Connection {
+  /** Of the last assignment that the connection has carried. */
+  nonce: number;
+}
 
 /** Tracks the state of a session's link to each replica, dials links, and closes the spare ones. */
 export class Links {
   readonly #replicaCount: number;
   readonly #port: LinksPort;
   readonly #states = new Map<ReplicaId, LinkState>();
+  readonly #connections = new Map<ReplicaId, Connection>();
+  readonly #reports = new Map<ReplicaId, QueueReport>();
   #expectedAt: Micros = Number.POSITIVE_INFINITY;
   #trimAt: Micros = Number.POSITIVE_INFINITY;
 
@@ -27,9 +36,18 @@ export class Links {
     return this.#states.get(replica) === "down";
   }
 
-  /** Whether the first attempt to open some link is still running. */
-  get isDialling(): boolean {
-    return [...this.#states.values()].includes("dialling");
+  /** Undefined unless the link is up. */
+  connection(replica: ReplicaId): Connection | undefined {
+    return this.#connections.get(replica);
+  }
+
+  /** The replica's last report of its queue; undefined if the link carries no inquiries. */
+  report(replica: ReplicaId): QueueReport | undefined {
+    return this.#reports.get(replica);
+  }
+
+  onReport(replica: ReplicaId, report: QueueReport): void {
+    this.#reports.set(replica, report);
   }
 
   /** The replicas whose links are up, in ascending order. */
@@ -47,7 +65,15 @@ export class Links {
 
   set(replica: ReplicaId, state: "up" | "down"): void {
     this.#states.set(replica, state);
-    if (state === "up") this.#expectedAt = Number.POSITIVE_INFINITY;
+    if (state === "down") return this.#forget(replica);
+    this.#connections.set(replica, { nonce: 0 });
+    this.#expectedAt = Number.POSITIVE_INFINITY;
+  }
+
+  /** The replica may return with another version. */
+  #forget(replica: ReplicaId): void {
+    this.#connections.delete(replica);
+    this.#reports.delete(replica);
   }
 
   /** All replicas are dialled if no link is up by this time. */
@@ -57,7 +83,7 @@ export class Links {
 
   /** When {@link tick} is due. */
   get at(): Micros {
-    return this.#expectedAt + (this.#port.graceMicros?.() ?? 0);
+    return this.#expectedAt;
   }
 
   tick(now: Micros): void {
@@ -80,19 +106,19 @@ export class Links {
   /**
    * Closes all links except the link to `only`, once that link has been up and sufficient for a second.
    * Replicas limit their connections, so a spare link can displace another client's only link. `only` is null
-   * while more links are needed, at least until `neededUntil`. Returns the time of the next call.
+   * while more links are needed. Returns the time of the next call.
    */
-  trim(only: ReplicaId | null, now: Micros, neededUntil: Micros): Micros {
+  trim(only: ReplicaId | null, now: Micros): Micros {
     if (only === null || this.#states.size < 2 || !this.isUp(only) || this.#port.hangUp === undefined) {
       this.#trimAt = Number.POSITIVE_INFINITY;
-      // An idle client has no other reason to wake when the need ends.
-      return neededUntil > now && this.#port.hangUp !== undefined ? neededUntil : this.#trimAt;
+      return this.#trimAt;
     }
     this.#trimAt = Math.min(this.#trimAt, now + RETRY_MILLIS * 1000);
     if (now < this.#trimAt) return this.#trimAt;
     for (const replica of [...this.#states.keys()]) {
       if (replica === only) continue;
       this.#states.delete(replica);
+      this.#forget(replica);
       this.#port.hangUp(replica);
     }
     this.#trimAt = Number.POSITIVE_INFINITY;

@@ -1,23 +1,13 @@
-import type { FaultModel } from "@destiny/core/kernel/fault-model";
-import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { hasSession } from "@destiny/core/wire/client-id";
 import { isStale, type Refusal, RefusalCode } from "@destiny/core/wire/reply";
-import type { Coordination } from "./coordination.ts";
-import type { Links } from "./links.ts";
 import type { PastTimestamps } from "./past-timestamps.ts";
 import { errorOfRefusal } from "./refusal-error.ts";
-import type { RequestSigner } from "./request-signer.ts";
-import type { Retries } from "./retries.ts";
+import type { RequestSender, SessionParts } from "./request-sender.ts";
 import type { Submission } from "./submission.ts";
-import type { Submissions } from "./submissions.ts";
 
-interface RefusalParts {
-  readonly faults: FaultModel;
-  readonly signer: RequestSigner;
-  readonly links: Links;
-  readonly submissions: Submissions;
-  readonly coordination: Coordination;
-  readonly retries: Retries;
+interface RefusalParts extends SessionParts {
+  readonly sender: RequestSender;
   readonly pastTimestamps: PastTimestamps;
 }
 
@@ -29,18 +19,16 @@ export class Refusals {
     this.#parts = parts;
   }
 
-  /** Handles any refusal except `NotCoordinator`, which the session takes as a hint. */
-  onRefusal(from: ReplicaId, refusal: Refusal, submission: Submission, now: Micros): void {
-    const { code } = refusal;
-    const { faults, retries, submissions } = this.#parts;
-    if (code === RefusalCode.NoHome) return retries.onNoCoordinator(from, refusal.away ?? [], now);
+  /** Handles any refusal except `NotCoordinator` and `NoHome`, which the session takes as hints. */
+  onRefusal(from: ReplicaId, { code }: Refusal, submission: Submission): void {
+    const { options, sender, submissions, coordination } = this.#parts;
     const agreeing = submission.refuse(from, code);
-    if (code === RefusalCode.Busy) return retries.onBusy(from, now);
+    if (code === RefusalCode.Busy) return from === coordination.coordinator ? sender.onBusy() : undefined;
     // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
-    if (agreeing.length < faults.oneCorrect) return retries.onDisputed(submission, now);
+    if (agreeing.length < options.faults.oneCorrect) return sender.dispute(submission);
     // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
     // signature says nothing about the genuine request.
-    if (code === RefusalCode.BadSignature) return retries.onDisputed(submission, now);
+    if (code === RefusalCode.BadSignature) return sender.dispute(submission);
     if (isStale(code)) submissions.dropReservation();
     if (isStale(code) && submission.isClaim) return this.leapOver(submission.timestamp);
     if (this.#neverExecutes(submission, code)) return submissions.skip(submission);

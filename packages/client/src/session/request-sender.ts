@@ -1,178 +1,199 @@
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeClientMessage, INQUIRED_MAX } from "@destiny/core/wire/client-protocol";
+import { MILLIS } from "../ranking/durations.ts";
 import type { Coordination } from "./coordination.ts";
 import type { Links } from "./links.ts";
 import type { RequestSigner } from "./request-signer.ts";
-import { type RetrySchedule, RetryStep } from "./retry-schedule.ts";
-import type { SessionPort } from "./session-port.ts";
+import type { SessionOptions, SessionPort } from "./session-port.ts";
+import { Stopwatch } from "./stopwatch.ts";
 import type { Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
 
-interface SenderParts {
-  readonly port: Pick<SessionPort, "send">;
-  readonly signer: Pick<RequestSigner, "client">;
+/** The parts of a session that all its other parts use. */
+export interface SessionParts {
+  readonly options: SessionOptions;
+  readonly port: SessionPort;
+  readonly signer: RequestSigner;
   readonly links: Links;
   readonly submissions: Submissions;
   readonly coordination: Coordination;
-  readonly schedule: Pick<RetrySchedule, "step">;
 }
 
 /**
- * Sends a session's requests over the links that are up. The session decides when, and to which replicas.
- * This class decides whether a replica gets a request whole or only its digest. Replicas before version
- * 0.5.0, and those behind a relay, always get whole requests.
+ * Sends each request once on a connection. While the reply is missing, it asks about the request by its digest, at
+ * intervals that double. A replica gets a request again only if it says that it lacks the request, or if it takes
+ * no inquiries, as before version 0.5.0.
  */
 export class RequestSender {
-  readonly #parts: SenderParts;
-  /** The replicas that take inquiries, and for each whether it lets clients choose their coordinator. */
-  readonly #inquirable = new Map<ReplicaId, boolean>();
+  /** Whether the oldest request needs the other replicas too. Only this class changes it. */
+  asksAll = false;
+  /** Whether the coordinator has refused a request as busy. Nothing is signed until the next reminder. */
+  isPaused = false;
+  readonly #parts: SessionParts;
+  readonly #sinceReminder = new Stopwatch();
+  #interval: Micros;
+  #wasBusy = false;
+  #hasReminded = false;
 
-  constructor(parts: SenderParts) {
+  constructor(parts: SessionParts) {
     this.#parts = parts;
+    this.#interval = parts.options.retryMicros;
   }
 
-  /**
-   * Sends the requests that a replica has asked for in answer to an inquiry, once for each inquiry. A witness
-   * of progress need not look for censorship.
-   */
-  onNotice(
-    replica: ReplicaId,
-    { queue, assigns, lacks = [], passed = [] }: Notice,
-    isWitness: boolean,
-  ): void {
-    if (queue === undefined) return;
-    this.#inquirable.set(replica, assigns);
-    for (const each of this.#parts.submissions.signed()) {
-      const isNeeded = lacks.includes(each.digest)
-        ? this.#needs(replica, each) || (!isWitness && this.#showsCensorship(replica, each))
-        : passed.includes(each.digest);
-      if (isNeeded && each.inquiredAt?.delete(replica) === true) this.#sendWhole(replica, each);
-    }
+  /** When {@link remind} is due. */
+  get at(): Micros {
+    return this.#sinceReminder.reaches(this.#interval);
   }
 
-  /** False if the replica has said that clients cannot choose their coordinator. */
-  mayAssignTo(replica: ReplicaId): boolean {
-    return this.#inquirable.get(replica) !== false;
+  /** Sends the reminder if its time has come. */
+  remind(now: Micros): void {
+    const { links, submissions, coordination, options } = this.#parts;
+    this.isPaused &&= submissions.underWay;
+    if (now < this.at || !submissions.underWay) return;
+    this.#restart(2 * this.#interval);
+    this.#hasReminded = true;
+    const [oldest] = submissions.signed();
+    const asksAll = this.asksAll || (options.plainReplies && oldest?.hasReply === true);
+    for (const replica of links.up())
+      if (asksAll || replica === coordination.coordinator) this.#inquire(replica);
+    // A reply that was not accepted needs a proof or equal replies from others.
+    if (oldest?.hasReply === true && oldest.proofsUnderWay === 0 && !options.plainReplies) this.askAll();
   }
 
-  takesInquiries(replica: ReplicaId): boolean {
-    return this.#inquirable.has(replica);
-  }
-
-  /** Asks for a permit to send this many bytes. With 0, withdraws that. */
-  askPermit(replica: ReplicaId, uploadBytes: number): void {
-    const { port, signer, links } = this.#parts;
-    const inquiry = { client: signer.client, isOverdue: false, requests: [], uploadBytes };
-    if (links.isUp(replica) && this.takesInquiries(replica))
-      port.send(replica, encodeClientMessage({ type: "inquire", inquiry }));
-  }
-
-  /** Called when a link has closed. The replica may return with another version. */
-  onLinkDown(replica: ReplicaId): void {
-    this.#inquirable.delete(replica);
+  /** Runs at the end of each event. */
+  advance(now: Micros): void {
+    this.#sinceReminder.run(this.#parts.submissions.underWay, now);
   }
 
   /** Sends a request that has just been signed. */
   sendNew(submission: Submission): void {
-    const { schedule, links, coordination } = this.#parts;
-    const { coordinator } = coordination;
-    if (schedule.step >= RetryStep.Broadcast) {
-      for (const replica of links.up())
-        if (this.#getsAllWhole(replica) || this.#needs(replica, submission))
-          this.#sendWhole(replica, submission);
-        else this.#inquire(replica, [submission]);
-    } else if (coordinator !== null && links.isUp(coordinator)) this.#sendWhole(coordinator, submission);
+    const { links, coordination } = this.#parts;
+    if (this.asksAll) for (const replica of links.up()) this.sendTo(replica, [submission]);
+    else if (coordination.coordinator !== null) this.sendTo(coordination.coordinator, [submission]);
   }
 
-  /** Sends a request to the linked replicas that have not had it. */
-  sendToRest(submission: Submission): void {
-    for (const replica of this.#parts.links.up())
-      if (!submission.sentTo.includes(replica)) this.#sendWhole(replica, submission);
-  }
-
-  /** Asks the coordinator which of the requests in flight it lacks, and whether it makes progress. */
-  remindCoordinator(): void {
-    const { coordination, links, submissions } = this.#parts;
-    const { coordinator } = coordination;
-    if (coordinator === null || !links.isUp(coordinator)) return;
-    this.#sendAssignment(coordinator);
-    if (this.#inquirable.has(coordinator)) this.#inquire(coordinator, [...submissions.signed()]);
-    else this.sendRequestsTo(coordinator);
-  }
-
-  /** Sends the pending assignment request and all requests in flight to a replica. */
-  sendAllTo(replica: ReplicaId): void {
-    if (!this.#parts.links.isUp(replica)) return;
+  /** Sends what the connection to a replica has not carried. Others than the coordinator get long requests by digest. */
+  sendTo(replica: ReplicaId, submissions: Iterable<Submission> = this.#parts.submissions.signed()): void {
+    const connection = this.#parts.links.connection(replica);
+    if (connection === undefined) return;
     this.#sendAssignment(replica);
-    this.sendRequestsTo(replica);
-  }
-
-  /**
-   * Sends all requests in flight over a link that is up, whole or by digest. A coordinator proposes requests
-   * as they arrive, so the oldest goes first, and no whole request follows one that the replica may lack.
-   */
-  sendRequestsTo(replica: ReplicaId): void {
-    const getsAllWhole = this.#getsAllWhole(replica);
     const inquired: Submission[] = [];
-    for (const each of this.#parts.submissions.signed()) {
-      const isNext = inquired.length === 0 && !each.sentTo.includes(replica);
-      if (getsAllWhole || (isNext && this.#needs(replica, each))) this.#sendWhole(replica, each);
+    for (const each of submissions) {
+      if (each.sentOn.includes(connection)) continue;
+      if (this.#needs(replica, each)) this.#sendWhole(replica, each);
       else inquired.push(each);
     }
     this.#inquire(replica, inquired);
   }
 
-  /** Dials all replicas, and calls {@link sendAllTo} for those that are linked already. */
-  broadcast(): void {
-    this.#parts.links.dialAll();
-    for (const replica of this.#parts.links.up()) this.sendAllTo(replica);
+  /** Turns to all replicas until the oldest request is answered. */
+  askAll(): void {
+    const { links, submissions, options } = this.#parts;
+    if (this.asksAll || !submissions.underWay) return;
+    this.asksAll = true;
+    this.#restart(Math.min(this.#interval, 2 * options.retryMicros));
+    links.dialAll();
+    for (const replica of links.up()) this.sendTo(replica);
   }
 
-  /** Sends the pending assignment request to all linked replicas. */
-  announce(): void {
+  /** Shows all replicas a request that too few of them have refused. */
+  dispute(submission: Submission): void {
+    submission.isDisputed = true;
+    this.askAll();
+    for (const replica of this.#parts.links.up()) this.sendTo(replica, [submission]);
+  }
+
+  /** Makes all replicas prove a reply again. */
+  askForProof(submission: Submission): void {
+    for (const replica of this.#parts.links.up()) this.#inquire(replica, [submission]);
+    this.askAll();
+  }
+
+  /** Sends the requests that a replica asks for in answer to an inquiry, once for each inquiry. */
+  onNotice(replica: ReplicaId, { lacks = [], passed = [] }: Notice): void {
+    const { submissions, coordination } = this.#parts;
+    for (const each of submissions.signed()) {
+      // The oldest request suffices to show that a primary censors.
+      const isNeeded = lacks.includes(each.digest)
+        ? this.#needs(replica, each) || (!coordination.offersChoice(replica) && submissions.isOldest(each))
+        : passed.includes(each.digest);
+      if (isNeeded && each.inquiredAt?.delete(replica) === true) this.#sendWhole(replica, each);
+    }
+  }
+
+  /** Called when the coordinator names another replica. In answer to a reminder, that asks for the assignment. */
+  onRedirect(coordinator: ReplicaId): void {
+    if (this.#hasReminded) this.#sendAssignment(coordinator, true);
+    this.#hasReminded = false;
+  }
+
+  /** Called when the coordinator has no room for a request. The first reminders then come early. */
+  onBusy(): void {
+    if (!this.#wasBusy) this.#restart(MILLIS.noise * 1000);
+    [this.isPaused, this.#wasBusy] = [true, true];
+  }
+
+  /** Called when the client has another coordinator. */
+  onMoved(coordinator: ReplicaId): void {
     for (const replica of this.#parts.links.up()) this.#sendAssignment(replica);
+    this.sendTo(coordinator);
+    this.#beginAnew();
   }
 
-  #getsAllWhole(replica: ReplicaId): boolean {
-    return !this.#inquirable.has(replica) || !this.#parts.submissions.hasLongInFlight;
+  /** Called when the oldest request has been answered. */
+  onServed(): void {
+    this.asksAll = false;
+    if (!this.isPaused) this.#beginAnew();
   }
 
-  /** Whether a replica needs a whole request to propose it or to refuse it. */
-  #needs(replica: ReplicaId, submission: Submission): boolean {
-    return replica === this.#parts.coordination.coordinator || submission.isDisputed;
+  #beginAnew(): void {
+    const { options, submissions } = this.#parts;
+    [this.#wasBusy, this.#hasReminded] = [false, false];
+    this.#restart(Math.max(options.retryMicros, submissions.window.replyMicros));
   }
 
-  /**
-   * Whether a replica gets a request to check that it is ordered. The oldest one suffices, and a client that
-   * can choose moves instead.
-   */
-  #showsCensorship(replica: ReplicaId, submission: Submission): boolean {
-    return !this.mayAssignTo(replica) && this.#parts.submissions.isOldest(submission);
+  #restart(interval: Micros): void {
+    this.isPaused = false;
+    this.#interval = Math.min(interval, this.#parts.options.retryMaxMicros);
+    this.#sinceReminder.reset();
   }
 
-  #sendWhole(replica: ReplicaId, { message, sentTo }: Submission): void {
-    if (message === null) return;
-    if (!sentTo.includes(replica)) sentTo.push(replica);
+  #needs(replica: ReplicaId, { isDisputed }: Submission): boolean {
+    const { coordination, submissions } = this.#parts;
+    return replica === coordination.coordinator || isDisputed || !submissions.hasLongInFlight;
+  }
+
+  #sendWhole(replica: ReplicaId, { message, sentOn }: Submission): void {
+    const connection = this.#parts.links.connection(replica);
+    if (message === null || connection === undefined) return;
+    if (!sentOn.includes(connection)) sentOn.push(connection);
     this.#parts.port.send(replica, message);
   }
 
-  #inquire(replica: ReplicaId, submissions: readonly Submission[]): void {
-    const { port, signer, schedule } = this.#parts;
-    const isOverdue = schedule.step >= RetryStep.Broadcast;
+  #inquire(
+    replica: ReplicaId,
+    submissions: readonly Submission[] = [...this.#parts.submissions.signed()],
+  ): void {
+    const { port, signer, links } = this.#parts;
+    if (links.report(replica) === undefined) {
+      for (const each of submissions) this.#sendWhole(replica, each);
+      return;
+    }
     for (const each of submissions) each.inquiredAt = (each.inquiredAt ?? new Set<ReplicaId>()).add(replica);
     for (let first = 0; first < submissions.length; first += INQUIRED_MAX) {
-      const inquiry = {
-        client: signer.client,
-        isOverdue,
-        requests: submissions.slice(first, first + INQUIRED_MAX),
-      };
+      const requests = submissions.slice(first, first + INQUIRED_MAX);
+      const inquiry = { client: signer.client, isOverdue: this.asksAll, requests };
       port.send(replica, encodeClientMessage({ type: "inquire", inquiry }));
     }
   }
 
-  #sendAssignment(replica: ReplicaId): void {
-    const assign = this.#parts.coordination.reassignment;
-    if (assign !== null) this.#parts.port.send(replica, encodeClientMessage({ type: "assign", assign }));
+  #sendAssignment(replica: ReplicaId, isAskedFor = false): void {
+    const { coordination, links, port } = this.#parts;
+    const [assign, connection] = [coordination.reassignment, links.connection(replica)];
+    if (assign === null || connection === undefined || (connection.nonce === assign.nonce && !isAskedFor))
+      return;
+    connection.nonce = assign.nonce;
+    port.send(replica, encodeClientMessage({ type: "assign", assign }));
   }
 }

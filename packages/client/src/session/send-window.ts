@@ -1,7 +1,6 @@
 import { GROWTH_MAX, QUEUE_MICROS, StageWindow, smoothed } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { BATCH_BYTES_MIN } from "@destiny/core/kernel/peer-links";
-import type { QueueReport } from "@destiny/core/wire/client-link";
 
 /**
  * A cluster is distant if no reply is quicker than `micros`. It has spare time while replies take at most
@@ -38,9 +37,6 @@ export class SendWindow extends StageWindow {
   #latency: Micros = 0;
   #deviation: Micros = 0;
   #leastLatency: Micros = Number.POSITIVE_INFINITY;
-  /** When the queue that the coordinator has last reported ends. */
-  #reportedEnd: Micros = 0;
-  #answeredAt: Micros = 0;
 
   constructor(pipeline: number, distantPipeline: number = pipeline) {
     // The window must open sooner than the coordinator's, which grows only with the bytes that arrive.
@@ -60,22 +56,8 @@ export class SendWindow extends StageWindow {
     return mean / Math.max(1, this.places - 1);
   }
 
-  /** Takes the coordinator's report of its queue. */
-  onReport(report: QueueReport, now: Micros): void {
-    this.#reportedEnd = now + report.wait;
-  }
-
-  /**
-   * How long a long request would wait at the coordinator now. The coordinator is believed only as far as its
-   * replies were slow, and only as long after the last one: refused calls would bring no new measurement.
-   */
-  coordinatorWait(now: Micros): Micros {
-    return Math.max(0, Math.min(this.#reportedEnd, this.#answeredAt + this.#latency) - now);
-  }
-
   onAnswered({ bytes, sentAt, servedBefore }: Answered, now: Micros): void {
     this.servedBytes += bytes;
-    this.#answeredAt = now;
     const served = this.servedBytes - servedBefore;
     const latency = Math.max(1, now - sentAt);
     this.#deviation = smoothed(this.#deviation, Math.abs(latency - (this.#latency || latency)));

@@ -23,8 +23,6 @@ export interface ProofJob {
 export interface SessionPort {
   /** Whether messages wait for the signing function of an external key. */
   isSigning?(): boolean;
-  /** How much longer than usual the session waits before it suspects its coordinator. */
-  readonly graceMicros?: (() => Micros) | undefined;
   /** Opens a link and redials whenever the link breaks. Repeated calls have no effect. */
   dial(replica: ReplicaId): void;
   /**
@@ -91,6 +89,6 @@ export interface SessionOptions {
   readonly distantPipeline?: number;
   /** How long to wait for a reply before the first retry (`Tc` in the specification dqbft.md, 4.1). */
   readonly retryMicros: Micros;
-  /** Longest wait between two retry steps. */
+  /** Longest wait between two reminders. */
   readonly retryMaxMicros: Micros;
 }

@@ -35,8 +35,8 @@ export class Submission {
   readonly bytes: number = 0;
   /** The window's `servedBytes` when the request was signed. */
   servedBefore = 0;
-  /** The replicas to which the whole request was sent. */
-  sentTo: ReplicaId[] = [];
+  /** The connections that have carried the whole request. */
+  sentOn: object[] = [];
   /** The replicas that were asked about the request, and may ask for it in return. */
   inquiredAt: Set<ReplicaId> | null = null;
   /** Whether a replica has sent a reply, accepted or not. */
@@ -117,7 +117,7 @@ export class Submission {
     this.#refusals = null;
     this.#plainReplyDigests = null;
     this.#admittedProofs = [];
-    this.sentTo = [];
+    this.sentOn = [];
     this.inquiredAt = null;
     this.hasReply = false;
     this.isDisputed = false;

@@ -1,4 +1,3 @@
-import { BULK_BYTES_MIN } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
@@ -14,8 +13,11 @@ import { SendWindow } from "./send-window.ts";
 import type { SessionOptions, Settlement } from "./session-port.ts";
 import { SHORT_BYTES_MAX, type Submission } from "./submission.ts";
 
+/** As the methods of `Permits`. */
 interface Permit {
-  check(submission: Submission, now: Micros): boolean | "refused";
+  allowance(now: Micros): number;
+  use(now: Micros): Micros;
+  want(bytes: number, now: Micros): void;
 }
 
 type Options = Pick<
@@ -39,7 +41,7 @@ export class Submissions implements Taker {
   readonly #queue: CallQueue;
   /** The submissions in flight by timestamp, in ascending order. */
   readonly #signed = new Map<number, Submission>();
-  /** Skipped submissions, and at most one new one that waits for a permit or a timestamp. Oldest first. */
+  /** Skipped submissions, and at most one new one that waits for a timestamp. Oldest first. */
   #unsigned = new Set<Submission>();
   #signedBytes = 0;
   #signedCount = 0;
@@ -87,11 +89,6 @@ export class Submissions implements Taker {
     return this.#unsigned.size;
   }
 
-  /** Whether a request that fits in one packet is in flight or waits. */
-  get hasShortCall(): boolean {
-    return this.#all().some(({ bytes }) => bytes <= SHORT_BYTES_MAX) || this.#queue.hasShortCall;
-  }
-
   /** The submissions in flight, oldest first. */
   signed(): Iterable<Submission> {
     return this.#signed.values();
@@ -132,47 +129,36 @@ export class Submissions implements Taker {
   /** Takes, signs and returns submissions, in order, while there is room. */
   admit(signer: RequestSigner, permit: Permit, now: Micros): Submission[] {
     const admitted: Submission[] = [];
-    this.#takeNext(now);
+    this.#takeNext(permit, now);
     const claims = signer.reservation && this.#claims.update(signer.reservation, now);
     // The loop also visits the submissions that are taken while it runs.
     for (const submission of claims ?? this.#unsigned) {
-      const verdict = submission.message === null ? this.#maySign(submission, signer, permit, now) : "signed";
-      if (typeof verdict === "boolean") {
-        const request = verdict && this.#sign(signer, submission);
+      if (submission.message === null) {
+        const maySign = submission.bytes <= this.#room() && signer.reservation?.hasTimestamp(now) !== false;
+        const request = maySign && this.#sign(signer, submission);
         if (!request) break;
         this.#putInFlight(submission, request, now);
         admitted.push(submission);
       }
-      this.#takeNext(now);
+      this.#takeNext(permit, now);
     }
     return admitted;
   }
 
-  /** Takes a bundle if none waits to be signed. Refuses those that are malformed or would be late. */
-  #takeNext(now: Micros): void {
+  /** Takes a bundle for which there is a permit, if none waits to be signed. Refuses malformed ones. */
+  #takeNext(permit: Permit, now: Micros): void {
     while (this.#unsigned.size === 0) {
       const room = this.#room();
-      const submission = room < 0 ? undefined : this.#queue.take(this, room);
-      if (submission === undefined) return;
-      const error = this.flawOf(submission.operations) ?? this.#latenessOf(submission, now);
-      if (error === null) this.#unsigned.add(submission);
-      else this.#queue.settle(submission, { ok: false, error });
+      const allowed = Math.min(room, permit.allowance(now));
+      const submission = allowed < 0 ? undefined : this.#queue.take(this, allowed);
+      if (submission === undefined)
+        return permit.want(allowed < room ? this.#queue.nextBytes(this, room) : 0, now);
+      const error = this.flawOf(submission.operations);
+      if (error === null) {
+        submission.heldMicros = permit.use(now);
+        this.#unsigned.add(submission);
+      } else this.#queue.settle(submission, { ok: false, error });
     }
-  }
-
-  #latenessOf({ bytes, deadline }: Submission, now: Micros): Error | null {
-    const wait = bytes > SHORT_BYTES_MAX ? this.window.coordinatorWait(now) : 0;
-    return wait > 0 && now + wait > deadline ? lateError(wait) : null;
-  }
-
-  #maySign(
-    submission: Submission,
-    { reservation }: RequestSigner,
-    permit: Permit,
-    now: Micros,
-  ): boolean | "refused" {
-    if (submission.bytes > this.#room() || reservation?.hasTimestamp(now) === false) return false;
-    return submission.bytes <= BULK_BYTES_MIN || permit.check(submission, now);
   }
 
   #putInFlight(submission: Submission, request: Request, now: Micros): void {

@@ -75,6 +75,7 @@ export class Replica {
   readonly queries: StateQueries;
   /** Makes and sends the notices for clients. */
   readonly notices: ClientNotices;
+  readonly gate: RequestHandler["gate"];
   readonly #options: ReplicaOptions & { readonly transit: Transit | undefined };
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
@@ -135,10 +136,21 @@ export class Replica {
     this.#checkpointer = checkpointer;
     this.#work = new CheckpointWork(parameters.checkpointBytes, quota);
     const handler: RequestHandler = new RequestHandler({
-      ...{ ...state, self, orderer, parameters, epoch, port: this.#port, proofs, callerOf },
+      ...{
+        ...state,
+        self,
+        orderer,
+        parameters,
+        epoch,
+        port: this.#port,
+        proofs,
+        callerOf,
+        links: given.links,
+      },
+      tell: (client, uploadWait) => this.notices.send(client, uploadWait === undefined ? {} : { uploadWait }),
       reply: (reply) => outbox.push({ type: "reply", reply }),
     });
-    this.#handler = handler;
+    [this.#handler, this.gate] = [handler, handler.gate];
     const clocked = { ...options, ...common, time, rounds: executor.rounds, orderer, handler };
     this.#clock = new ClockReader({ ...clocked, unfinished, quota, isBehind: () => checkpointer.behind });
     const { witness } = this.#clock;
@@ -156,7 +168,10 @@ export class Replica {
     const { live, unanimous } = this.queries;
     this.reads = new CertifiedReads({ ...options, ...common, live, users }, state.sources, unanimous);
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, witness, timed };
-    this.#balancer = this.#createBalancer(silence);
+    const { links } = given;
+    const served = { handler, queue: handler.queue, gate: this.gate, notices: this.notices };
+    const peers = { self, faults, transit, unheard: silence.unheard, orderer, status: this.#status };
+    this.#balancer = links && this.assigns ? new ClientBalancer({ ...served, ...peers, links }) : undefined;
     this.#pump = this.#createPump();
     this.#parts = this.#listParts();
   }
@@ -333,15 +348,6 @@ export class Replica {
       push: (effect) => this.#options.outbox.push(effect),
       covered: (seq) => this.#proofs.retire(epoch.slotsBefore + seq, parameters.checkpointPeriod),
       installed: (seq) => this.#onInstalled(epoch.slotsBefore + seq),
-    });
-  }
-
-  #createBalancer({ unheard }: Silence): ClientBalancer | undefined {
-    const { self, faults, links, transit } = this.#options;
-    if (links === undefined || !this.assigns) return undefined;
-    return new ClientBalancer({
-      ...{ self, faults, links, transit, unheard, orderer: this.#orderer, status: this.#status },
-      ...{ notices: this.notices, handler: this.#handler, queue: this.#handler.queue },
     });
   }
 

@@ -29,7 +29,7 @@ export interface QueueReport {
    * whether it is receiving that coordinator's backlog.
    */
   readonly isProgressing: boolean;
-  /** Present while clients wait long for permits, so that every long request needs one. */
+  /** Present while many clients wait at the gate. Without it, the notice is a standing permit. */
   readonly isContended?: true;
 }
 

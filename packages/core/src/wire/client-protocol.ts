@@ -40,7 +40,7 @@ export interface Inquiry {
   readonly client: ClientId;
   /**
    * Whether the client has given up waiting for its coordinator alone. A replica then treats the requests
-   * that it holds as repeated.
+   * that it holds as repeated. With `uploadBytes`: whether the request is urgent, or, with 0, whether calls have failed.
    */
   readonly isOverdue: boolean;
   /** In ascending order of their timestamps. */

@@ -25,7 +25,6 @@ export interface Sent {
  * `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again.
  */
 type StageOptions = Partial<SessionOptions> &
-  Pick<SessionPort, "graceMicros"> &
   Separation & { readonly hangsUp?: boolean; readonly queueMax?: number };
 
 /** A session whose calls a test cancels by their tickets. */
@@ -69,7 +68,6 @@ export class SessionStage {
     this.#options = { ...full, ...options };
     const port: SessionPort = {
       ...this.#port(),
-      graceMicros: options.graceMicros,
       hangUp: options.hangsUp === true ? (replica) => void this.hungUp.push(replica) : undefined,
     };
     this.session = this.#staged(

@@ -7,8 +7,8 @@ import { OverloadedError } from "../../client-errors.ts";
  * the cluster's rate.
  */
 const BACKLOG_BYTES_MAX = 536_870_912;
-/** A queued call or a permit counts as late if it would be late even at this multiple of the measured rate. */
-export const SPEED_UP_MAX = 1.5;
+/** A queued call counts as late if it would be late even at this multiple of the measured rate. */
+const SPEED_UP_MAX = 1.5;
 
 /** The queue whose backlog is measured. */
 interface Queue<Item> {

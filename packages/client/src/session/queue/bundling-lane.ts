@@ -8,7 +8,6 @@ import type { Timing } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, SupersededError } from "../../client-errors.ts";
 import type { VerifiedReply } from "../../proofs/verified-reply.ts";
 import type { Settlement } from "../session-port.ts";
-import { SHORT_BYTES_MAX } from "../submission.ts";
 import { BundleCount } from "./bundle-count.ts";
 import { BundlePacer, holdMillisOf, returningBytesOf } from "./bundle-pacer.ts";
 import { type LaneName, type OperationCall, rejectCall } from "./call.ts";
@@ -87,11 +86,6 @@ export class BundlingLane extends Lane<OperationCall> {
     );
   }
 
-  get hasShortCall(): boolean {
-    const [urgent] = this.urgent;
-    return this.waiting.size > 0 && (urgent ?? this.backlog).bytes <= SHORT_BYTES_MAX;
-  }
-
   /** Whether an urgent operation waits only for the pacer. */
   get isGatheringUrgent(): boolean {
     return this.urgent.size > 0 && !this.#isDue;
@@ -115,13 +109,22 @@ export class BundlingLane extends Lane<OperationCall> {
     this.#pacer.onQueued(!isUrgent && this.#inFlight.size > 0 && this.#name !== "largeReads", bytes);
   }
 
-  take(bytesMax: number): Bundle | undefined {
+  nextBytes(bytesMax: number): number {
+    return this.#next(bytesMax)?.calls.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0;
+  }
+
+  #next(bytesMax: number) {
     if (!this.#isDue || this.#budgets.awaitsReturns) return undefined;
     const calls = this.#nextCalls(bytesMax);
     if (calls.length === 0) return undefined;
     const budget = this.#budgets.budgetFor(calls, !this.takers.isSpread && this.takers.haveBudgets);
     if (budget === null || !this.#hasRoomForResults(calls, budget !== undefined)) return undefined;
+    return { calls, budget };
+  }
 
+  take(bytesMax: number): Bundle | undefined {
+    const { calls, budget } = this.#next(bytesMax) ?? {};
+    if (calls === undefined) return undefined;
     const before = this.#sentTotals;
     const after = { ...before };
     for (const call of calls) {

@@ -1,8 +1,10 @@
+import { RATE_MICROS } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { ClosedError, DeadlineError, describeRefusal } from "../../client-errors.ts";
 import type { Settlement } from "../session-port.ts";
 import type { Submission } from "../submission.ts";
+import { lateError } from "./backlog.ts";
 import { BundlingLane, type QueuePolicy } from "./bundling-lane.ts";
 import { type Call, type LaneName, type OperationCall, type RequestCall, rejectCall } from "./call.ts";
 import type { Bundle, Lane } from "./lane.ts";
@@ -65,9 +67,8 @@ export class CallQueue {
     );
   }
 
-  /** Whether a request of the waiting calls would fit in one packet. */
-  get hasShortCall(): boolean {
-    return this.#lanes.some(({ hasShortCall }) => hasShortCall);
+  get hasUrgentCall(): boolean {
+    return (this.#bundling.commands?.urgent.size ?? 0) > 0;
   }
 
   /** The size of the largest recent result in the lane `reads`. */
@@ -120,6 +121,30 @@ export class CallQueue {
       return submission;
     }
     return undefined;
+  }
+
+  /** The size of a bundle that {@link take} could give, or 0. */
+  nextBytes(taker: Taker, bytesMax: number): number {
+    for (const lane of this.#lanes) {
+      const bytes = lane.waiting.size > 0 && this.#mayTake(lane, taker) ? lane.nextBytes(bytesMax) : 0;
+      if (bytes > 0) return bytes;
+    }
+    return 0;
+  }
+
+  /** Refuses the calls that have spent half of their time since the wait for a permit began. */
+  refuseLate(since: Micros, now: Micros, wait: Micros): void {
+    // Other sessions may still serve spread commands.
+    if (this.takers.isSpread) return;
+    for (const lane of this.#lanes)
+      for (const call of lane.waiting)
+        if (2 * now >= Math.max(since, call.queuedAt ?? 0) + call.deadline)
+          lane.reject(call, lateError(wait));
+  }
+
+  /** When {@link refuseLate} is due, if it was last called at this time. */
+  refusalAt(last: Micros): Micros {
+    return Math.ceil(last + Math.max(MANY_CALLS.micros, Math.min((this.expireAt - last) / 2, RATE_MICROS)));
   }
 
   /** Passes a submission's outcome to its calls. Only the first outcome counts. */
@@ -176,10 +201,15 @@ export class CallQueue {
     return lane;
   }
 
+  #mayTake(lane: Lane, taker: Taker): boolean {
+    return lane === this.#bundling.commands
+      ? this.takers.mayTakeCommands(taker)
+      : taker === this.takers.all[0];
+  }
+
   #takeFrom(lane: Lane, taker: Taker, bytesMax: number): Submission | undefined {
     const isCommands = lane === this.#bundling.commands;
-    const mayTake = isCommands ? this.takers.mayTakeCommands(taker) : taker === this.takers.all[0];
-    const bundle = mayTake ? lane.take(bytesMax) : undefined;
+    const bundle = this.#mayTake(lane, taker) ? lane.take(bytesMax) : undefined;
     if (bundle === undefined) return undefined;
     const { submission, calls } = bundle;
     if (isCommands) this.takers.onCommandsTaken(submission.bytes);

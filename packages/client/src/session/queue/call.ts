@@ -20,6 +20,7 @@ export type Pack = (queries: readonly Uint8Array[]) => {
 export interface Call {
   readonly bytes: number;
   readonly deadline: Micros;
+  readonly queuedAt?: Micros;
   resolve(executed: Executed): void;
   reject(reason: unknown): void;
   /** The request that carries the call; null while the call waits in its lane. */

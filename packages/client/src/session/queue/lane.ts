@@ -33,8 +33,8 @@ export abstract class Lane<Item extends Call = Call> {
     });
   }
 
-  /** Whether a request of the waiting calls would fit in one packet. */
-  abstract get hasShortCall(): boolean;
+  /** The size of the bundle that {@link take} would give, or 0. */
+  abstract nextBytes(bytesMax: number): number;
 
   /** Removes and returns the next bundle, if one is due and has at most `bytesMax` bytes. */
   abstract take(bytesMax: number): Bundle | undefined;

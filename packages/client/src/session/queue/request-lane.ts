@@ -1,15 +1,15 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { OverloadedError } from "../../client-errors.ts";
 import type { Settlement } from "../session-port.ts";
-import { SHORT_BYTES_MAX, Submission } from "../submission.ts";
+import { Submission } from "../submission.ts";
 import { type RequestCall, rejectCall } from "./call.ts";
 import { type Bundle, Lane } from "./lane.ts";
 
 /** The lane of `Client.submit`. Each call is a request of its own, and is due at once. */
 export class RequestLane extends Lane<RequestCall> {
-  get hasShortCall(): boolean {
-    for (const { bytes } of this.waiting) if (bytes <= SHORT_BYTES_MAX) return true;
-    return false;
+  nextBytes(bytesMax: number): number {
+    const [call] = this.waiting;
+    return call === undefined || call.bytes > bytesMax ? 0 : Math.max(1, call.bytes);
   }
 
   /** Queues a call. Rejects it at once if it is malformed, if `queueMax` others wait, or if it would be late. */

@@ -15,7 +15,11 @@ test.each([
       options: { self: 0, links: UNMEASURED_LINKS, transit, parameters: { statusPeriod: 1_000_000 } },
       state: { clients: { latest: () => 0, last: () => 0 } },
       orderer: { routing: { partitioned: true } },
-      handler: { coordinatorOf: () => 0, queue: { of: () => [{ bytes: { length: bytes } }] } },
+      handler: {
+        gate: { onNotice() {} },
+        coordinatorOf: () => 0,
+        queue: { of: () => [{ bytes: { length: bytes } }] },
+      },
       window: { rate: 0 },
     } as unknown as ConstructorParameters<typeof ClientNotices>[0]);
 

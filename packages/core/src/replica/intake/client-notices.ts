@@ -5,11 +5,10 @@ import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
-import type { Callers } from "../../wire/accounts.ts";
 import { hasSession } from "../../wire/client-id.ts";
 import type { Notice, QueueReport } from "../../wire/client-link.ts";
 import type { Inquiry } from "../../wire/client-protocol.ts";
-import type { Reply } from "../../wire/reply.ts";
+import { RefusalCode, type Reply } from "../../wire/reply.ts";
 import type { Request } from "../../wire/request.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { lastOrdered } from "../execution/executor.ts";
@@ -17,10 +16,9 @@ import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 import { answerAgain } from "../replies/replies.ts";
 import type { ProposalWindow } from "./proposal-window.ts";
 import type { RequestHandler } from "./request-handler.ts";
-import { UploadQueue } from "./upload-queue.ts";
 
 interface NoticeParts {
-  readonly options: Callers & {
+  readonly options: {
     readonly self: ReplicaId;
     readonly outbox: Outbox;
     readonly parameters: Parameters;
@@ -36,7 +34,6 @@ interface NoticeParts {
 
 /** Tells clients about this replica's queue, and answers their inquiries (docs/adr/waiting-clients.md). */
 export class ClientNotices {
-  readonly uploads: UploadQueue;
   readonly #parts: NoticeParts;
   /** The clients that were told of a long queue in this status period. */
   readonly #told = new Set<Digest>();
@@ -44,13 +41,6 @@ export class ClientNotices {
 
   constructor(parts: NoticeParts) {
     this.#parts = parts;
-    this.uploads = new UploadQueue({
-      callerOf: parts.options.callerOf,
-      now: () => parts.options.links?.now() ?? 0,
-      rate: () => parts.window?.rate ?? Number.POSITIVE_INFINITY,
-      holdsRequestOf: (client) => parts.handler.queue.of(client).length > 0,
-      tell: (client, uploadWait) => this.send(client, { uploadWait }),
-    });
   }
 
   /** The present notice for a client. Only the driver knows whether the replica is crowded. */
@@ -58,6 +48,7 @@ export class ClientNotices {
     const { clients, time } = this.#parts.state;
     const latest = Math.max(clients.latest(client), lastOrdered(client, clients, time));
     const assigns = this.#parts.orderer.routing.partitioned;
+    this.#parts.handler.gate.onNotice(client);
     return { client, latest, assigns, crowded: false, queue: this.#report(client) };
   }
 
@@ -67,17 +58,15 @@ export class ClientNotices {
   }
 
   /**
-   * Called when a batch of this replica has executed. While batches wait for the links, its clients get a
-   * notice in each status period.
+   * Called when a batch of this replica has executed. While batches wait for the links, the clients with long
+   * requests get a notice in each status period.
    */
   onDelivered(requests: readonly Request[]): void {
     const { options, window } = this.#parts;
     if (options.links !== undefined) this.#deliveredAt = options.links.now();
-    if (this.uploads.permitted.size > 0)
-      for (const { client, bytes } of requests)
-        if (bytes.length >= BULK_BYTES_MIN) this.uploads.onExecuted(client, bytes.length);
-    if (window?.isCongested !== true && !this.uploads.isContended) return;
-    for (const { client } of requests) {
+    if (window?.isCongested !== true) return;
+    for (const { client, bytes } of requests) {
+      if (bytes.length < BULK_BYTES_MIN) continue;
       if (!this.#told.has(client)) this.send(client);
       this.#told.add(client);
     }
@@ -86,12 +75,11 @@ export class ClientNotices {
   /** Begins a status period. */
   renew(): void {
     this.#told.clear();
-    this.uploads.renew();
   }
 
   /** Answers an inquiry. An inquiry has no signature, so it adds no request to the queue. */
   answer({ client, isOverdue, requests, uploadBytes }: Inquiry): void {
-    if (uploadBytes !== undefined) return this.uploads.ask(client, uploadBytes);
+    if (uploadBytes !== undefined) return this.#answerAtGate(client, uploadBytes, isOverdue);
     const { handler, state } = this.#parts;
     const ordered = lastOrdered(client, state.clients, state.time);
     const passed = requests.filter((each) => each.timestamp <= ordered && !this.#replyAgain(client, each));
@@ -104,6 +92,14 @@ export class ClientNotices {
     }
     if (open[0] !== undefined) handler.responder.redirect({ client, timestamp: open[0].timestamp });
     this.send(client, { lacks, passed: passed.map(({ digest }) => digest) });
+  }
+
+  #answerAtGate(client: Digest, bytes: number, isOverdue: boolean): void {
+    const { handler, orderer, options } = this.#parts;
+    if (bytes === 0) return handler.gate.withdraw(client, isOverdue);
+    if (orderer.routing.away.includes(options.self))
+      handler.responder.refuse({ client, timestamp: 0 }, RefusalCode.NoHome);
+    handler.gate.ask(client, bytes, isOverdue);
   }
 
   /**
@@ -151,7 +147,7 @@ export class ClientNotices {
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: isLimited ? window.batchBytes : 0,
-      ...(this.uploads.isContended && { isContended: true }),
+      ...(handler.gate.isContended && { isContended: true }),
       isProgressing:
         coordinator === self || holdsLong
           ? hasDelivered || awaitsValues || links.areSaturated || transit?.isCrowded === true

@@ -5,6 +5,7 @@ import { Forward } from "../../wire/forward.ts";
 import { RefusalCode } from "../../wire/reply.ts";
 import { BUNDLE_BYTES_MAX, isSupported, REQUEST_BYTES_MAX, type Request } from "../../wire/request.ts";
 import type { Answered } from "../execution/executor.ts";
+import { Gate } from "./gate/gate.ts";
 import { HostRequests } from "./host-requests.ts";
 import { Predecessors } from "./predecessors.ts";
 import { type RequestParts, RequestPolicy } from "./request-policy.ts";
@@ -19,11 +20,12 @@ const FORWARDED_SHARE = 4;
 
 /**
  * Admits clients' requests, and keeps each until it is ordered (DQBFT 3.2.6; dqbft.md 4.1). An accepted
- * request waits in the `RequestQueue` until the orderer takes it in a batch, or is forwarded to its
+ * request waits in the `RequestQueue` until it has a place at the `gate` and the orderer takes it in a batch, or is forwarded to its
  * coordinator. `hosts` puts the replicas' own requests into the same queue, and `responder` sends replies and
  * refusals.
  */
 export class RequestHandler {
+  readonly gate: Gate;
   readonly hosts: HostRequests;
   readonly responder: Responder;
   readonly coordinatorOf: RequestPolicy["coordinatorOf"];
@@ -39,11 +41,19 @@ export class RequestHandler {
     this.#options = options;
     this.#rules = rulesOf(options.parameters);
     const { pipeline, intakeBytesMax, batchBytes } = options.parameters;
+    const { callerOf, links } = options;
     this.#queue = new RequestQueue({
       pipeline,
       bytesMax: intakeBytesMax,
       batchBytes,
-      callerOf: options.callerOf,
+      callerOf,
+      mayEnter: (request) => this.#policy.isOfHost(request) || this.gate.enter(request),
+    });
+    this.gate = new Gate({
+      ...{ callerOf, now: links && (() => links.now()), tell: options.tell ?? (() => undefined) },
+      release: (request) => this.#queue.release(request),
+      isPending: (request) => this.#queue.isOurs(request) || this.#policy.isDeferred(request),
+      holdsRequestOf: (client) => this.#queue.of(client).length > 0,
     });
     this.#predecessors = new Predecessors(options, this.#queue);
     this.#policy = new RequestPolicy(options);
@@ -138,6 +148,7 @@ export class RequestHandler {
   renew(): void {
     this.#forwardedBytes.clear();
     this.#queue.renew();
+    this.gate.renew();
     this.hosts.waits.settle();
     this.#options.proofs.late?.renew();
   }
@@ -170,6 +181,7 @@ export class RequestHandler {
       orderer.routing.served(client, timestamp);
     }
     this.hosts.waits.settle();
+    this.gate.onExecuted(answered);
     return held;
   }
 

@@ -1,5 +1,6 @@
 import type { Port } from "../../effects/port.ts";
-import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
+import { COUNTER_MAX, type Digest, type Micros, type ReplicaId } from "../../kernel/ids.ts";
+import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { Callers } from "../../wire/accounts.ts";
@@ -28,6 +29,10 @@ export interface RequestParts extends Callers {
   readonly users?: UserTable | undefined;
   readonly proofs: ExecutionProofs;
   readonly reply: (reply: Reply) => void;
+  /** The gate's clock; absent if the driver measures no times. */
+  readonly links?: Pick<PeerLinks, "now"> | undefined;
+  /** Sends a client its notice, with the gate's answer if the client has asked. */
+  readonly tell?: (client: Digest, uploadWait?: Micros) => void;
 }
 
 /** Decides from the executed state whether a request may still be ordered, and which replica proposes it. */
@@ -44,9 +49,22 @@ export class RequestPolicy {
   };
 
   mayPropose(request: Request): boolean {
-    const { executor, orderer } = this.#options;
-    const isOfHost = request.mayBeControl && (executor.isAdmission(request) || this.isHostRequest(request));
-    return (isOfHost && orderer.routing.partitioned) || this.coordinates(request.client);
+    return (
+      (this.isOfHost(request) && this.#options.orderer.routing.partitioned) ||
+      this.coordinates(request.client)
+    );
+  }
+
+  /** Whether a replica has signed the request with its host key. */
+  isOfHost(request: Request): boolean {
+    return (
+      request.mayBeControl && (this.#options.executor.isAdmission(request) || this.isHostRequest(request))
+    );
+  }
+
+  /** Whether the request is ordered, and waits for its turn or for the agreed time. */
+  isDeferred(request: Request): boolean {
+    return !this.isNew(request) && request.timestamp > this.#options.clients.last(request.client);
   }
 
   isReading(request: Request): boolean {

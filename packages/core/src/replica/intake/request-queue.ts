@@ -20,6 +20,8 @@ export interface IntakeLimits extends Callers {
   readonly bytesMax: number;
   /** Bytes at which a batch is full. */
   readonly batchBytes: number;
+  /** Whether a request may be proposed. Otherwise the request waits for {@link RequestQueue.release}. */
+  readonly mayEnter?: (request: Request) => boolean;
 }
 
 /** Holds client requests from their acceptance until they have executed, and serves accounts in turn. */
@@ -33,6 +35,8 @@ export class RequestQueue {
    */
   readonly #parkedRequests = new Set<Request>();
   #parkedBytes = 0;
+  /** Requests of this replica's clients that wait at the gate. */
+  readonly #gated = new Set<Request>();
   /** All queued, parked and proposed requests, by client and timestamp. */
   readonly #heldRequests = new Map<Digest, Map<number, Request>>();
   readonly #held = new RequestSizes();
@@ -78,10 +82,22 @@ export class RequestQueue {
     const caller = this.#callerOf(request);
     if (!this.#hasRoomFor(request, caller)) return "busy";
     this.#hold(request, caller);
-    if (ours) this.#enqueue(request);
+    if (ours) this.#enter(request);
     else this.#park(request);
     this.#evict();
     return "taken";
+  }
+
+  /** Queues a request that has waited at the gate. Returns false if the request waits there no longer. */
+  release(request: Request): boolean {
+    const hasWaited = this.#gated.delete(request);
+    if (hasWaited) this.#enqueue(request);
+    return hasWaited;
+  }
+
+  /** Whether the request is held, and not parked. */
+  isOurs(request: Request): boolean {
+    return this.#isHeld(request) && !this.#parkedRequests.has(request);
   }
 
   /**
@@ -157,8 +173,7 @@ export class RequestQueue {
     );
     for (const request of held) {
       if (queued.has(request)) continue;
-      this.#unpark(request);
-      this.#enqueue(request);
+      this.#enter(request);
     }
   }
 
@@ -183,8 +198,7 @@ export class RequestQueue {
       if (!ours(client)) continue;
       for (const request of this.of(client)) {
         if (!this.#parkedRequests.has(request)) continue;
-        this.#unpark(request);
-        this.#enqueue(request);
+        this.#enter(request);
       }
     }
   }
@@ -202,12 +216,12 @@ export class RequestQueue {
   /** Parks and returns the queued requests of the clients that are no longer `ours`. */
   yield(ours: (client: Digest) => boolean): readonly Request[] {
     this.renew();
-    const yielded = this.#queue.filter(({ client }) => !ours(client));
-    this.#queue = this.#queue.filter(({ client }) => ours(client));
-    for (const request of yielded) {
-      this.#queuedBytes -= request.bytes.length;
-      this.#park(request);
-    }
+    const yielded = [...this.#queue, ...this.#gated].filter(({ client }) => !ours(client));
+    this.#requeue(
+      this.#queue.filter(({ client }) => ours(client)),
+      false,
+    );
+    for (const request of yielded) this.#park(request);
     return yielded;
   }
 
@@ -238,7 +252,7 @@ export class RequestQueue {
    * have not executed.
    */
   #restoreOrder(clients: ReadonlySet<Digest>): void {
-    const chains = [...clients].map((client) => this.of(client));
+    const chains = [...clients].map((client) => this.of(client).filter((each) => !this.#gated.has(each)));
     const front = chains.filter((held) => held.some(({ predecessor }) => predecessor > 0)).flat();
     for (const request of front) this.#unpark(request);
     if (front.length > 0) this.#queue = [...new Set([...front, ...this.#queue])];
@@ -293,11 +307,13 @@ export class RequestQueue {
 
   #park(request: Request): void {
     if (!this.#isHeld(request) || this.#parkedRequests.has(request)) return;
+    this.#gated.delete(request);
     this.#parkedRequests.add(request);
     this.#parkedBytes += request.bytes.length;
   }
 
   #unpark(request: Request): void {
+    this.#gated.delete(request);
     if (this.#parkedRequests.delete(request)) this.#parkedBytes -= request.bytes.length;
   }
 
@@ -324,6 +340,12 @@ export class RequestQueue {
     ofClient.set(request.timestamp, request);
     this.#heldRequests.set(request.client, ofClient);
     this.#held.add(request, caller);
+  }
+
+  #enter(request: Request): void {
+    this.#unpark(request);
+    if (this.#limits.mayEnter?.(request) === false) this.#gated.add(request);
+    else this.#enqueue(request);
   }
 
   #enqueue(request: Request): void {

@@ -42,8 +42,8 @@ class Stage {
           ...{ self, orderer, links: this.links, transit: this.transit, unheard: this.unheard },
           faults: { n, oneCorrect: 2 } as FaultModel,
           status: { peers: this.#progress.filter(({ peer }) => peer !== self) },
+          gate: { isContended: false, asks: () => [] },
           notices: {
-            uploads: { waiting: new Map() },
             send: (client, members) => void this.advice.set(client, members?.moveTo ?? -1),
           },
           handler: { coordinatorOf: (client) => this.#places.get(client) ?? 0 },

@@ -38,9 +38,8 @@ export interface BalancerParts {
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly orderer: Pick<Orderer, "executed"> & { readonly routing: Pick<Routing, "away"> };
   readonly status: Pick<StatusExchange, "peers">;
-  readonly notices: Pick<ClientNotices, "send"> & {
-    readonly uploads: { readonly waiting: ReadonlyMap<ClientId, { readonly bytes: number }> };
-  };
+  readonly notices: Pick<ClientNotices, "send">;
+  readonly gate: { readonly isContended: boolean; asks(): Iterable<SizedRequest> };
   readonly handler: Pick<RequestHandler, "coordinatorOf">;
   readonly queue: {
     held(): Iterable<SizedRequest>;
@@ -116,7 +115,8 @@ export class ClientBalancer {
       transit?.isBacklogged === true ||
       (this.#laggards.has(self) && this.#peers.some((peer) => links.of(peer).incomingBytes > 0));
     const heldBytes = isLimited ? this.#countHeld() : 0;
-    if (isLimited) this.#advise();
+    // A crowd spreads by itself, and advice for each of its sessions would fill the link.
+    if (isLimited && !this.#parts.gate.isContended) this.#advise();
     // Behind long queues a busy session is served rarely, and must not be forgotten in between.
     this.#age((SAMPLE_WEIGHT / batchSeconds) * Math.min(1, (this.#servedBytes + 1) / (heldBytes + 1)));
     this.#servedBytes = 0;
@@ -131,13 +131,9 @@ export class ClientBalancer {
 
   /** Counts the sessions that wait here, even if nothing of theirs has executed. Returns their bytes. */
   #countHeld(): number {
-    const { self, queue, handler, notices } = this.#parts;
-    const unsent = [...notices.uploads.waiting].map(([client, { bytes }]) => ({
-      client,
-      bytes: { length: bytes },
-    }));
+    const { self, queue, handler, gate } = this.#parts;
     let total = 0;
-    for (const { client, bytes } of [...queue.held(), ...unsent]) {
+    for (const { client, bytes } of [...queue.held(), ...gate.asks()]) {
       if (handler.coordinatorOf(client) !== self) continue;
       const session = this.#sessions.get(client) ?? this.#add(client);
       session.bytes = Math.max(session.bytes, bytes.length);

@@ -1,0 +1,223 @@
+import { BULK_BYTES_MIN } from "@destiny/core/kernel/flow";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Ranking } from "../ranking/ranking.ts";
+import { MoveBudget } from "./move-budget.ts";
+import type { Permits } from "./permits.ts";
+import { Preferences } from "./preferences.ts";
+import type { RequestSender, SessionParts } from "./request-sender.ts";
+import { Stopwatch } from "./stopwatch.ts";
+import type { Submission } from "./submission.ts";
+
+const NEVER = Number.POSITIVE_INFINITY;
+/** A call is late after so many times `retryMicros`. A client that was told to stay waits longer. */
+const RETRIES = { usual: 2.5, staying: 4 };
+/** A move sends the requests in flight again, so a client waits up to this much longer for each of their bytes. */
+const MICROS_PER_BYTE = 200;
+/** A client without a choice signs without a permit after one to two times this multiple of `retryMaxMicros`. */
+const STARVATION = 3;
+
+interface MoveParts extends SessionParts {
+  readonly ranking: Ranking;
+  readonly sender: RequestSender;
+  readonly permits: Permits;
+}
+
+/**
+ * The rule for leaving a coordinator (docs/adr/waiting-clients.md). A client whose coordinator is gone looks for
+ * another one at once, and one whose call waits does so for a token. It dials one candidate, and moves when that
+ * candidate's gate has given it a place. Where clients cannot choose, it turns to all replicas instead.
+ */
+export class Moves {
+  readonly preferences: Preferences;
+  /** The replica at whose gate the client asks for a move. Only this class changes it. */
+  candidate: ReplicaId | null = null;
+  readonly #parts: MoveParts;
+  readonly #budget: MoveBudget;
+  readonly #replyWait = new Stopwatch();
+  readonly #gateWait = new Stopwatch();
+  /** A number that differs among clients, and a factor from 1 to 2 that follows from it. */
+  readonly #seed: number;
+  readonly #jitter: number;
+  #searchedAt: Micros = -NEVER;
+  /** The preferred replica to which the client moves when its long requests are answered. */
+  #next: ReplicaId | null = null;
+  /** The bytes that were in flight at the last reply. */
+  #measuredBytes = 0;
+
+  constructor(parts: MoveParts) {
+    const { options, signer } = parts;
+    const [high, low] = [2, 1].map((back) => signer.client.charCodeAt(signer.client.length - back)) as [
+      number,
+      number,
+    ];
+    this.#parts = parts;
+    this.#seed = 256 * high + low;
+    this.#jitter = 1 + high / 256;
+    this.#budget = new MoveBudget(options.faults.f, Math.ceil(options.retryMaxMicros * this.#jitter));
+    this.preferences = new Preferences({ ...parts, budget: this.#budget, seed: low });
+  }
+
+  /** Whether nothing may be signed, because a move waits for the requests in flight. */
+  get isDraining(): boolean {
+    return this.#next !== null;
+  }
+
+  /** Whether links to other replicas than the coordinator must stay open. */
+  get isUnderWay(): boolean {
+    return this.candidate !== null || this.#next !== null || this.preferences.isPending;
+  }
+
+  /** Makes the move for which the new coordinator is ready. Runs before requests are signed. */
+  complete(now: Micros): void {
+    const { coordination, permits, submissions, sender } = this.#parts;
+    const { candidate } = this;
+    const preferred = this.preferences.take(now) ?? this.#next;
+    if (preferred !== null) this.#moveByChoice(preferred);
+    if (candidate === null || candidate !== this.candidate || !permits.isGranted(candidate)) return;
+    if (!this.#isCandidate(candidate) || !this.#isWaiting) return;
+    this.#leave(now);
+    // Nonces come from the clock, which may have been set back since the last assignment that has executed.
+    if (coordination.hasTriedAllReplicas) this.#parts.signer.timestamps.leap();
+    this.#moveTo(candidate);
+    if (submissions.underWay) permits.use(now);
+    if (!coordination.offersChoice(candidate)) sender.askAll();
+  }
+
+  /** Begins or ends the search for a candidate. Runs after requests are signed, and returns when to call again. */
+  search(now: Micros): Micros {
+    const { submissions, permits, coordination, sender } = this.#parts;
+    this.#replyWait.run(submissions.underWay, now);
+    this.#gateWait.run(permits.wanted > 0 && !submissions.underWay, now);
+    if (!this.#isWaiting || coordination.coordinator === null) {
+      this.candidate = null;
+      return NEVER;
+    }
+    const isGone = this.#isGone(coordination.coordinator);
+    if (this.#lacksChoice && (isGone || now >= this.#censoredAt)) {
+      sender.askAll();
+      if (!submissions.underWay) return this.#waive(now);
+    }
+    if (coordination.hasNoChoice) this.candidate = null;
+    else this.#chooseCandidate(isGone, now);
+    const searchAt = coordination.hasNoChoice ? NEVER : this.#searchAt(isGone);
+    if (this.candidate !== null && permits.isGranted(this.candidate)) return now + 1;
+    return Math.min(searchAt, this.#lacksChoice && !sender.asksAll ? this.#censoredAt : NEVER);
+  }
+
+  /** Called for each accepted reply, before its submission is settled. */
+  onAnswered(submission: Submission, now: Micros): void {
+    const { submissions, options } = this.#parts;
+    const since = submission.sentAt - submission.heldMicros;
+    this.#measuredBytes = submissions.bytesInFlight;
+    if (now - since < options.retryMicros) this.#budget.onPromptReply();
+    if (submissions.isOldest(submission)) this.restart();
+    if (this.#next === null) this.preferences.answered(since, submissions.bytesInFlight, now);
+  }
+
+  endSearch(): void {
+    this.candidate = null;
+  }
+
+  /** Gives the coordinator its whole time again. */
+  restart(): void {
+    this.candidate = null;
+    this.#replyWait.reset();
+    this.#gateWait.reset();
+  }
+
+  get #isWaiting(): boolean {
+    return this.#parts.submissions.underWay || this.#parts.permits.wanted > 0;
+  }
+
+  /** Whether the client cannot rely on moving. One replica's word is enough, because asking all does no harm. */
+  get #lacksChoice(): boolean {
+    return !this.#parts.coordination.hasChoice;
+  }
+
+  /** The time after which a signed request is late. No statement of a replica lengthens it. */
+  get #patience(): Micros {
+    const { options, submissions } = this.#parts;
+    const { bytesInFlight: bytes, window } = submissions;
+    const growth = Math.max(1, (bytes + BULK_BYTES_MIN) / (this.#measuredBytes + BULK_BYTES_MIN));
+    const forBytes = Math.min(
+      MICROS_PER_BYTE * bytes,
+      2 * growth * window.replyMicros || NEVER,
+      2 * options.retryMaxMicros,
+    );
+    return RETRIES[options.leavesSlow ? "usual" : "staying"] * options.retryMicros + forBytes;
+  }
+
+  /** When a primary may be censoring this client. */
+  get #censoredAt(): Micros {
+    const { options, permits, coordination } = this.#parts;
+    const isQueued = permits.hasAnswered(coordination.coordinator ?? -1);
+    const atGate = isQueued ? STARVATION * options.retryMaxMicros * this.#jitter : this.#patience;
+    return Math.min(this.#replyWait.reaches(this.#patience), this.#gateWait.reaches(atGate));
+  }
+
+  #searchAt(isGone: boolean): Micros {
+    const { followsAdvice = true, retryMicros } = this.#parts.options;
+    const patience = this.#patience;
+    const atGate = followsAdvice ? (retryMicros / 2) * this.#jitter : patience;
+    const lateAt = isGone ? 0 : Math.min(this.#replyWait.reaches(patience), this.#gateWait.reaches(atGate));
+    return Math.max(lateAt, this.#budget.at, Math.ceil(this.#searchedAt + RETRIES.usual * retryMicros));
+  }
+
+  #chooseCandidate(isGone: boolean, now: Micros): void {
+    const { coordination, links, ranking } = this.#parts;
+    const { candidate } = this;
+    // Links that keep closing must not make the client sign assignments without a pause.
+    const isFree =
+      candidate === null ? isGone && !coordination.hasTriedAllReplicas : !this.#isCandidate(candidate);
+    if (!isFree && now < this.#searchAt(isGone)) return;
+    if (!isFree && candidate !== null) ranking.demote(candidate, now);
+    this.candidate = coordination.successor((replica) => this.#isCandidate(replica), this.#seed) ?? null;
+    this.#searchedAt = now;
+    if (this.candidate === null) return coordination.forgetAway();
+    if (!isFree) this.#budget.spend(now);
+    links.dial(this.candidate);
+  }
+
+  #isGone(replica: ReplicaId): boolean {
+    return this.#parts.links.isDown(replica) || this.#parts.coordination.isAway(replica);
+  }
+
+  #isCandidate(replica: ReplicaId): boolean {
+    return !this.#isGone(replica) && !this.#parts.coordination.deniesChoice(replica);
+  }
+
+  #waive(now: Micros): Micros {
+    this.#parts.permits.waive();
+    this.#gateWait.reset();
+    return now + 1;
+  }
+
+  #leave(now: Micros): void {
+    const { coordination, ranking } = this.#parts;
+    const left = coordination.coordinator ?? 0;
+    if (this.#isGone(left)) ranking.demote(left, now);
+    else this.preferences.onLeft(left, true, now);
+  }
+
+  /**
+   * Requests that are ordered after a move execute only if the new coordinator proposes them. Long ones would thus
+   * cross the links twice, so the move waits for their replies, unless the coordinator has advised it.
+   */
+  #moveByChoice(next: ReplicaId): void {
+    const { coordination, links, submissions, options } = this.#parts;
+    // When replies take this long, a request that begins again in another queue would miss its deadline.
+    const mayRequeue =
+      this.preferences.isAdvised && submissions.window.replyMicros < 2 * options.retryMaxMicros;
+    const isPossible = next !== coordination.coordinator && links.isUp(next);
+    this.#next = isPossible && !mayRequeue && submissions.hasLongInFlight ? next : null;
+    if (isPossible && this.#next === null) this.#moveTo(next);
+  }
+
+  #moveTo(next: ReplicaId): void {
+    const { coordination, signer, sender } = this.#parts;
+    this.#next = null;
+    this.restart();
+    coordination.moveBy(signer.assign(next));
+    sender.onMoved(next);
+  }
+}

@@ -1,0 +1,300 @@
+import { Counts } from "../../../kernel/counts.ts";
+import { LOST_MICROS, REPORT_MICROS, SESSIONS_MAX, STALE_MICROS } from "../../../kernel/flow.ts";
+import type { Digest, Micros } from "../../../kernel/ids.ts";
+import type { Callers } from "../../../wire/accounts.ts";
+import type { ClientId } from "../../../wire/client-id.ts";
+import { ClientPlaces } from "../../../wire/client-places.ts";
+import type { Request } from "../../../wire/request.ts";
+import { accountOf } from "../../../wire/user-id.ts";
+import { type GateReport, GateRefusals } from "./gate-report.ts";
+import { type Place, Places } from "./places.ts";
+import { Turns } from "./turns.ts";
+
+/** Further sessions are told to wait, but get no turn. */
+const ASKING_MAX = { keys: SESSIONS_MAX, key: SESSIONS_MAX / 4, users: SESSIONS_MAX, user: 1_024 } as const;
+/** Each request that finds no place withdraws so many standing permits. All at once would fill a thin link. */
+const WITHDRAWN_EACH = 16;
+
+/** The three kinds of waits take turns, so clients that do not ask cannot keep out those that do. */
+type Line = "urgent" | "asked" | "signed";
+
+/** What a gate uses of its replica. */
+export interface GateParts extends Callers {
+  /** Without a clock, the gate is always open. */
+  readonly now: (() => Micros) | undefined;
+  /** Lets a waiting request be proposed. Returns false if that request waits no longer. */
+  release(request: Request): boolean;
+  /** Whether this replica has yet to propose or to execute the request. */
+  isPending(request: Request): boolean;
+  holdsRequestOf(client: ClientId): boolean;
+  /** Sends a client its notice. A `wait` of 0 is the permit. */
+  tell(client: ClientId, wait?: Micros): void;
+}
+
+interface Session {
+  readonly client: ClientId;
+  readonly caller: Digest;
+  readonly account: Digest;
+  ask: { readonly line: Line; readonly bytes: number; readonly at: Micros } | null;
+  permit: Place | null;
+  /** The signed requests without a place, in the order of their timestamps. */
+  waiting: Request[];
+  readonly placed: Map<Request, Place>;
+  /** When the session has last got a place, or has begun to wait. */
+  servedAt: Micros;
+}
+
+/**
+ * Limits a coordinator's requests between signing and execution (docs/adr/waiting-clients.md). While there is
+ * room, each notice is a standing permit. Once a queue forms, clients ask for a permit before they sign.
+ */
+export class Gate {
+  /** Whether the standing permits are withdrawn. Only this class changes it. */
+  isContended = false;
+  readonly #parts: GateParts;
+  readonly #places = new Places();
+  readonly #turns = new Turns<Session>();
+  readonly #sessions = new Map<ClientId, Session>();
+  readonly #accounts = new Counts<Digest>();
+  readonly #asking: ClientPlaces;
+  /** The clients that may believe that they have a standing permit. */
+  readonly #standing = new Set<ClientId>();
+  readonly #refusals = new GateRefusals();
+  #wasEmpty = true;
+
+  constructor(parts: GateParts) {
+    this.#parts = parts;
+    this.#asking = new ClientPlaces(ASKING_MAX, parts);
+  }
+
+  /** Called for each notice that is made for a client. */
+  onNotice(client: ClientId): void {
+    if (!this.isContended && this.#standing.size < 2 * SESSIONS_MAX) this.#standing.add(client);
+  }
+
+  /** Answers a client that wants to sign a request of this size. A repeated question keeps its turn. */
+  ask(client: ClientId, bytes: number, isUrgent = false): void {
+    if (this.#parts.now === undefined) return this.#tell(client, 0);
+    if (!this.#asking.take(client)) return this.#tell(client, LOST_MICROS);
+    const session = this.#sessionOf(client);
+    const line = isUrgent ? "urgent" : "asked";
+    if (session.ask?.line !== line) this.#endAsk(session);
+    session.ask = { line, bytes, at: this.#now() };
+    if (session.permit !== null || this.#hasRoom(session, bytes)) return this.#grant(session);
+    this.#wait(line, session);
+    this.#tell(
+      client,
+      Math.ceil(1 + (this.#turns.size * this.#places.latency) / Math.max(1, this.#places.count)),
+    );
+  }
+
+  /** Ends a client's wait, and takes back its permit. `isRefused` if the client has failed its calls. */
+  withdraw(client: ClientId, isRefused = false): void {
+    const session = this.#sessions.get(client);
+    if (session === undefined) return;
+    if (isRefused && session.ask !== null) this.#refusals.add(session.account);
+    this.#endAsk(session);
+    this.#endPermit(session, 0);
+    this.#dropIfIdle(session);
+    this.#open();
+  }
+
+  /** Returns whether the request has a place. Otherwise the gate releases the request when its turn comes. */
+  enter(request: Request): boolean {
+    if (this.#parts.now === undefined) return true;
+    const session = this.#sessionOf(request.client);
+    if (session.placed.has(request)) return true;
+    const { length } = request.bytes;
+    const hasPlace =
+      session.waiting.length === 0 && (session.permit !== null || this.#hasRoom(session, length));
+    this.#endPermit(session, length);
+    if (hasPlace) this.#place(session, request);
+    else this.#hold(session, request);
+    return hasPlace;
+  }
+
+  /** Frees the places of the executed requests, and of their sessions' earlier ones. */
+  onExecuted(answered: readonly Pick<Request, "client" | "timestamp">[]): void {
+    if (this.#sessions.size === 0) return;
+    const now = this.#now();
+    for (const { client, timestamp } of answered) {
+      const session = this.#sessions.get(client);
+      if (session === undefined) continue;
+      for (const [request, place] of session.placed) {
+        if (request.timestamp === timestamp) this.#places.onExecuted(place, now);
+        if (request.timestamp <= timestamp) this.#free(session, request, place);
+      }
+      this.#dropIfIdle(session);
+    }
+    this.#open();
+  }
+
+  /** Called when a client's last connection has closed. Sends nothing. */
+  forget(client: ClientId): void {
+    const session = this.#sessions.get(client);
+    if (session !== undefined) this.#endAsk(session);
+    this.#standing.delete(client);
+  }
+
+  /** Whether a signed request of the client waits for a place. */
+  isWaiting(client: ClientId): boolean {
+    return (this.#sessions.get(client)?.waiting.length ?? 0) > 0;
+  }
+
+  /** The requests that clients have asked to sign. */
+  *asks(): Iterable<{ readonly client: ClientId; readonly bytes: { readonly length: number } }> {
+    for (const { client, ask } of this.#sessions.values())
+      if (ask) yield { client, bytes: { length: ask.bytes } };
+  }
+
+  /** Begins a status period: frees what clients have left behind, and what has gone to another coordinator. */
+  renew(): void {
+    const now = this.#now();
+    for (const session of this.#sessions.values()) {
+      this.#sweep(session, now);
+      if (waits(session) && now - session.servedAt >= REPORT_MICROS) this.isContended = true;
+      this.#dropIfIdle(session);
+    }
+    this.#open();
+    const isEmpty = this.#turns.size === 0;
+    if (isEmpty && this.#wasEmpty) this.isContended = false;
+    this.#wasEmpty = isEmpty;
+    this.#refusals.renew(now);
+  }
+
+  report(): GateReport {
+    const waiting = [...this.#sessions.values()].filter(waits).map(({ account }) => account);
+    return {
+      ...{ places: Math.ceil(this.#places.countMax), taken: this.#places.count, waiting: waiting.length },
+      ...{ refused: this.#refusals.total, accounts: this.#refusals.accounts(waiting) },
+    };
+  }
+
+  #sweep(session: Session, now: Micros): void {
+    const { isPending, holdsRequestOf } = this.#parts;
+    const { ask, permit, client } = session;
+    if (ask !== null && now - ask.at >= STALE_MICROS) this.#endAsk(session);
+    // The request of a client that moves here enters only when the assignment has executed.
+    if (permit !== null && now - permit.since >= (holdsRequestOf(client) ? LOST_MICROS : REPORT_MICROS))
+      this.#endPermit(session, 0);
+    for (const [request, place] of session.placed)
+      if (now - place.since >= LOST_MICROS || !isPending(request)) this.#free(session, request, place);
+    session.waiting = session.waiting.filter(isPending);
+    if (session.waiting.length === 0) this.#turns.delete(pathOf("signed", session));
+  }
+
+  #hasRoom({ account }: Session, bytes: number): boolean {
+    if (this.#turns.size === 0 && !this.#places.isFull) return true;
+    return this.#places.isModest(account, bytes, this.#accounts.size);
+  }
+
+  #open(): void {
+    while (!this.#places.isFull) {
+      const next = this.#turns.take();
+      if (next === undefined) return;
+      if (next[0] === "signed") this.#releaseOldest(next[1]);
+      else this.#grant(next[1]);
+    }
+  }
+
+  #releaseOldest(session: Session): void {
+    const request = session.waiting.shift();
+    if (request !== undefined && this.#parts.release(request)) this.#place(session, request);
+    if (session.waiting.length > 0) this.#turns.add(pathOf("signed", session), session);
+  }
+
+  #grant(session: Session): void {
+    session.servedAt = this.#now();
+    session.permit ??= this.#places.take(session.account, session.ask?.bytes ?? 0, session.servedAt);
+    this.#endAsk(session);
+    this.#tell(session.client, 0);
+  }
+
+  #place(session: Session, request: Request): void {
+    session.servedAt = this.#now();
+    session.placed.set(request, this.#places.take(session.account, request.bytes.length, session.servedAt));
+  }
+
+  #hold(session: Session, request: Request): void {
+    if (!session.waiting.includes(request)) session.waiting.push(request);
+    session.waiting.sort((a, b) => a.timestamp - b.timestamp);
+    this.#wait("signed", session);
+    if (!this.isContended) return;
+    if (this.#standing.has(session.client)) this.#tell(session.client);
+    const left = this.#standing.size - WITHDRAWN_EACH;
+    for (const client of this.#standing) {
+      if (this.#standing.size <= left) return;
+      this.#tell(client);
+    }
+  }
+
+  #wait(line: Line, session: Session): void {
+    this.#turns.add(pathOf(line, session), session);
+    // A few busy connections limit themselves by their own windows.
+    if (this.#turns.size > this.#places.countMax) [this.isContended, this.#wasEmpty] = [true, false];
+  }
+
+  #tell(client: ClientId, wait?: Micros): void {
+    this.#standing.delete(client);
+    this.#parts.tell(client, wait);
+  }
+
+  #endAsk(session: Session): void {
+    if (session.ask !== null) this.#turns.delete(pathOf(session.ask.line, session));
+    session.ask = null;
+  }
+
+  #endPermit(session: Session, usedBytes: number): void {
+    const { permit } = session;
+    if (permit === null) return;
+    session.permit = null;
+    this.#places.free(permit);
+    const held = Math.min(1, (this.#now() - permit.since) / REPORT_MICROS);
+    if (this.#turns.size > 0 && usedBytes < permit.bytes)
+      this.#places.addSpare(permit, held * (1 - usedBytes / permit.bytes));
+  }
+
+  #free(session: Session, request: Request, place: Place): void {
+    session.placed.delete(request);
+    this.#places.free(place);
+  }
+
+  #sessionOf(client: ClientId): Session {
+    const known = this.#sessions.get(client);
+    if (known !== undefined) return known;
+    const caller = this.#asking.holderOf(client);
+    const [account, servedAt] = [accountOf(caller), this.#now()];
+    const session = {
+      client,
+      caller,
+      account,
+      servedAt,
+      ask: null,
+      permit: null,
+      waiting: [],
+      placed: new Map(),
+    };
+    this.#sessions.set(client, session);
+    this.#accounts.add(account, 1);
+    return session;
+  }
+
+  #dropIfIdle(session: Session): void {
+    if (waits(session) || session.permit !== null || session.placed.size > 0) return;
+    this.#sessions.delete(session.client);
+    this.#accounts.add(session.account, -1);
+    this.#asking.free(session.client);
+  }
+
+  #now(): Micros {
+    return this.#parts.now?.() ?? 0;
+  }
+}
+
+const waits = ({ ask, waiting }: Session): boolean => ask !== null || waiting.length > 0;
+const pathOf = (line: Line, { account, caller, client }: Session): string[] => [
+  line,
+  account,
+  caller,
+  client,
+];

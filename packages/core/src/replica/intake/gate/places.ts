@@ -1,0 +1,80 @@
+import { Counts } from "../../../kernel/counts.ts";
+import { GROWTH_MAX, QUEUE_MICROS, UNDER_WAY_MIN, WINDOW_BYTES_MIN } from "../../../kernel/flow.ts";
+import type { Digest, Micros } from "../../../kernel/ids.ts";
+import { BATCH_BYTES_MIN } from "../../../kernel/peer-links.ts";
+
+/** Fewer requests would make batches whose votes cost more than their contents. */
+const PLACES_MIN = 16;
+
+/** The place of a permit or of a request. */
+export interface Place {
+  readonly account: Digest;
+  readonly bytes: number;
+  readonly since: Micros;
+  /** The places and bytes that were taken at that time, this place included. */
+  readonly countThen: number;
+  readonly bytesThen: number;
+}
+
+/**
+ * Limits the number and the bytes of a coordinator's requests to what executes within twice the least latency and
+ * the gate's {@link QUEUE_MICROS}. It does not matter whether links, processors or disks take that time.
+ */
+export class Places {
+  /** Only this class changes the limit. */
+  countMax: number = 2 * PLACES_MIN;
+  #bytesMax: number = 2 * WINDOW_BYTES_MIN;
+  readonly #counts = new Counts<Digest>();
+  readonly #bytes = new Counts<Digest>();
+  #leastLatency: Micros = QUEUE_MICROS.gate;
+  /** The mean time for which a request has recently held its place. */
+  latency: Micros = 0;
+
+  get count(): number {
+    return this.#counts.total;
+  }
+
+  get isFull(): boolean {
+    return (
+      this.count >= UNDER_WAY_MIN && (this.count >= this.countMax || this.#bytes.total >= this.#bytesMax)
+    );
+  }
+
+  /** Whether the account, with a further request, would have at most half of an equal share among so many. */
+  isModest(account: Digest, bytes: number, accounts: number): boolean {
+    return (
+      2 * accounts * (this.#counts.of(account) + 1) <= this.countMax &&
+      2 * accounts * (this.#bytes.of(account) + bytes) <= this.#bytesMax
+    );
+  }
+
+  take(account: Digest, bytes: number, now: Micros): Place {
+    this.#counts.add(account, 1);
+    this.#bytes.add(account, bytes);
+    return { account, bytes, since: now, countThen: this.count, bytesThen: this.#bytes.total };
+  }
+
+  free({ account, bytes }: Place): void {
+    this.#counts.add(account, -1);
+    this.#bytes.add(account, -bytes);
+  }
+
+  /** Scales the load that an executed request has met, so that its latency would have been the target. */
+  onExecuted({ since, countThen, bytesThen }: Place, now: Micros): void {
+    const latency = Math.max(1, now - since);
+    this.latency += (latency - this.latency) / PLACES_MIN;
+    this.#leastLatency = Math.min(this.#leastLatency, latency);
+    const exact = (2 * this.#leastLatency + QUEUE_MICROS.gate) / latency;
+    // One late request may be due to a pause of a process.
+    const factor = Math.min(Math.max(exact, 0.5), 2 * GROWTH_MAX);
+    const choose = factor >= 1 ? Math.max : Math.min;
+    this.countMax = Math.max(PLACES_MIN, choose(this.countMax, factor * countThen));
+    this.#bytesMax = Math.max(BATCH_BYTES_MIN, choose(this.#bytesMax, factor * bytesThen));
+  }
+
+  /** Makes up for permits that others have waited for and nobody has used, so that these cannot block the gate. */
+  addSpare({ bytes }: Place, part: number): void {
+    this.countMax += GROWTH_MAX * part;
+    this.#bytesMax += GROWTH_MAX * part * bytes;
+  }
+}

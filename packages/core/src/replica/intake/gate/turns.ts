@@ -1,0 +1,51 @@
+type Level<Item> = Map<string, Level<Item> | Item>;
+
+/**
+ * Items that wait under paths of equal length, such as organisation, user and session. At each level of the paths,
+ * the names take turns.
+ */
+export class Turns<Item extends object> {
+  readonly #root: Level<Item> = new Map();
+  /** Only this class changes the size. */
+  size = 0;
+
+  /** An item that waits under this path already keeps its turn. */
+  add(path: readonly string[], item: Item): void {
+    let level = this.#root;
+    for (const name of path.slice(0, -1)) {
+      if (!level.has(name)) level.set(name, new Map());
+      level = level.get(name) as Level<Item>;
+    }
+    this.size -= level.size;
+    this.size += level.set(path.at(-1) as string, item).size;
+  }
+
+  delete(path: readonly string[]): void {
+    this.#deleteIn(this.#root, path);
+  }
+
+  /** Removes the item whose turn it is, and returns that item with the first name of its path. */
+  take(): readonly [string, Item] | undefined {
+    return this.size === 0 ? undefined : this.#takeFrom(this.#root);
+  }
+
+  #deleteIn(level: Level<Item>, [name = "", ...rest]: readonly string[]): void {
+    const below = level.get(name);
+    if (below instanceof Map) {
+      this.#deleteIn(below, rest);
+      if (below.size === 0) level.delete(name);
+    } else if (level.delete(name)) this.size -= 1;
+  }
+
+  #takeFrom(level: Level<Item>): readonly [string, Item] {
+    const [name, below] = level.entries().next().value as [string, Level<Item> | Item];
+    level.delete(name);
+    if (!(below instanceof Map)) {
+      this.size -= 1;
+      return [name, below];
+    }
+    const [, item] = this.#takeFrom(below);
+    if (below.size > 0) level.set(name, below);
+    return [name, item];
+  }
+}
