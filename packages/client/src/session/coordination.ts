@@ -94,6 +94,11 @@ export class Coordination {
     this.hasNoChoice = this.#choices.size - offers >= this.#faults.oneCorrect;
   }
 
+  /** Whether some replica lets clients choose, and fewer than f + 1 deny that. */
+  get isChoiceOffered(): boolean {
+    return !this.hasNoChoice && [...this.#choices.values()].includes(true);
+  }
+
   offersChoice(replica: ReplicaId): boolean {
     return this.#choices.get(replica) === true;
   }

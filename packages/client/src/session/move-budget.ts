@@ -31,6 +31,10 @@ export class MoveBudget {
     this.#spentAt = now;
   }
 
+  refund(): void {
+    this.#tokens = Math.min(this.#tokens + 1, this.#tokensMax);
+  }
+
   onPromptReply(): void {
     this.#tokens = Math.min(this.#tokens + 1 / REPLIES_EACH, this.#tokensMax);
     this.#slowdown = 1;

@@ -35,10 +35,15 @@ export class Moves {
   readonly #budget: MoveBudget;
   readonly #replyWait = new Stopwatch();
   readonly #gateWait = new Stopwatch();
+  /** The part of that wait since the gate's last answer. */
+  readonly #gateSilence = new Stopwatch();
   /** A number that differs among clients, and a factor from 1 to 2 that follows from it. */
   readonly #seed: number;
   readonly #jitter: number;
   #searchedAt: Micros = -NEVER;
+  #forgottenAt: Micros = -NEVER;
+  /** A search that ends before this time, and before the candidate's answer, gets its token back. */
+  #refundUntil: Micros = 0;
   /** The preferred replica to which the client moves when its long requests are answered. */
   #next: ReplicaId | null = null;
   /** The bytes that were in flight at the last reply. */
@@ -86,10 +91,9 @@ export class Moves {
   /** Begins or ends the search for a candidate. Runs after requests are signed, and returns when to call again. */
   search(now: Micros): Micros {
     const { submissions, permits, coordination, sender } = this.#parts;
-    this.#replyWait.run(submissions.underWay, now);
-    this.#gateWait.run(permits.wanted > 0 && !submissions.underWay, now);
+    this.#runStopwatches(now);
     if (!this.#isWaiting || coordination.coordinator === null) {
-      this.candidate = null;
+      this.endSearch(now);
       return NEVER;
     }
     const isGone = this.#isGone(coordination.coordinator);
@@ -110,12 +114,29 @@ export class Moves {
     const since = submission.sentAt - submission.heldMicros;
     this.#measuredBytes = submissions.bytesInFlight;
     if (now - since < options.retryMicros) this.#budget.onPromptReply();
-    if (submissions.isOldest(submission)) this.restart();
+    if (submissions.isOldest(submission)) {
+      this.endSearch(now);
+      this.restart();
+    }
     if (this.#next === null) this.preferences.answered(since, submissions.bytesInFlight, now);
   }
 
-  endSearch(): void {
+  /** A coordinator must not empty the budget by answering just after each search has begun. */
+  endSearch(now: Micros): void {
+    if (
+      this.candidate !== null &&
+      now < this.#refundUntil &&
+      !this.#parts.permits.hasAnswered(this.candidate)
+    )
+      this.#budget.refund();
     this.candidate = null;
+  }
+
+  /** Only a first coordinator or a new primary gets its whole time, so that redirects cannot postpone a move. */
+  onRedirected(left: ReplicaId | null, now: Micros): void {
+    this.endSearch(now);
+    if (left === null || !this.#parts.coordination.isChoiceOffered) this.restart();
+    else this.#parts.ranking.demote(left, now);
   }
 
   /** Gives the coordinator its whole time again. */
@@ -123,6 +144,17 @@ export class Moves {
     this.candidate = null;
     this.#replyWait.reset();
     this.#gateWait.reset();
+    this.#gateSilence.reset();
+  }
+
+  #runStopwatches(now: Micros): void {
+    const { submissions, permits, coordination } = this.#parts;
+    const isAtGate = permits.wanted > 0 && !submissions.underWay;
+    this.#replyWait.run(submissions.underWay, now);
+    this.#gateWait.run(isAtGate, now);
+    if (submissions.underWay || permits.hasAnswered(coordination.coordinator ?? -1))
+      this.#gateSilence.reset();
+    else this.#gateSilence.run(isAtGate, now);
   }
 
   get #isWaiting(): boolean {
@@ -149,10 +181,9 @@ export class Moves {
 
   /** When a primary may be censoring this client. */
   get #censoredAt(): Micros {
-    const { options, permits, coordination } = this.#parts;
-    const isQueued = permits.hasAnswered(coordination.coordinator ?? -1);
-    const atGate = isQueued ? STARVATION * options.retryMaxMicros * this.#jitter : this.#patience;
-    return Math.min(this.#replyWait.reaches(this.#patience), this.#gateWait.reaches(atGate));
+    const patience = this.#patience;
+    const starvedAt = this.#gateWait.reaches(STARVATION * this.#parts.options.retryMaxMicros * this.#jitter);
+    return Math.min(this.#replyWait.reaches(patience), this.#gateSilence.reaches(patience), starvedAt);
   }
 
   #searchAt(isGone: boolean): Micros {
@@ -171,11 +202,22 @@ export class Moves {
       candidate === null ? isGone && !coordination.hasTriedAllReplicas : !this.#isCandidate(candidate);
     if (!isFree && now < this.#searchAt(isGone)) return;
     if (!isFree && candidate !== null) ranking.demote(candidate, now);
-    this.candidate = coordination.successor((replica) => this.#isCandidate(replica), this.#seed) ?? null;
+    this.candidate = this.#successor(now);
     this.#searchedAt = now;
-    if (this.candidate === null) return coordination.forgetAway();
+    if (this.candidate === null) return;
     if (!isFree) this.#budget.spend(now);
+    this.#refundUntil = isFree ? 0 : now + this.#parts.options.retryMicros;
     links.dial(this.candidate);
+  }
+
+  /** If no other replica is left, those that were away are asked again, at most once in `retryMicros`. */
+  #successor(now: Micros): ReplicaId | null {
+    const { coordination, options } = this.#parts;
+    const next = coordination.successor((replica) => this.#isCandidate(replica), this.#seed);
+    if (next !== undefined || now <= this.#forgottenAt + options.retryMicros) return next ?? null;
+    this.#forgottenAt = now;
+    coordination.forgetAway();
+    return this.#successor(now);
   }
 
   #isGone(replica: ReplicaId): boolean {
@@ -189,6 +231,7 @@ export class Moves {
   #waive(now: Micros): Micros {
     this.#parts.permits.waive();
     this.#gateWait.reset();
+    this.#gateSilence.reset();
     return now + 1;
   }
 

@@ -152,7 +152,7 @@ export class Session {
     this.#links.set(replica, "up");
     this.ranking.onRoundTrip(replica, roundTrip);
     this.#permits.forget(replica);
-    this.#onHint(replica, coordinator);
+    this.#onHint(replica, coordinator, now);
     if (replica === this.coordinator || this.#sender.asksAll) this.#sender.sendTo(replica);
     this.advance(now);
   }
@@ -229,7 +229,7 @@ export class Session {
   #onReply(replica: ReplicaId, reply: Reply, submission: Submission, now: Micros): void {
     if (reply.type !== "proven" && this.#awaitedProofs.has(submission)) return;
     if (reply.type === "refusal") {
-      if (reply.code === RefusalCode.NotCoordinator) return this.#onHint(replica, reply.coordinator);
+      if (reply.code === RefusalCode.NotCoordinator) return this.#onHint(replica, reply.coordinator, now);
       return this.#refusals.onRefusal(replica, reply, submission);
     }
     // Another connection with this key may have claimed the same range. The other replicas then refuse this claim.
@@ -251,12 +251,13 @@ export class Session {
   }
 
   /** Handles a replica's hint that `named` is our coordinator. */
-  #onHint(from: ReplicaId, named: ReplicaId): void {
+  #onHint(from: ReplicaId, named: ReplicaId, now: Micros): void {
     if (named >= this.#options.faults.n) return this.#port.report(from, Misbehaviour.BadFrame);
+    const left = this.coordinator;
     if (this.#coordination.hint(from, named)) {
       this.#links.dial(named);
       this.#sender.onMoved(named);
-      this.#moves.restart();
+      this.#moves.onRedirected(left, now);
     } else if (from === this.coordinator) this.#sender.onRedirect(from);
   }
 
@@ -294,7 +295,7 @@ export class Session {
     if (isDraining || this.#sender.isPaused || this.#moves.isDraining) return this.#permits.want(0, now);
     for (const submission of this.#submissions.admit(this.#signer, this.#permits, now)) {
       // The coordinator's own permit ends the search for another gate.
-      if (submission.heldMicros > 0 && this.#submissions.isOldest(submission)) this.#moves.endSearch();
+      if (submission.heldMicros > 0 && this.#submissions.isOldest(submission)) this.#moves.endSearch(now);
       this.#sender.sendNew(submission);
     }
   }
