@@ -134,8 +134,11 @@ export class Preferences {
     const { links, ranking } = this.#parts;
     const { isContended = false, batchBytes = 0 } = links.report(replica) ?? {};
     const mayBeFaster = !isContended && batchBytes === 0 && !this.#isTooFar(replica, coordinator);
-    if (mayBeFaster) this.onLeft(coordinator, false, now);
-    else {
+    if (mayBeFaster) {
+      this.onLeft(coordinator, false, now);
+      // The tried replica may be faulty, and the client must be able to leave it.
+      this.#parts.budget.refund();
+    } else {
       ranking.demote(replica, now);
       this.#nextTrialAt = now + ranking.durations.recovery;
     }
