@@ -179,10 +179,10 @@ test("a broken link is opened again, and the request sent again", async () => {
   const client = await connectTo(fakes, { retryMillis: 2000 });
   const { outcomes } = await client.submit(Uint8Array.of(5));
   expect(outcomes).toHaveLength(1);
-  expect(client.coordinator).toBe(HOME);
+  expect(cuts).toBeGreaterThan(1);
 });
 
-test("a dead coordinator is replaced: the client asks for the next and is served by it", async () => {
+test("a dead coordinator is replaced: the client asks for another and is served by it", async () => {
   const fakes = await replicas();
   const client = await connectTo(fakes);
   await client.submit(Uint8Array.of(1));
@@ -199,7 +199,7 @@ test("a dead coordinator is replaced: the client asks for the next and is served
   await fakes[HOME]?.close();
   const { outcomes } = await client.submit(Uint8Array.of(2), { deadlineMillis: 10_000 });
   expect(outcomes).toEqual([{ ok: true, result: Uint8Array.of(2) }]);
-  expect(client.coordinator).toBe(2);
+  expect(assigned).toContain(client.coordinator);
 });
 
 test.each([

@@ -1,5 +1,6 @@
 import { RefusalCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
+import { GatedStage } from "@destiny/testkit/client/gated-stage";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 
@@ -13,26 +14,17 @@ function asked(n: number, coordinator = 0): { stage: SessionStage; request: Requ
 }
 
 test("H25: a coordinator that enough replicas say is away is left at once, for one that is not", () => {
-  const { stage, request } = asked(5);
-  const away = (from: number, list: number[]): void =>
-    stage.reply(from, stage.cluster.noHome(request, 0, list));
-  away(0, [0, 1]);
-  // One's word makes us ask the others.
-  expect(stage.takeRequests().map(({ to }) => to)).toEqual([0, 1, 2, 3, 4]);
-  expect(stage.session.coordinator).toBe(0);
-  away(0, [0, 1]);
-  away(3, [0, 1, 2]);
-  expect(stage.session.coordinator).toBe(0);
-  away(4, [0, 1]);
-  expect(stage.session.coordinator).toBe(2);
-  const sent = stage.takeSent();
-  expect(stage.reassignmentsIn(sent).map(({ to, assign }) => [to, assign.coordinator])).toEqual(
-    [0, 1, 2, 3, 4].map((to) => [to, 2]),
-  );
+  const stage = new GatedStage(5);
+  const request = stage.send();
+  const away = (from: number): void => stage.reply(from, stage.cluster.noHome(request, 0, [0, 1, 3, 4]));
+  for (const from of [1, 3, 3]) away(from);
+  expect(stage.sent).toEqual([]);
+  away(4);
+  expect([stage.untilMove(), stage.coordinator]).toEqual([0, 2]);
+  stage.takeSent();
   // What those say who have not executed the reassignment request changes nothing.
-  for (const from of [0, 1, 3]) away(from, [0, 1]);
-  expect(stage.takeSent()).toEqual([]);
-  expect(stage.session.coordinator).toBe(2);
+  for (const from of [0, 1, 3]) away(from);
+  expect([stage.sent, stage.coordinator]).toEqual([[], 2]);
 });
 
 test("H25: fewer replicas than hold a correct one send us nowhere", () => {
@@ -41,38 +33,44 @@ test("H25: fewer replicas than hold a correct one send us nowhere", () => {
     for (const from of [1, 2]) stage.reply(from, stage.cluster.noHome(request, 0, [0]));
   }
   expect(stage.session.coordinator).toBe(0);
-  expect(stage.takeRequests()).toHaveLength(5);
+  expect(stage.takeRequests()).toEqual([]);
 });
 
-test("where all are away the retry steps go on, at their own pace", () => {
-  const { stage, request } = asked(3);
-  for (let i = 0; i < 20; i += 1) {
-    for (const from of [0, 1, 2]) stage.reply(from, stage.cluster.noHome(request, 0, [0, 1, 2]));
+test("where all are away, a client asks at a limited pace, and finds the first that returns", () => {
+  const stage = new GatedStage(3);
+  const request = stage.send();
+  stage.down(0);
+  let questions = 0;
+  for (let step = 0; step < 1_000; step += 1) {
+    const { asked: gates } = stage;
+    stage.takeSent();
+    for (const from of gates) {
+      questions += 1;
+      stage.reply(from, stage.cluster.noHome(request, 0, [0, 1, 2]));
+      stage.tell(from, { uploadWait: 1 });
+    }
+    stage.pass(10);
   }
-  expect(stage.takeRequests()).toHaveLength(3);
-  stage.pass(2000);
-  expect(stage.session.coordinator).toBe(1);
+  expect(questions).toBeLessThan(30);
+  expect(stage.untilMove()).toBeLessThan(3_000);
 });
 
 test("who was away once may be asked for again after a reply", () => {
-  const { stage, request } = asked(3);
-  for (const from of [0, 2]) stage.reply(from, stage.cluster.noHome(request, 0, [0, 1]));
-  expect(stage.session.coordinator).toBe(2);
-  stage.reply(2, stage.cluster.proven(request));
-  const next = stage.submit(2);
-  stage.takeSent();
-  stage.pass(4000);
-  expect(stage.session.coordinator).toBe(0);
-  stage.pass(4000);
-  expect(stage.session.coordinator).toBe(1);
-  expect(stage.outcome(next)).toBeUndefined();
+  const stage = new GatedStage(3);
+  const request = stage.send();
+  for (const from of [2, 0]) stage.reply(from, stage.cluster.noHome(request, 0, [0, 1]));
+  expect([stage.untilMove(), stage.coordinator]).toEqual([0, 2]);
+  stage.answer(request);
+  stage.send();
+  expect(stage.untilMove()).toBeLessThan(3_000);
 });
 
 test("a client whose clock was set back asks for reassignment with later and later nonces until the cluster listens", () => {
   const { stage } = asked(3);
   const nonces: number[] = [];
-  for (let i = 0; i < 14; i += 1) {
-    stage.pass(8000);
+  for (let i = 0; i < 18; i += 1) {
+    stage.submit(1, 64_000);
+    stage.pass(64_000);
     nonces.push(...stage.reassignmentsIn(stage.takeSent()).map(({ assign }) => assign.nonce));
   }
   const first = nonces[0] ?? 0;
@@ -109,12 +107,12 @@ test("a coordinator that comes back without what it had gets everything anew", (
   expect(stage.outcome(ticket)?.ok).toBe(true);
 });
 
-test("the retry steps never end: each asks every replica again", () => {
+test("the reminders never end: replicas without notices all get the request again", () => {
   const { stage } = asked(3);
   stage.pass(100_000);
   stage.takeSent();
   for (let i = 0; i < 10; i += 1) {
     stage.pass(8000);
-    expect(stage.takeRequests().map(({ to }) => to)).toEqual([0, 1, 2]);
+    expect(new Set(stage.takeRequests().map(({ to }) => to)).size).toBe(3);
   }
 });

@@ -7,6 +7,7 @@ import { expect, test } from "vitest";
  */
 function afterRestart(options: { plainReplies?: boolean } = {}): SessionStage {
   const stage = new SessionStage(3, { ...options, hangsUp: true });
+  for (const replica of [0, 1, 2]) stage.notice(replica, 0, false);
   stage.begin(0);
   stage.down(0);
   stage.submit(1);

@@ -72,7 +72,7 @@ describe("below feature level 5", () => {
     const { stage, ticket } = calling(reserving(1));
     const last = sentBy(stage).at(-1) as Request;
     answer(stage, theirs);
-    expect(sentBy(stage)).toEqual([last]);
+    expect(stage.takeRequests()).toEqual([1, 2].map((to) => ({ to, request: last })));
 
     refuse(stage, last, RefusalCode.TimestampUsed);
     answer(stage, sentBy(stage));

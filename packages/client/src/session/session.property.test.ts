@@ -1,9 +1,11 @@
 import { Random } from "@destiny/core/kernel/random";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
+import { CONTENDED, IDLE } from "@destiny/testkit/client/gated-stage";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { OverloadedError } from "../client-errors.ts";
 
 const N = 5;
 
@@ -28,7 +30,7 @@ class Chaos {
   step(): void {
     const { stage } = this;
     const random = this.#random;
-    switch (random.below(9)) {
+    switch (random.below(11)) {
       case 0:
       case 1:
         this.submitted += 1;
@@ -47,10 +49,24 @@ class Chaos {
       case 5:
         stage.reply(random.below(2), this.#lie());
         break;
+      case 6:
+      case 7:
+        this.#notice();
+        break;
       default:
         this.#answer();
     }
     this.#seen.push(...stage.takeRequests().map(({ request }) => request));
+  }
+
+  #notice(): void {
+    const [{ client, session, now }, random] = [this.stage, this.#random];
+    const notice = {
+      ...{ client, latest: 0, assigns: random.chance(0.8), crowded: false },
+      ...{ queue: random.chance(0.5) ? IDLE : CONTENDED, uploadWait: random.below(2) * 1e6 },
+      ...{ lacks: this.#seen.map(({ digest }) => digest), moveTo: random.below(4 * N) },
+    };
+    session.notice(random.chance(0.5) ? (session.coordinator ?? 0) : random.below(N), notice, now);
   }
 
   /** A correct replica, 2 to 4, executes something or answers again. */
@@ -103,6 +119,9 @@ test("whatever happens, everything settles exactly once, nothing unproven is bel
       expect(stage.settled.size).toBe(chaos.submitted);
       const ran = [...executed.values()].map(({ operations }) => String(operations[0]));
       expect(new Set(ran).size).toBe(ran.length);
+      const errors = [...executed.values()].map(({ operations }) => stage.error(operations[0]?.[0] ?? 0));
+      expect(errors.filter((error) => error instanceof OverloadedError)).toEqual([]);
+      expect(stage.ticks).toBeLessThan(20 * steps);
       const answered = new Set<number>();
       for (const settlements of stage.settled.values()) {
         expect(settlements).toHaveLength(1);

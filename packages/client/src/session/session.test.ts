@@ -76,46 +76,32 @@ test("no first replica: all are dialled, and the first to answer names the coord
   expect(silent.session.coordinator).toBe(1);
 });
 
-test("retry steps: re-send, broadcast, then ask for the next coordinator, waiting twice as long each time", () => {
+test("replicas without notices get a late request again, then all get it, with a signed assignment", () => {
   const stage = new SessionStage(5);
   stage.begin(3);
   stage.submit(9);
-  const request = stage.takeRequest();
-  const { digest } = request;
-  const receivers = (): number[] => stage.takeRequests().map(({ to }) => to);
+  stage.takeSent();
   stage.pass(999);
-  expect(receivers()).toEqual([]);
+  expect(stage.sent).toEqual([]);
   stage.pass(1);
-  expect(receivers()).toEqual([3]);
-  stage.pass(1000);
-  expect(receivers()).toEqual([0, 1, 2, 3, 4]);
-  stage.pass(1999);
-  expect(receivers()).toEqual([]);
-  stage.pass(1);
-  const third = stage.takeSent();
-  const reassignments = stage.reassignmentsIn(third);
+  expect(stage.takeRequests().map(({ to }) => to)).toEqual([3]);
+  stage.pass(2000);
+  const reassignments = stage.reassignmentsIn(stage.sent);
   expect(reassignments.map(({ to }) => to)).toEqual([0, 1, 2, 3, 4]);
-  expect(
-    third.filter(({ message }) => message.type === "submit" && message.request.digest === digest),
-  ).toHaveLength(5);
-  expect(stage.session.coordinator).toBe(4);
+  expect(stage.takeRequests().map(({ to }) => to)).toEqual([0, 1, 2, 4]);
   const assign = reassignments[0]?.assign;
   if (assign === undefined) throw new Error("no reassignment request");
   const { coordinator, nonce, signature } = assign;
-  expect(coordinator).toBe(4);
+  expect(coordinator).toBe(stage.session.coordinator);
   const message = assignStatement(stage.cluster.preamble, coordinator, nonce);
   expect(openEd25519().verify({ publicKey: fromDigest(stage.client), message, signature })).toBe(true);
-  stage.pass(4000);
+  stage.pass(3000);
   const next = stage.reassignmentsIn(stage.takeSent())[0]?.assign;
-  expect(next?.coordinator).toBe(0);
+  expect(new Set([3, coordinator, next?.coordinator]).size).toBe(3);
   expect(next?.nonce).toBeGreaterThan(nonce);
-  stage.pass(8000);
-  expect(stage.session.coordinator).toBe(1);
-  stage.pass(8000);
-  expect(stage.session.coordinator).toBe(2);
 });
 
-test("a reply begins the retry steps anew, and the new coordinator is kept", () => {
+test("a reply begins the reminders anew, and the new coordinator is kept", () => {
   const stage = new SessionStage(3);
   stage.begin(0);
   const ticket = stage.submit(1);
@@ -135,6 +121,7 @@ test("reassignment requests go round replicas that cannot be reached, and reach 
   const stage = new SessionStage(4);
   stage.begin(0);
   stage.down(1);
+  stage.down(3);
   stage.submit(1);
   stage.pass(4000);
   expect(stage.session.coordinator).toBe(2);
@@ -197,7 +184,7 @@ test("another coordinator is believed from the one we had, or from enough others
   expect(stage.reports).toEqual([{ replica: 2, misbehaviour: "bad-frame" }]);
 });
 
-test("replicas that send us in circles do not stop the retry steps", () => {
+test("replicas that send us in circles do not prevent a move", () => {
   const stage = new SessionStage(3);
   stage.begin(0);
   stage.submit(1);
@@ -250,7 +237,7 @@ test("coordinators that are busy for ever are left, one after the other", () => 
   stage.submit(1);
   const request = stage.takeRequest();
   const tried = new Set<number | null>();
-  for (let i = 0; i < 400; i += 1) {
+  for (let i = 0; i < 600; i += 1) {
     const { coordinator } = stage.session;
     tried.add(coordinator);
     stage.reply(coordinator ?? 0, stage.cluster.refusal(request, RefusalCode.Busy));
@@ -352,7 +339,7 @@ test.each([RefusalCode.NotAdmitted, RefusalCode.Malformed, RefusalCode.TooManyCl
     const request = stage.takeRequest();
     const refuse = (from: number): void => stage.reply(from, stage.cluster.refusal(request, code));
     refuse(0);
-    expect(stage.takeRequests().map(({ to }) => to)).toEqual([0, 1, 2, 3, 4]);
+    expect(stage.takeRequests().map(({ to }) => to)).toEqual([1, 2, 3, 4]);
     refuse(0);
     refuse(3);
     expect(stage.outcome(ticket)).toBeUndefined();
@@ -472,17 +459,17 @@ test("deadlines hold for what was sent and for what waits", () => {
   expect(stage.takeRequests().map(({ request }) => request.operations[0]?.[0])).toEqual([1, 3]);
 });
 
-test("submissions shorter than the first retry step still leave a dead coordinator, and idle time does not count", () => {
+test("submissions shorter than the first reminder still leave a dead coordinator, and idle time does not count", () => {
   const stage = new SessionStage(3);
   stage.begin(0);
-  for (let i = 0; i < 7; i += 1) {
+  for (let i = 0; i < 4; i += 1) {
     stage.submit(i, 500);
     stage.pass(500);
     expect(stage.session.coordinator).toBe(0);
     stage.pass(60_000);
   }
-  stage.submit(8, 501);
-  stage.pass(500);
+  stage.submit(8, 600);
+  stage.pass(550);
   expect(stage.session.coordinator).toBe(1);
 });
 

@@ -24,7 +24,7 @@ export interface Sent {
 /**
  * `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again.
  */
-type StageOptions = Partial<SessionOptions> &
+export type StageOptions = Partial<SessionOptions> &
   Separation & { readonly hangsUp?: boolean; readonly queueMax?: number };
 
 /** A session whose calls a test cancels by their tickets. */
@@ -45,6 +45,8 @@ export class SessionStage {
   readonly reports: { replica: ReplicaId; misbehaviour: Misbehaviour }[] = [];
   readonly client: string;
   now: Micros = 1_000_000;
+  /** How often the session's timer has fired. */
+  ticks = 0;
   #wakeAt: Micros = Number.POSITIVE_INFINITY;
   #jobs: ProofJob[] = [];
   /** The call with ticket 1 is the first. */
@@ -152,6 +154,8 @@ export class SessionStage {
       this.now = Math.max(this.now, this.#wakeAt);
       this.#wakeAt = Number.POSITIVE_INFINITY;
       this.session.tick(this.now);
+      this.ticks += 1;
+      if (this.#wakeAt <= this.now) throw new Error("the session's timer is due again at once");
     }
     this.now = end;
   }

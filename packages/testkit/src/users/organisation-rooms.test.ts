@@ -6,10 +6,12 @@ import { Assignments } from "@destiny/core/ordering/dqbft/assignments";
 import type { OrdererContext } from "@destiny/core/ordering/orderer";
 import { ReassignmentRouting } from "@destiny/core/ordering/reassignment-routing";
 import { defaultParameters } from "@destiny/core/parameters";
+import { LOST_MICROS } from "@destiny/core/kernel/flow";
+import { UNMEASURED_LINKS } from "@destiny/core/kernel/peer-links";
 import { START } from "@destiny/core/replica/base/order-position";
 import { type ClientRead, type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
+import { Gate } from "@destiny/core/replica/intake/gate/gate";
 import { RequestQueue } from "@destiny/core/replica/intake/request-queue";
-import { UploadQueue } from "@destiny/core/replica/intake/upload-queue";
 import { Dependencies } from "@destiny/core/replica/reads/live/dependencies";
 import { LiveFeeds } from "@destiny/core/replica/reads/live/live-feeds";
 import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
@@ -67,14 +69,19 @@ function assignments(): Take {
   return (key) => pending.offer(moveOf(key));
 }
 
-const uploadQueue = () =>
-  new UploadQueue({ now: () => 0, rate: () => 0, holdsRequestOf: () => false, tell() {}, callerOf });
+function gateOf(tell: (client: string, wait?: number) => void): Gate {
+  const requests = { release: () => true, isPending: () => true, holdsRequestOf: () => false };
+  return new Gate({ ...requests, now: () => 0, tell, callerOf });
+}
 
-function uploads(): Take {
-  const queue = uploadQueue();
+function turnsAtGate(): Take {
+  let hasTurn = false;
+  const gate = gateOf((_, wait) => {
+    hasTurn = wait !== LOST_MICROS;
+  });
   return (key) => {
-    queue.ask(key, 100_000);
-    return queue.waiting.has(key) || queue.permitted.has(key);
+    gate.ask(key, 100_000);
+    return hasTurn;
   };
 }
 
@@ -156,7 +163,7 @@ function recordedReads(): Take {
 test.each<[string, number, number, () => Take]>([
   ["waiting requests", 10, 20, intake],
   ["pending assignments", 256, 1_024, assignments],
-  ["places for uploads", 1_024, 8_192, uploads],
+  ["turns at the gate", 1_024, 8_192, turnsAtGate],
   ["repeated proofs", 128, 256, lateProofs],
   ["waiting reads", 1_024, 8_192, () => waitingReads(false).wait],
   ["certified pages in a tick", 8, 16, () => waitingReads(true).resolve],
@@ -230,10 +237,13 @@ test("a key that ends while it has a request and an assignment frees its organis
   }
 });
 
-test("uploads of others pass an organisation's queue", () => {
-  const queue = uploadQueue();
-  for (const key of [...staff(50), ...OTHERS]) queue.ask(key, 100_000);
-  expect([...queue.permitted.keys()]).toEqual([...staff(2), ...OTHERS]);
+test("an organisation has one turn at the gate, however many of its users wait", () => {
+  const granted: string[] = [];
+  const gate = gateOf((client, wait) => void (wait === 0 && granted.push(client)));
+  for (const key of [...staff(50), ...OTHERS]) gate.ask(key, 1_000_000);
+  const next = granted.length + 1;
+  for (const key of granted) gate.withdraw(key);
+  expect(granted.slice(next, next + OTHERS.length)).toEqual(OTHERS);
 });
 
 test("an organisation's reassignments leave room for others in the protocols without an ordering instance", () => {
@@ -243,11 +253,12 @@ test("an organisation's reassignments leave room for others in the protocols wit
   expect(routing.take().map(({ client }) => client)).toEqual(OTHERS);
 });
 
-test("a replica counts requests, uploads, reads and live queries for the users in its table", () => {
+test("a replica counts requests, turns, reads and live queries for the users in its table", () => {
   const routing = { coordinatorOf: () => 0, away: [] };
   const create = vi.fn((_: OrdererContext) => ({ routing, executed: 0, propose() {}, status: () => [] }));
   const replica = new Replica({
     ...{ self: 0, faults, hash, service: new KeyValue(), outbox: { push() {} } },
+    links: UNMEASURED_LINKS,
     replies: "proven",
     ordering: { name: "idle", messages: {}, create } as never,
     parameters: defaultParameters(3, { featureLevel: 7, intakeBytesMax: 2 ** 22 }),
@@ -269,11 +280,10 @@ test("a replica counts requests, uploads, reads and live queries for the users i
 
   expect(new Set(keys.map((key) => create.mock.lastCall?.[0].superior.callerOf?.(key))).size).toBe(1);
   replica.submitAll(keys.map((key) => sized(key + USER_PREFIX.padEnd(SESSION_BYTES), 2_000)));
-  expect(replica.status().queuedBytes / 2 ** 22).toBeCloseTo(1 / 4);
-  for (const key of keys) replica.notices.uploads.ask(key, 1);
-  expect([replica.notices.uploads.permitted.size, taken(ReadTopic.Description, NO_BYTES)]).toEqual([
-    1_024, 1_024,
-  ]);
+  const { taken: placed, waiting } = replica.gate.report();
+  expect(((placed + waiting) * 2_000) / 2 ** 22).toBeCloseTo(1 / 4, 1);
+  for (const key of keys) replica.gate.ask(key, 1);
+  expect([[...replica.gate.asks()].length, taken(ReadTopic.Description, NO_BYTES)]).toEqual([1_024, 1_024]);
   const queries = [0, 1, 2, 3].map((id) => ({ id, operation: new Uint8Array(4_096 - 512) }));
   const feeds = [[], queries].map((changes) => encodeFeedRequest({ feed: keyOf(""), answered: 0, changes }));
   expect(feeds.map((each) => taken(ReadTopic.Live, each))).toEqual([1_030, 991]);

@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { UNMEASURED_LINKS } from "../../kernel/peer-links.ts";
+import { RefusalCode } from "../../wire/reply.ts";
 import { ClientNotices } from "./client-notices.ts";
 
 test.each([
@@ -26,3 +27,16 @@ test.each([
     expect(notices.of("client").queue?.isProgressing).toBe(claims);
   },
 );
+
+test.each([0, 1])("a question for a place reaches the gate of replica 0 while replica %i is away", (away) => {
+  const [ask, withdraw, refuse] = [vi.fn(), vi.fn(), vi.fn()];
+  const notices = new ClientNotices({
+    options: { self: 0 },
+    orderer: { routing: { away: [away] } },
+    handler: { gate: { ask, withdraw }, responder: { refuse } },
+  } as unknown as ConstructorParameters<typeof ClientNotices>[0]);
+  for (const uploadBytes of [100, 0])
+    notices.answer({ client: "a", isOverdue: true, requests: [], uploadBytes });
+  expect([ask.mock.calls, withdraw.mock.calls]).toEqual([[["a", 100, true]], [["a", true]]]);
+  expect(refuse.mock.calls.map(([, code]) => code)).toEqual(away === 0 ? [RefusalCode.NoHome] : []);
+});

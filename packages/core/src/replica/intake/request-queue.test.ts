@@ -133,3 +133,22 @@ test("a request that would take the encoded batch above 2 MiB begins the next ba
     queue.add(request("a", at + 1, bytes), true);
   expect([spell(queue.take(any)), spell(queue.take(any))]).toEqual([["a1"], ["a2"]]);
 });
+
+test("a request without a place is proposed once it is released, unless it has executed or its client has left", () => {
+  const queue = new RequestQueue({ ...limits, mayEnter: () => false });
+  const requests = ["a", "b", "c"].map((client) => request(client, 1));
+  for (const each of requests) queue.add(each, true);
+  expect(queue.take(any)).toEqual([]);
+  queue.settle("b".repeat(32), 1);
+  expect(spell(queue.yield((client) => client[0] !== "c"))).toEqual(["c1"]);
+  for (const each of [...requests, ...requests]) queue.release(each);
+  expect(spell(queue.take(any))).toEqual(["a1"]);
+});
+
+test("the parked request of a client that moves here needs a place too", () => {
+  const queue = new RequestQueue({ ...limits, mayEnter: () => false });
+  const parked = request("a", 1);
+  queue.add(parked, false);
+  queue.adopt(parked.client);
+  expect([queue.empty, queue.release(parked)]).toEqual([true, true]);
+});

@@ -75,8 +75,8 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "client-moves-without-requests": {
     title: "moves to another coordinator and sends it only new requests, which overtake those in flight",
     source: "docs/clients.md",
-    file: "packages/client/src/session/session.ts",
-    find: "this.#sender.sendRequestsTo(next);",
+    file: "packages/client/src/session/request-sender.ts",
+    find: "this.sendTo(coordinator);",
     test: [
       "packages/client/src/session/session-choice.test.ts",
       "a new coordinator gets the requests in flight",

@@ -1,0 +1,99 @@
+import { STALE_MICROS } from "@destiny/core/kernel/flow";
+import { CONTENDED, GatedStage } from "@destiny/testkit/client/gated-stage";
+import { expect, test } from "vitest";
+
+const PERMIT = { uploadWait: 0, queue: CONTENDED };
+
+/** A client whose standing permit is withdrawn, in a cluster whose gates all state 3 s. */
+function contended(): GatedStage {
+  const stage = new GatedStage(3);
+  stage.answer(stage.send());
+  stage.tell(0, { queue: CONTENDED });
+  stage.waitAt = () => 3e6;
+  return stage;
+}
+
+test("without a standing permit, each request needs a permit of its own", () => {
+  const stage = contended();
+  for (const operation of [1, 2, 3]) stage.submit(operation);
+  expect(stage.takeKinds()).toEqual(["inquire 0"]);
+  stage.tell(0, PERMIT);
+  expect(stage.takeKinds()).toEqual(["submit 0", "inquire 0"]);
+  stage.tell(0);
+  expect(stage.takeRequests().map(({ request }) => request.operations[0]?.[0])).toEqual([2, 3]);
+});
+
+test("a permit that was not asked for does not count", () => {
+  const stage = contended();
+  stage.tell(0, PERMIT);
+  stage.submit(1);
+  expect(stage.takeKinds()).toEqual(["inquire 0"]);
+});
+
+test("a call without a place fails unsigned after half of its time, and keeps no turn", () => {
+  const stage = contended();
+  const ticket = stage.submit(1, 20_000);
+  const millis = stage.until(() => stage.outcome(ticket) !== undefined);
+  expect(millis).toBeGreaterThanOrEqual(10_000);
+  expect(millis).toBeLessThan(12_000);
+  expect(stage.error(ticket)).toMatchObject({ name: "OverloadedError", retryAfterMillis: 3_000 });
+  for (const [to, message] of new Map(stage.sent.map((each) => [each.to, each.message])))
+    expect(message).toMatchObject({ inquiry: { uploadBytes: 0, isOverdue: to === 0 } });
+  stage.tell(0, PERMIT);
+  expect(stage.takeRequests()).toEqual([]);
+});
+
+test("a signed call and a patient one outlast the refusal of another, whose stated wait is limited", () => {
+  const stage = contended();
+  stage.waitAt = () => 3_600e6;
+  const tickets = [4_000, 4_000, 60_000].map((millis) => stage.submit(1, millis));
+  stage.tell(0, PERMIT);
+  stage.until(() => false, 5_000);
+  expect(tickets.map((ticket) => stage.error(ticket))).toMatchObject([
+    { name: "DeadlineError", sent: true },
+    { name: "OverloadedError", retryAfterMillis: STALE_MICROS / 1_000 },
+    undefined,
+  ]);
+});
+
+test("silence at the gates is not reported as overload", () => {
+  const stage = contended();
+  const ticket = stage.submit(1, 4_000);
+  stage.pass(4_000);
+  expect(stage.error(ticket)).toMatchObject({ name: "DeadlineError", sent: false });
+});
+
+test.each([3e6, undefined])("a question with the answer %s is renewed before the gate forgets it", (wait) => {
+  const stage = contended();
+  stage.waitAt = () => wait;
+  stage.submit(1);
+  for (let count = 1; count < 6; count += 1) {
+    const millis = stage.until(() => stage.asked.filter((to) => to === 0).length > count);
+    expect(millis).toBeGreaterThanOrEqual(1_000);
+    expect(millis).toBeLessThan(STALE_MICROS / 1_000);
+  }
+});
+
+test("a cancelled call gives up its turn, and does not count as refused", () => {
+  const stage = contended();
+  stage.session.cancel(stage.submit(1), new Error("no more"), stage.now);
+  expect(stage.sent.at(-1)?.message).toMatchObject({ inquiry: { uploadBytes: 0, isOverdue: false } });
+});
+
+test("a closed connection is no permit, and the next connection gets the question again", () => {
+  const stage = contended();
+  stage.submit(1);
+  stage.down(0);
+  stage.tell(0, { queue: CONTENDED });
+  stage.up(0, 0);
+  expect(stage.takeKinds().filter((kind) => kind.endsWith("0"))).toEqual(["inquire 0", "inquire 0"]);
+});
+
+test("a replica that returns as a version without a gate gets a long request unasked", () => {
+  const stage = contended();
+  stage.down(0);
+  stage.notice(0, 0);
+  stage.up(0, 0);
+  stage.submitAll([new Uint8Array(100_000)]);
+  expect(stage.takeKinds()).toEqual(["submit 0"]);
+});
