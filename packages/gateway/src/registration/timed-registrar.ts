@@ -1,5 +1,6 @@
 import { Counts } from "@destiny/core/kernel/counts";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { SetMap } from "@destiny/core/kernel/set-map";
 import type { UserRunner } from "@destiny/core/replica/state/users/user-runner";
 import type { UserTable } from "@destiny/core/replica/state/users/user-table";
 import { type ClientId, identityOf } from "@destiny/core/wire/client-id";
@@ -16,6 +17,8 @@ export const REGISTRAR_LIMITS = {
   /** The registrations that one replica has under way for an organisation, and for one of its users. */
   organisationMax: 512,
   userMax: 32,
+  /** Those of an organisation that are submitted at once. All organisations share the submitting client. */
+  submittedMax: 48,
   /** How long a hello waits for its registration. A library waits five seconds for a welcome. */
   waitMillis: 4_000,
   /** How long other replicas leave a registration to the client's coordinator. */
@@ -49,6 +52,9 @@ export class TimedRegistrar {
   readonly #underWay = new Counts<Digest>();
   /** The digests of the operations under way. A repeated hello must not add to the load that delays them. */
   readonly #submitted = new Set<Digest>();
+  /** By organisation: the number of submissions, and the functions that begin those which wait. */
+  readonly #submissions = new Counts<Digest>();
+  readonly #waiting = new SetMap<Digest, () => Promise<void>>();
   readonly #changedKeys = new Set<Digest | null>();
   /** Called when the selected clients may have lost their admission. */
   onEnded: ((selects: (client: ClientId) => boolean) => void) | undefined;
@@ -87,6 +93,7 @@ export class TimedRegistrar {
   }
 
   close(): void {
+    this.#waiting.clear();
     for (const { end } of this.#pending.values()) end("busy");
   }
 
@@ -102,15 +109,21 @@ export class TimedRegistrar {
       end = resolve;
     });
     let submission: Promise<void> | undefined;
-    const submit = (): void => {
+    const submit = (): Promise<void> => {
       submission = this.#submit(registration, end);
+      return submission;
+    };
+    const enqueue = (): void => {
+      this.#waiting.add(accountOf(user), submit);
+      void this.#submitNext(accountOf(user));
     };
     const timers = [
-      this.#timing.inBackground(this.#options.coordinates(client) ? 0 : coordinatorMillis, submit),
+      this.#timing.inBackground(this.#options.coordinates(client) ? 0 : coordinatorMillis, enqueue),
       this.#timing.inBackground(waitMillis, () => end("busy")),
     ];
     const verdict = ended.finally(() => {
       for (const timer of timers) timer.stop();
+      this.#waiting.remove(accountOf(user), submit);
       this.#pending.delete(certificate.key);
     });
     this.#pending.set(certificate.key, { certificate, verdict, end });
@@ -121,6 +134,16 @@ export class TimedRegistrar {
 
   #count(user: Digest, change: 1 | -1): void {
     for (const id of [user, accountOf(user)]) this.#underWay.add(id, change);
+  }
+
+  async #submitNext(organisation: Digest): Promise<void> {
+    const [submit] = this.#waiting.get(organisation) ?? [];
+    if (submit === undefined || this.#submissions.of(organisation) >= REGISTRAR_LIMITS.submittedMax) return;
+    this.#waiting.remove(organisation, submit);
+    this.#submissions.add(organisation, 1);
+    await submit();
+    this.#submissions.add(organisation, -1);
+    void this.#submitNext(organisation);
   }
 
   /** A success ends no wait, because this replica may not have executed the registration yet. */

@@ -28,6 +28,7 @@ import { until } from "@destiny/testkit/node/mesh-test-bed";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createReplicaCertificate } from "../identity/certificates.ts";
 import { ClientServer } from "../transport/clients/client-server.ts";
+import { HELLOS_PER_TURN } from "../transport/clients/hello-turns.ts";
 import { Registrar } from "./registrar.ts";
 
 const { fingerprint, ...pems } = await createReplicaCertificate({ replica: 0, cluster: "test", hosts: [] });
@@ -201,16 +202,40 @@ test("a hello that is repeated while a busy cluster has its certificate submits 
 test("one user's or organisation's certificates leave room for those of others, until they have executed", async () => {
   useFakeTimers();
   const { submitted, register } = createRegistrar();
-  const { userMax, organisationMax, waitMillis } = REGISTRAR_LIMITS;
+  const { userMax, organisationMax, submittedMax, waitMillis } = REGISTRAR_LIMITS;
   const isTaken = (device: string, changes = {}): boolean =>
     register(certify(device, changes)) instanceof Promise;
   const countTaken = (length: number, prefix: string, changes = {}): number =>
     Array.from({ length }, (_, index) => isTaken(prefix + index, changes)).filter(Boolean).length;
   expect(countTaken(userMax + 1, "tab", { user: "ann" })).toBe(userMax);
   expect(countTaken(organisationMax, "user")).toBe(organisationMax - userMax);
-  await vi.advanceTimersByTimeAsync(waitMillis);
   expect([isTaken("bob"), isTaken("gus", { organisation: "globex" })]).toEqual([false, true]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(submitted).toHaveLength(submittedMax + 1);
+  submitted[userMax]?.();
+  await vi.advanceTimersByTimeAsync(waitMillis);
+  expect(submitted).toHaveLength(submittedMax + 2);
+
+  // The hellos have stopped waiting. Submitted certificates still count, and the others are dropped.
+  expect(isTaken("phone", { user: "ann" })).toBe(false);
   submitted[0]?.();
   await vi.advanceTimersByTimeAsync(1);
-  expect(isTaken("bob")).toBe(true);
+  expect(submitted).toHaveLength(submittedMax + 2);
+  expect(isTaken("phone", { user: "ann" })).toBe(true);
+});
+
+test("many hellos on one connection are verified over several turns, and answered in their order", async () => {
+  const { registrar, execute } = createRegistrar();
+  const { socket, answers, greet } = await dial(registrar);
+  const [ann, bob] = [certify("ann"), certify("bob", { expiresAt: 1 })];
+  execute({ type: "register", registration: ann.registration });
+  const hellos = Array.from({ length: 4 * HELLOS_PER_TURN }, (_, index) => (index % 3 === 0 ? ann : bob));
+  const checks = vi.spyOn(registrar, "register").mock.calls;
+  socket.cork();
+  for (const each of hellos) greet(each);
+  socket.uncork();
+  while (checks.length === 0) await new Promise(setImmediate);
+  expect(checks.length).toBeLessThanOrEqual(1 + 2 * HELLOS_PER_TURN);
+  await until(() => answers.length === hellos.length);
+  expect(answers).toEqual(hellos.map((each) => (each === ann ? "welcome" : "expired")));
 });

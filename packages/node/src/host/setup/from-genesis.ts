@@ -1,3 +1,4 @@
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ExecutionStateOptions } from "@destiny/core/replica/execution/execution-state";
@@ -72,13 +73,23 @@ export function clientPolicyOf(genesis: Genesis): ClientPolicy {
   return { type: "anyone", clientsMax: parameters.clientsMax, removed, ...common };
 }
 
+/** A certificate's two signatures come with each hello of its key, and again when its registration executes. */
+const CERTIFICATE_VERDICTS_MAX = 16_384;
+
 function issuerPolicyOf(genesis: Genesis): Issuers {
   const { verify } = openEd25519();
+  const verdicts = new BoundedMap<Digest, boolean>(CERTIFICATE_VERDICTS_MAX);
   return {
     keys: new Map([...issuersOf(genesis.admission)].map(([name, key]) => [name, toDigest(fromHex(key))])),
     cluster: clusterOf(genesis),
-    verify: (key, message, signature) =>
-      verify({ publicKey: Buffer.from(key, "latin1"), message, signature }),
+    verify(key, message, signature) {
+      const publicKey = Buffer.from(key, "latin1");
+      // Keys and signatures have fixed lengths.
+      const about = digestOf(publicKey, signature, message);
+      const verdict = verdicts.get(about) ?? verify({ publicKey, message, signature });
+      verdicts.set(about, verdict);
+      return verdict;
+    },
   };
 }
 

@@ -30,6 +30,7 @@ const HELLO_BYTES = 2 + 32 + 64;
 const MESSAGE_BYTES_MAX: number = 2 + 4 + REQUEST_BYTES_MAX;
 /** Time that a refused client gets to read the refusal before the socket is destroyed. */
 const LINGER_MILLIS = 1_000;
+/** For clients without heartbeats. */
 const KEEP_ALIVE_MILLIS = 15_000;
 /** TLS delivers whole records of 16 KiB, which take several seconds when many clients share a thin link. */
 const RECEIVING_SWEEPS = 8;
@@ -37,9 +38,9 @@ const RECEIVING_SWEEPS = 8;
 /**
  * Why a connection is not read from. `checks`: too many bytes of requests are being verified. `turn`: this
  * turn of the event loop has read enough. `frames`: too many bytes of incomplete frames are held. `replies`:
- * the client has too many unread replies.
+ * the client has too many unread replies. `hellos`: its hellos wait to be verified.
  */
-export type PauseReason = "checks" | "turn" | "frames" | "replies";
+export type PauseReason = "checks" | "turn" | "frames" | "replies" | "hellos";
 
 /** The limits, counters and callbacks that a connection gets from its server. */
 export interface ConnectionOwner {
@@ -114,7 +115,7 @@ export class ClientConnection {
     this.#replies = new ReplyQueue(socket, (bytes) => this.#onBacklog(bytes));
     this.#deadline = new Countdown(owner.limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
-    socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
+    if (!this.takesNotices) socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
     socket.on("data", (chunk: Buffer) => this.#read(chunk));
     socket.on("error", () => this.close());
     socket.on("end", () => this.close());

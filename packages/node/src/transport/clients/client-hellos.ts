@@ -17,6 +17,7 @@ import { type ClientAccess, Credential } from "./client-access.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import type { ClientRegistry } from "./client-registry.ts";
 import { type ClientSender, createRefusal } from "./client-sender.ts";
+import { HelloTurns } from "./hello-turns.ts";
 import type { ClientFault, ClientLimits, ClientServerOptions } from "./options.ts";
 
 interface HelloParts {
@@ -32,8 +33,9 @@ export class ClientHellos {
   accepted = 0;
   readonly #parts: HelloParts;
   readonly #fingerprint: string;
-  /** The hellos that wait for a registration, or behind one. A welcome names no client, so their order counts. */
+  /** The hellos that wait for their turn or a registration, or behind one. A welcome names no client. */
   readonly #held = new WeakMap<ClientConnection, { count: number; last: Promise<void> }>();
+  readonly #turns = new HelloTurns();
 
   constructor(parts: HelloParts) {
     this.#parts = parts;
@@ -49,16 +51,27 @@ export class ClientHellos {
       return this.#inOrder(connection, hello, refusalOfUser(client, "not-registered"));
     const refusal = registration === undefined ? this.#refusalOf(client) : null;
     if (refusal !== null) return this.#inOrder(connection, hello, refusal);
+    // A connection's first hello costs less than its handshake, and shows whose turns the others use.
+    const isFirst = connection.clients.size === 0 && !this.#held.has(connection);
+    const verify = () => this.#verify(connection, hello);
+    const verdict = isFirst || hello.signature === undefined ? verify() : this.#turns.run(connection, verify);
+    if (verdict !== undefined) this.#inOrder(connection, hello, verdict);
+  }
+
+  /** Forgets a closed connection. */
+  forget(connection: ClientConnection): void {
+    this.#turns.forget(connection);
+  }
+
+  /** Checks a hello's signatures. Returns undefined if it has closed the connection. */
+  #verify(connection: ClientConnection, hello: Hello): MaybePromise<Refusal | null | undefined> {
+    const { users } = this.#parts.options;
+    const { client, registration } = hello;
     if (!this.#isAuthentic(connection, hello))
-      return connection.refuse(refusalAsUnsigned(client, RefusalCode.BadSignature), "hello-signature");
-    if (registration === undefined) return this.#inOrder(connection, hello, null);
-    const verdict =
-      options.users === undefined ? "unknown-organisation" : options.users.register(client, registration);
-    this.#inOrder(
-      connection,
-      hello,
-      andThen(verdict, (each) => refusalOfVerdict(client, each)),
-    );
+      return void connection.refuse(refusalAsUnsigned(client, RefusalCode.BadSignature), "hello-signature");
+    if (registration === undefined) return null;
+    const verdict = users === undefined ? "unknown-organisation" : users.register(client, registration);
+    return andThen(verdict, (each) => refusalOfVerdict(client, each));
   }
 
   /** Null if the present state admits the client. */
@@ -73,7 +86,11 @@ export class ClientHellos {
   }
 
   /** Answers a hello when its refusal is known and the connection's earlier hellos are answered. */
-  #inOrder(connection: ClientConnection, hello: Hello, refusal: MaybePromise<Refusal | null>): void {
+  #inOrder(
+    connection: ClientConnection,
+    hello: Hello,
+    refusal: Refusal | null | Promise<Refusal | null | undefined>,
+  ): void {
     const held = this.#held.get(connection) ?? { count: 0, last: Promise.resolve() };
     if (held.count === 0 && !(refusal instanceof Promise)) return this.#answer(connection, hello, refusal);
     if (held.count >= CLIENTS_PER_CONNECTION_MAX) return connection.close("crowded");

@@ -32,8 +32,6 @@ import {
 import { newTraffic } from "./traffic.ts";
 
 const SWEEP_MILLIS = 1_000;
-/** What the check of a hello's signature takes from the bytes that one turn of the event loop may read. */
-const SIGNED_HELLO_COST_BYTES = 4_096;
 
 /** A message that only a client which has said hello may send. */
 type LaterMessage = Exclude<ClientMessage, { type: "hello" }> | ReadMessage;
@@ -195,8 +193,6 @@ export class ClientServer {
     const hello = unlessMalformed(() => decodeSignedHello(frame));
     if (hello === null) return refuse(connection, "malformed");
     this.#hellos.onHello(connection, hello);
-    if (this.#registry.has(connection))
-      this.#budgets.of(connection).turns.spend(connection, SIGNED_HELLO_COST_BYTES);
   }
 
   #deliver(access: ClientAccess, message: LaterMessage): MaybePromise<void> {
@@ -273,6 +269,7 @@ export class ClientServer {
   #onClosed(connection: ClientConnection, fault: ClientFault | undefined): void {
     this.#budgets.forget(connection);
     this.#reads.forget(connection);
+    this.#hellos.forget(connection);
     this.#registry.remove(connection);
     const [first] = connection.clients;
     if (fault !== undefined && !this.#closed) this.#options.report(fault, first);

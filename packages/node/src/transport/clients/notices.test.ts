@@ -28,7 +28,7 @@ beforeEach(async () => {
     ...{ replica: 1, cluster: CLUSTER, listen: { host: "127.0.0.1", port: 0 } },
     ...{ certPem: certificate.certPem, keyPem: certificate.keyPem },
     epochs: FIRST_EPOCH,
-    limits: { silentSweepsMax: 1 },
+    limits: { silentSweepsMax: 2 },
     coordinatorOf: () => 2,
     noticeFor: () => notice,
     admits: () => true,
@@ -78,7 +78,7 @@ test("an overloaded replica notifies its clients unasked", async () => {
 });
 
 test("a client's link that is cut silently closes at both ends, and reopens when the network returns", async () => {
-  await new Promise((resolve) => setTimeout(resolve, 2_500)); // Nobody says anything but heartbeats.
+  await new Promise((resolve) => setTimeout(resolve, 3_500)); // Nobody says anything but heartbeats.
   expect([told, faults]).toEqual([[notice, "up"], []]);
   cable.cut = true;
   await until(() => told.length === 3);
