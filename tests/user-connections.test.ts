@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openClient } from "@destiny/client/calls/open-client";
 import { LinkPool } from "@destiny/client/links/link-pool";
+import { openSocket } from "@destiny/client/links/open-socket";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { createIssuerFile } from "@destiny/node/configuration/issuer-file";
 import {
@@ -219,4 +220,16 @@ test.concurrent("a revocation on shared connections ends only its user", async (
   await until("the end of the idle client", () => eve.key.user?.error?.reason === "revoked");
   await expect(open("eve")).rejects.toMatchObject({ reason: "revoked" });
   for (const client of [bob, await open("joe")]) await client.submit(Uint8Array.of(0));
+});
+
+test("a new user finds its coordinator with one connection to each replica", async () => {
+  const { description } = cluster.local;
+  const connectionsOfNewUser = async (): Promise<number> => {
+    const { key: seed, certificate } = await seeded(randomUUID());
+    const pool = { openSocket: vi.fn(openSocket) };
+    await (await openClient({ cluster: description, pool, seed, certificate })).close();
+    return pool.openSocket.mock.calls.length;
+  };
+  // On a busy machine, a registration may be late and need another attempt.
+  await expect.poll(connectionsOfNewUser).toBe(description.replicas.length);
 });

@@ -256,6 +256,7 @@ export class Client {
       key: this.#parts.key,
       prefer: (replica) => this.#session.prefer(replica, this.#timer.now()),
       signal: this.#lifetime.signal,
+      links: this.#pool,
       isPlaced: this.#parts.first !== undefined,
     });
   }
@@ -340,6 +341,7 @@ export class Client {
 
   #createLinkEvents(): LinkEvents {
     return {
+      isIdle: () => this.#reachability.wasReached && this.calls.queue.isEmpty,
       up: (replica, coordinator, roundTrip) => {
         this.#admission.onUp(replica);
         this.#session.linkUp(replica, coordinator, this.#timer.now(), roundTrip);

@@ -1,10 +1,15 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import type { LinkPool } from "../links/link-pool.ts";
+import { LinkPool } from "../links/link-pool.ts";
 import type { ClientParts } from "./client-parts.ts";
 import type { ConnectOptions, FullOptions } from "./connect-options.ts";
-import { drawNearest, type Probe, probeNearest, seedFor } from "./nearest.ts";
+import { type Distances, type Probe, probeNearest, seedFor } from "./nearest.ts";
+
+interface Placement extends Pick<ClientParts, "key" | "first"> {
+  readonly probe?: Probe | undefined;
+  readonly distances?: Distances | undefined;
+}
 
 /**
  * Gives a new client its first coordinator, for which a new key may be drawn again.
@@ -16,7 +21,7 @@ export async function placeClient(
   { coordinator, connectMillis }: FullOptions,
   { key, hasNewKey }: Pick<ClientParts, "key" | "hasNewKey">,
   pool: LinkPool | undefined,
-): Promise<Pick<ClientParts, "key" | "first"> & { readonly probe?: Probe | undefined }> {
+): Promise<Placement> {
   const { clientSessions } = rulesOf(cluster);
   const mayChoose = hasNewKey || (clientSessions && awaitReplicas !== false);
   if (coordinator === "assigned" || !mayChoose) return { key, first: undefined };
@@ -27,8 +32,10 @@ export async function placeClient(
       : { key, first };
   if (coordinator !== "nearest") return placeAt(coordinator);
   const signal = AbortSignal.timeout(Math.ceil(connectMillis / 2));
-  if (!clientSessions || pool?.epochs.epoch !== (cluster.epoch ?? 0))
-    return placeAt(await drawNearest(cluster, signal, key));
-  const probe = await probeNearest({ cluster, key, signal, pool });
-  return { key, first: probe?.replica, probe };
+  const continues = clientSessions && pool?.epochs.epoch === (cluster.epoch ?? 0);
+  const probe = await probeNearest({ cluster, key, signal, pool: continues ? pool : new LinkPool(cluster) });
+  const distances = probe?.distances;
+  if (continues) return { key, first: probe?.replica, probe, distances };
+  probe?.link?.close();
+  return { ...placeAt(probe?.replica), distances };
 }

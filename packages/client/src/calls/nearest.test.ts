@@ -4,10 +4,12 @@ import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterDescription } from "../cluster-description.ts";
+import { LinkPool } from "../links/link-pool.ts";
 import { ProofVerifier } from "../proof-verifier.ts";
-import { chooseFrom, drawNearest, findNearer, seedFor } from "./nearest.ts";
+import { Ranking } from "../ranking/ranking.ts";
+import { chooseFrom, drawNearest, findNearer, keepNearest, seedFor } from "./nearest.ts";
 import { openClient } from "./open-client.ts";
 
 const scripted = new ScriptedCluster(3);
@@ -64,6 +66,40 @@ test.each([{}, { seed: new Uint8Array(32) }])(
     await expect.poll(connections).toEqual([0, 0, 0]);
   },
 );
+
+test("a client ranks the other replicas by the round trips of its probes", async () => {
+  const cluster = await replicasAt([0, 100_000, 100]);
+  const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
+  const orderOfNewClient = async (): Promise<number[]> => {
+    const client = await openClient({ cluster, proofs });
+    open.push(client);
+    await vi.waitUntil(() => client.ranking.roundTrip(1) > 0, 10_000);
+    return client.ranking.besides(0);
+  };
+  await expect.poll(orderOfNewClient).toEqual([2, 1]);
+});
+
+test.each([
+  { sent: 1, trip: 100_000, seeks: true },
+  { sent: 0, trip: 100_000, seeks: false },
+  { sent: 1, trip: 1_000, seeks: false },
+])("after $sent messages to a coordinator at $trip µs, a client probes again: $seeks", async (row) => {
+  const client = { cluster: await replicasAt([0, 0, 0]), coordinator: 0, ranking: new Ranking(3) };
+  client.ranking.onRoundTrip(0, row.trip);
+  const dial = vi.spyOn(LinkPool.prototype, "open").mockReturnValue(null);
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+  const [key, links, end] = [
+    openEd25519().keyFromSeed(seedFor(0, 3)),
+    { sentCount: 0 },
+    new AbortController(),
+  ];
+  keepNearest(client, { key, links, prefer() {}, signal: end.signal, isPlaced: true });
+  links.sentCount += row.sent;
+  vi.advanceTimersToNextTimer();
+  end.abort();
+  expect(dial.mock.calls.length > 0).toBe(row.seeks);
+});
 
 test("or the one that its program names", async () => {
   const cluster = await replicasAt([0, 0, 0]);

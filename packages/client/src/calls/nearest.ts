@@ -4,7 +4,9 @@ import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client
 import type { ClientId } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { toDigest } from "@destiny/core/wire/reader";
+import type { Channel } from "@destiny/core/wire/signed-hello";
 import { openEd25519, SEED_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { andThen } from "@destiny/system/time/maybe-promise";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { ClientKey } from "../keys/client-key.ts";
 import { drawClientId } from "../links/draw-session.ts";
@@ -12,13 +14,15 @@ import { hellosOf } from "../links/hellos.ts";
 import { type Link, LinkPool } from "../links/link-pool.ts";
 import { SharedLinks } from "../links/shared-links.ts";
 import { BUSY_MILLIS, MILLIS } from "../ranking/durations.ts";
+import type { Ranking } from "../ranking/ranking.ts";
+import { ProbeHellos } from "./probe-hellos.ts";
 
 /** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
 const PROBED_REPLICAS_MAX = 32;
 /** Number of measurements in which a replica must be nearer than the coordinator. */
 const MEASUREMENTS_BEFORE_MOVE = 3;
 /**
- * Interval between later searches. The nearest replica may have been down, or the client may have left that
+ * Mean interval between later searches. The nearest replica may have been down, or the client may have left that
  * replica for another reason.
  */
 const SEEK_AGAIN_MILLIS = 600_000;
@@ -31,28 +35,44 @@ interface Search {
   readonly prefer: (replica: ReplicaId) => void;
   readonly signal: AbortSignal;
   readonly isPlaced: boolean;
+  readonly links: Pick<SharedLinks, "sentCount">;
 }
 
 interface LocatedClient {
   readonly cluster: ClusterDescription;
   readonly coordinator: ReplicaId | null;
+  readonly ranking: Ranking;
 }
 
 /**
  * Calls `prefer` with the nearest replica shortly after the start, unless the client `isPlaced` there, and
  * later with any replica that is clearly nearer than the client's coordinator. Stops when the signal aborts.
+ * A search costs every replica a handshake, so a client that is idle or has a near coordinator makes none.
  */
-export function keepNearest(client: LocatedClient, { key, prefer, signal, isPlaced }: Search): void {
-  const seek = async (isFirst: boolean): Promise<void> => {
-    const { cluster, coordinator } = client;
-    let found: ReplicaId | undefined;
-    if (isFirst) found = await drawNearest(cluster, signal, key);
-    else if (coordinator !== null) found = await findNearer(cluster, key, coordinator, signal);
+export function keepNearest(client: LocatedClient, { key, prefer, signal, isPlaced, links }: Search): void {
+  let sentBefore = links.sentCount;
+  const findFirst = async ({ cluster, ranking }: LocatedClient): Promise<ReplicaId | undefined> => {
+    const probe = await probeNearest({ cluster, key, signal, pool: new LinkPool(cluster) });
+    probe?.link?.close();
+    probe?.distances.passTo(ranking);
+    return probe?.replica;
+  };
+  const findLater: typeof findFirst = async ({ cluster, coordinator, ranking }) => {
+    const isIdle = links.sentCount === sentBefore;
+    sentBefore = links.sentCount;
+    if (isIdle || coordinator === null || !isLonger(ranking.roundTrip(coordinator), 0)) return undefined;
+    return findNearer(cluster, key, coordinator, signal);
+  };
+  const seek = async (find: typeof findFirst): Promise<void> => {
+    const { cluster } = client;
+    const found = await find(client);
     if (signal.aborted) return;
     if (found !== undefined && cluster === client.cluster) prefer(found);
-    timer = setTimeout(() => void seek(false), SEEK_AGAIN_MILLIS).unref();
+    timer = seekLater();
   };
-  let timer = setTimeout(() => void seek(!isPlaced), isPlaced ? SEEK_AGAIN_MILLIS : MILLIS.timeout).unref();
+  const seekLater = (): NodeJS.Timeout =>
+    setTimeout(() => void seek(findLater), SEEK_AGAIN_MILLIS * (0.5 + Math.random())).unref();
+  let timer = isPlaced ? seekLater() : setTimeout(() => void seek(findFirst), MILLIS.timeout).unref();
   signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
 }
 
@@ -76,6 +96,7 @@ export async function drawNearest(
 ): Promise<ReplicaId | undefined> {
   const probe = await probeNearest({ cluster, key, signal, pool: new LinkPool(cluster) });
   probe?.link?.close();
+  probe?.distances.close();
   return probe?.replica;
 }
 
@@ -89,23 +110,49 @@ export interface Probe {
   readonly link: Link | null;
 }
 
+/** The round trips of a survey, whose probes of distant replicas may still be open. */
+export interface Distances {
+  /** Tells the ranking all round trips when the last probe has ended. */
+  passTo(ranking: Ranking): void;
+  close(): void;
+}
+
 /** As {@link drawNearest}, but leaves the link to the chosen replica open. The caller closes that link. */
 export async function probeNearest(
   survey: Omit<RoundTripSurvey, "replicas" | "graceMillis">,
-): Promise<Probe | undefined> {
+): Promise<(Probe & { readonly distances: Distances }) | undefined> {
   const { cluster } = survey;
-  const replicas = sampleReplicas(cluster);
-  const measure = () => measureRoundTrips({ ...survey, replicas, graceMillis: BUSY_MILLIS });
-  let answers = await measure();
-  // The first welcome of a certified key may have waited for its registration, and then measures no distance.
-  if (survey.key.user !== undefined && [...answers.trips.values()].some((trip) => isLonger(trip, 0))) {
-    for (const { link } of answers.probes) link?.close();
-    answers = await measure();
-  }
+  const answers = await measureRoundTrips({
+    ...survey,
+    replicas: sampleReplicas(cluster),
+    graceMillis: BUSY_MILLIS,
+  });
   const replica = drawFrom(answers, cluster);
-  for (const probe of answers.probes) if (probe.replica !== replica) probe.link?.close();
-  if (replica === undefined) return undefined;
-  return answers.probes.find((probe) => probe.replica === replica) ?? newProbe(survey, replica);
+  const distances = endProbes(answers, replica);
+  if (replica === undefined) return void distances.close();
+  return {
+    ...(answers.probes.find((probe) => probe.replica === replica) ?? newProbe(survey, replica)),
+    distances,
+  };
+}
+
+/** Closes all probes but one. Unanswered ones stay open briefly, so that the second nearest replica is known. */
+function endProbes({ probes, trips, waiting }: Measurement, kept: ReplicaId | undefined): Distances {
+  const others = probes.filter(({ replica }) => replica !== kept);
+  for (const { replica, link } of others) if (!waiting.has(replica)) link?.close();
+  const close = (): void => {
+    for (const { link } of others.splice(0)) link?.close();
+  };
+  const ended = new Promise<void>((resolve) => {
+    if (waiting.size === 0) resolve();
+    else setTimeout(resolve, MILLIS.prompt).unref();
+  }).then(close);
+  const tell = (ranking: Ranking): void => {
+    for (const [replica, trip] of trips) ranking.onRoundTrip(replica, trip);
+    // A replica without a round trip would count as near. A later welcome corrects the figure.
+    for (const replica of waiting) ranking.onRoundTrip(replica, MILLIS.prompt * 1000);
+  };
+  return { close, passTo: (ranking) => void ended.then(() => tell(ranking)) };
 }
 
 /** A probe that has no link yet. */
@@ -194,30 +241,39 @@ interface RoundTripSurvey {
 export interface Answers {
   /** The round-trip time of each replica that has answered the hello. */
   readonly trips: ReadonlyMap<ReplicaId, Micros>;
-  /** The replicas that report high load. */
+  /** The replicas whose gates make calls wait, or that report high load (up to version 0.7.0). */
   readonly crowded: ReadonlySet<ReplicaId>;
   /** Whether several replicas propose, and a client's id alone selects its proposer, as in MirBFT. */
   readonly hasBuckets?: boolean;
 }
 
+/** Later answers still change `trips` and `waiting`. */
+interface Measurement extends Answers {
+  readonly probes: readonly Probe[];
+  /** The replicas whose links have been neither up nor down. */
+  readonly waiting: ReadonlySet<ReplicaId>;
+}
+
 /** Sends a hello to each replica over a new connection, and measures the round-trip times. The links stay open. */
-async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers & { probes: readonly Probe[] }> {
+async function measureRoundTrips(survey: RoundTripSurvey): Promise<Measurement> {
   const { cluster, replicas, signal, graceMillis } = survey;
   const trips = new Map<ReplicaId, Micros>();
   const crowded = new Set<ReplicaId>();
   const proposers = new Set<ReplicaId>();
+  const waiting = new Set(replicas);
+  const order = survey.key.user && new ProbeHellos();
   let assigns = false;
   let probes: readonly Probe[] = [];
   let grace: NodeJS.Timeout | undefined;
   await new Promise<void>((resolve) => {
-    const waiting = new Set(replicas);
     const settle = (replica: ReplicaId): void => {
+      order?.onSettled(replica);
       waiting.delete(replica);
       if (waiting.size === 0) resolve();
     };
     const up = (replica: ReplicaId, proposer: ReplicaId, trip: Micros): void => {
       proposers.add(proposer);
-      if (waiting.has(replica)) trips.set(replica, trip);
+      if (waiting.has(replica)) trips.set(replica, order?.roundTripOf(replica, trip) ?? trip);
       if (graceMillis !== undefined) grace ??= setTimeout(resolve, graceMillis);
       settle(replica);
     };
@@ -225,15 +281,17 @@ async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers & { p
     if (signal.aborted || waiting.size === 0) return resolve();
     const notice = (replica: ReplicaId, it: Notice): void => {
       assigns ||= it.assigns;
-      if (it.crowded) crowded.add(replica);
+      if (it.crowded || it.queue?.isContended) crowded.add(replica);
     };
     const events = { up, down: settle, message: () => undefined, notice };
     probes = replicas.map((replica) => {
       const probe = newProbe(survey, replica);
-      const user = { ...hellosOf(cluster.cluster, probe.client, survey.key), events };
-      return { ...probe, link: probe.links.open(replica, user) };
+      const hellos = hellosOf(cluster.cluster, probe.client, survey.key);
+      const signHello = (channel: Channel) =>
+        andThen(order?.turnOf(replica), () => hellos.signHello(channel));
+      return { ...probe, link: probe.links.open(replica, { ...hellos, signHello, events }) };
     });
   });
   clearTimeout(grace);
-  return { probes, trips, crowded, hasBuckets: !assigns && proposers.size > 1 };
+  return { probes, trips, waiting, crowded, hasBuckets: !assigns && proposers.size > 1 };
 }

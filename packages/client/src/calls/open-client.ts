@@ -24,12 +24,8 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
   const user = await openUser(options, key, pool, full.connectMillis);
   key.user = user;
   const begun = runningMillis();
-  const { probe, ...placed } = await placeClient(
-    options,
-    full,
-    { key, hasNewKey },
-    isOwnPool ? pool : undefined,
-  );
+  const ownPool = isOwnPool ? pool : undefined;
+  const { probe, distances, ...placed } = await placeClient(options, full, { key, hasNewKey }, ownPool);
   let client: Client | undefined;
   try {
     const { proofs, close } =
@@ -38,11 +34,13 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
         : { proofs: options.proofs, close: async () => undefined };
     const release = (): Promise<void> => {
       user?.stop();
+      distances?.close();
       return close();
     };
     const shared = { cluster, pool, onEpoch: options.onEpoch, openLocalLink, sharesLinks, proofs, release };
     const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
     client = new Client({ ...shared, ...placed, options: { ...full, connectMillis }, hasNewKey }, probe);
+    if (client.cluster === cluster) distances?.passTo(client.ranking);
     startRenewals(client);
     client.start();
     // The session now holds the link, and must be able to close it at the end of the epoch.

@@ -8,6 +8,8 @@ import { UNLISTED_REASON } from "../links/connection-limits.ts";
 export class Reachability {
   /** The replicas that refuse the client's key, while they are at least f + 1. */
   refusedBy: ReplicaId[] | null = null;
+  /** Whether enough links have been up since the last {@link reset}. */
+  wasReached = false;
   /** For each replica whose link is down, the reason. */
   readonly #linkErrors = new Map<ReplicaId, string>();
   /** Settles the promise that {@link wait} has returned. */
@@ -39,6 +41,7 @@ export class Reachability {
   reset(): void {
     this.#linkErrors.clear();
     this.refusedBy = null;
+    this.wasReached = false;
   }
 
   /** Resolves {@link wait} when enough links are up: a quorum for plain replies, otherwise one. */
@@ -46,7 +49,9 @@ export class Reachability {
     const needed = replyScheme.kind === "plain" ? faults.quorum : 1;
     let up = 0;
     for (const link of links) if (link.up) up += 1;
-    if (up >= needed) this.#onReached?.();
+    if (up < needed) return;
+    this.wasReached = true;
+    this.#onReached?.();
   }
 
   /** Updates and returns {@link refusedBy}. Rejects {@link wait} if the cluster refuses the key. */

@@ -1,3 +1,5 @@
+import { IdleDials } from "./idle-dials.ts";
+
 /**
  * Maximum number of concurrent handshakes of one process with one replica. A replica accepts 256 from one
  * address.
@@ -9,6 +11,8 @@ const HANDSHAKES_MAX = 32;
  * would share the processor, so all of them would miss their deadline and start again.
  */
 export class HandshakeQueue {
+  /** Where idle links wait before they enter this queue. */
+  readonly idle: IdleDials = new IdleDials();
   readonly #waitingStarts = new Set<() => void>();
   readonly #isPaced: boolean;
   #runningCount = 0;

@@ -1,36 +1,48 @@
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import type { RequestWriter } from "./request-writer.ts";
 
-/** Interval between the heartbeats of a connection that sends nothing else. The replica echoes each one. */
-const HEARTBEAT_MILLIS = 2000;
-/** Number of heartbeat intervals without data from the replica after which the connection is closed. */
-const SILENT_HEARTBEATS_MAX = 5;
+const TICK_MILLIS = 2000;
+/** A connection that sends nothing else sends a heartbeat so often. Replicas up to 0.7.0 close it after 30 s. */
+const IDLE_MILLIS_MAX = 20_000;
+const IDLE_TICKS_MAX = 10;
+/** If nothing arrives after a message, a heartbeat follows at the one tick, and the connection fails at the other. */
+const SILENT_TICKS = { heartbeat: 2, failure: 9 } as const;
 
 /**
- * Sends a connection's heartbeats, and fails a silent connection. Silence is counted in heartbeats rather than
- * by the clock, so that a pause of this process does not count against the replica.
+ * Sends a connection's heartbeats, which the replica echoes, and fails a silent connection. Silence is counted
+ * in ticks rather than by the clock, so that a pause of this process does not count against the replica.
  */
 export class Heartbeat {
   readonly #timer: NodeJS.Timeout;
-  /** Whether a message was sent since the last interval began. */
-  #hasSent = false;
-  #silentHeartbeats = 0;
+  /** Ticks since anything was sent. */
+  #idleTicks = 0;
+  /** Ticks since the first message that no data has followed; null if there is none. */
+  #silentTicks: number | null = null;
 
-  constructor(writer: RequestWriter, fail: (error: Error) => void, millis: number = HEARTBEAT_MILLIS) {
+  constructor(
+    writer: Pick<RequestWriter, "write">,
+    fail: (error: Error) => void,
+    millis: number = TICK_MILLIS,
+  ) {
+    const idleTicksMax = Math.min(Math.floor(IDLE_MILLIS_MAX / millis), IDLE_TICKS_MAX);
     this.#timer = setInterval(() => {
-      this.#silentHeartbeats += 1;
-      if (this.#silentHeartbeats > SILENT_HEARTBEATS_MAX) return fail(new Error("the replica is silent"));
-      if (!this.#hasSent) writer.write(HEARTBEAT);
-      this.#hasSent = false;
+      this.#idleTicks += 1;
+      if (this.#silentTicks !== null) this.#silentTicks += 1;
+      if (this.#silentTicks === SILENT_TICKS.failure) return fail(new Error("the replica is silent"));
+      if (this.#silentTicks !== SILENT_TICKS.heartbeat && this.#idleTicks < idleTicksMax) return;
+      writer.write(HEARTBEAT);
+      this.#idleTicks = 0;
+      this.#silentTicks ??= SILENT_TICKS.heartbeat;
     }, millis);
   }
 
   onSent(): void {
-    this.#hasSent = true;
+    this.#idleTicks = 0;
+    this.#silentTicks ??= 0;
   }
 
   onData(): void {
-    this.#silentHeartbeats = 0;
+    this.#silentTicks = null;
   }
 
   stop(): void {

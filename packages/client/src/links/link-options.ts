@@ -10,6 +10,7 @@ export interface LinkOptions {
   readonly context: SecureContext;
   /** Opens the TCP connection; a direct one by default. */
   readonly openSocket?: OpenSocket | undefined;
+  /** The time between the ticks of the `Heartbeat`. */
   readonly heartbeatMillis?: number | undefined;
   readonly welcomeMillis?: number;
   /** Whether handshakes wait in a paced `HandshakeQueue`. */
@@ -22,7 +23,7 @@ export interface LinkOptions {
    */
   readonly hurriesUntil?: number;
   /**
-   * Called with the reason when a connection or an attempt has ended, before the clients get their `down`
+   * Called with the reason when a connection or an attempt has ended or is late, before the clients get their `down`
    * event.
    */
   readonly onDown?: (reason: Error) => void;

@@ -20,6 +20,8 @@ export interface LinkEvents {
   notice(replica: ReplicaId, notice: Notice): void;
   /** The replica answered a certified read. Only clients that make such reads need this method. */
   read?(replica: ReplicaId, reply: ReadReply): void;
+  /** Whether nothing waits for the link, which then dials after others. If absent, something always waits. */
+  isIdle?(): boolean;
 }
 
 /** A client that uses a link: a TLS connection, a relay at a gateway, or a link within one process. */

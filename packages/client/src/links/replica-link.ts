@@ -17,22 +17,16 @@ import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { userRefusalIn } from "@destiny/core/wire/user-refusal";
-import { Countdown } from "@destiny/system/time/running-time";
 import { decodeEpochNotice } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
 import { NOTICE_PROTOCOLS, READ_PROTOCOLS, SIGNING_PROTOCOL } from "./client-protocols.ts";
 import { CLIENTS_PER_CONNECTION_MAX, RefusedHelloError } from "./connection-limits.ts";
-import { handshakeQueueOf } from "./handshake-queue.ts";
+import { Dialer, REDIAL_MILLIS } from "./dialer.ts";
 import { Heartbeat } from "./heartbeat.ts";
-import { type LinkOptions, tlsOptionsOf } from "./link-options.ts";
+import type { LinkOptions } from "./link-options.ts";
 import type { LinkUser } from "./link-user.ts";
-import { bindingOf, fingerprintOf, openTls } from "./open-tls.ts";
+import { bindingOf, fingerprintOf } from "./open-tls.ts";
 import { RequestWriter } from "./request-writer.ts";
-
-/** Timeout from the start of a connection attempt to the replica's welcome. */
-const WELCOME_TIMEOUT_MILLIS = 5000;
-const REDIAL_MIN_MILLIS = 50;
-const REDIAL_MAX_MILLIS = 5000;
 
 /** The state of one client on the link. */
 interface Attachment {
@@ -61,14 +55,10 @@ export class ReplicaLink {
    * Writes to the connection. Defined from the check of the replica's certificate until the connection ends.
    */
   #writer: RequestWriter | undefined;
-  /** Frees this link's place in the queue of handshakes. */
-  #leaveQueue: (() => void) | undefined;
-  /** The timer for the next connection attempt, or for repeating the refused hellos. */
+  readonly #dialer: Dialer;
+  /** The timer for repeating the refused hellos. */
   #timer: NodeJS.Timeout | undefined;
-  #welcomeTimeout: Countdown | undefined;
   #heartbeat: Heartbeat | undefined;
-  /** Ends the connection, or the attempt to open one; undefined if there is neither. */
-  #disconnect: ((reason: Error) => void) | undefined;
   #takesReads = false;
   /** What hellos are signed for; undefined if the replica knows no signed hellos. */
   #binding: Digest | undefined;
@@ -77,11 +67,15 @@ export class ReplicaLink {
    * this holds.
    */
   #isBehind = false;
-  #welcomedAt = Number.POSITIVE_INFINITY;
-  #failureCount = 0;
 
   constructor(options: LinkOptions) {
     this.#options = options;
+    this.#dialer = new Dialer(options, {
+      isIdle: () => [...this.#users.values()].every(({ user }) => user.events.isIdle?.() === true),
+      secured: (socket, fail) => this.#beginProtocol(socket, fail),
+      late: (reason) => this.#reportDown(reason),
+      closed: (reason) => this.#onClose(reason),
+    });
   }
 
   /** Attaches a client. The link dials when the first client attaches. */
@@ -90,7 +84,7 @@ export class ReplicaLink {
     this.#users.set(user.client, attachment);
     if (!this.knows(user.client)) this.#countedClients.set(user.client, false);
     if (this.#writer !== undefined) this.#sendHello(attachment);
-    else if (this.#users.size === 1 && this.#disconnect === undefined) this.dial();
+    this.#dialer.start();
   }
 
   /** Detaches a client. The connection is closed when the last client detaches. */
@@ -100,7 +94,7 @@ export class ReplicaLink {
     if (this.#users.size > 0) return;
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.#disconnect?.(new Error("nobody uses the link any more"));
+    this.#dialer.stop();
   }
 
   /** Whether no client is attached. */
@@ -110,7 +104,7 @@ export class ReplicaLink {
 
   /** Whether the replica has welcomed a client on the present connection. */
   get isWelcomed(): boolean {
-    return this.#welcomedAt !== Number.POSITIVE_INFINITY;
+    return this.#dialer.isWelcomed;
   }
 
   /** Whether the connection can take one more client. */
@@ -126,47 +120,6 @@ export class ReplicaLink {
   /** Whether the replica has welcomed this client. */
   isUp(client: Digest): boolean {
     return this.#users.get(client)?.welcomed === true;
-  }
-
-  /** Starts a connection attempt. After a failure the link redials automatically. */
-  dial(): void {
-    const { clientHost, clientPort } = this.#options.address;
-    this.#disconnect = (reason) => this.#onClose(reason);
-    this.#leaveQueue = handshakeQueueOf(clientHost, clientPort, this.#options.isPaced).enter(() =>
-      this.#open(),
-    );
-  }
-
-  #open(): void {
-    const { address, openSocket, welcomeMillis = WELCOME_TIMEOUT_MILLIS } = this.#options;
-    const attempt = new AbortController();
-    this.#disconnect = (reason) => attempt.abort(reason);
-    const late = (): void => this.#disconnect?.(new Error(`no welcome within ${welcomeMillis} ms`));
-    this.#welcomeTimeout = new Countdown(welcomeMillis, late);
-    const target = { host: address.clientHost, port: address.clientPort };
-    openTls(
-      target,
-      tlsOptionsOf(this.#options),
-      { signal: attempt.signal, openSocket },
-      {
-        failed: (error) => this.#onClose(error),
-        secured: (socket) => this.#onSecure(socket),
-      },
-    );
-  }
-
-  #onSecure(socket: TLSSocket): void {
-    let reason: Error | undefined;
-    const fail = (error: Error): void => {
-      reason ??= error;
-      socket.destroy();
-    };
-    this.#disconnect = fail;
-    socket.setNoDelay(true);
-    socket.on("error", fail);
-    socket.once("end", () => fail(new Error("the replica closed the connection")));
-    socket.once("close", () => this.#onClose(reason ?? new Error("the connection broke")));
-    this.#beginProtocol(socket, fail);
   }
 
   /**
@@ -201,7 +154,7 @@ export class ReplicaLink {
     const hello = (binding !== undefined && user.signHello?.({ fingerprint, binding })) || user.hello;
     if (!(hello instanceof Promise)) return this.#writeHello(attachment, hello);
     // A page may never answer, so its connection frees its places among the handshakes of both ends.
-    this.#leaveQueue?.();
+    this.#dialer.endHandshake();
     writer?.write(HEARTBEAT);
     hello.then(
       (signed) => writer === this.#writer && this.#writeHello(attachment, signed),
@@ -263,7 +216,7 @@ export class ReplicaLink {
     if (attachment?.welcomed === true) return attachment.user.events.message(address.id, message);
     if (message.type === "refusal") return this.#onRefusal(message, fail);
     // A reply to a detached client is ignored. Only a reply before the first welcome is a protocol error.
-    if (this.#welcomedAt === Number.POSITIVE_INFINITY) throw new DecodeError("a reply before the welcome");
+    if (!this.isWelcomed) throw new DecodeError("a reply before the welcome");
   }
 
   /**
@@ -289,7 +242,7 @@ export class ReplicaLink {
     if (code === RefusalCode.NotAdmitted && timestamp !== 0) return;
     const reason = new RefusedHelloError(refusal);
     const attachment = this.#users.get(client);
-    if (this.#welcomedAt === Number.POSITIVE_INFINITY) {
+    if (!this.isWelcomed) {
       // The replica closes a connection whose first hello it refuses. Another client goes first on the next connection.
       if (attachment !== undefined && this.#users.delete(client)) this.#users.set(client, attachment);
       return fail(reason);
@@ -306,7 +259,7 @@ export class ReplicaLink {
     this.#countedClients.set(client, false);
     const [attachment, reason] = [this.#users.get(client), new RefusedHelloError(refusal)];
     // The refusal may also answer a repeated hello, so later welcomes could no longer be matched.
-    if (this.#awaitingWelcome.some(({ user }) => user.client === client)) this.#disconnect?.(reason);
+    if (this.#awaitingWelcome.some(({ user }) => user.client === client)) this.#dialer.disconnect(reason);
     else if (attachment !== undefined) this.#dropClient(attachment, reason);
     return true;
   }
@@ -314,13 +267,13 @@ export class ReplicaLink {
   /** Ends the link of one client, and the connection if no other client uses it. */
   #dropClient(attachment: Attachment, reason: Error): void {
     if (this.#users.get(attachment.user.client) !== attachment) return;
-    if (this.#users.size === 1) return this.#disconnect?.(reason);
+    if (this.#users.size === 1) return this.#dialer.disconnect(reason);
     attachment.welcomed = false;
     this.#retryLater(attachment, reason);
   }
 
   #retryLater(attachment: Attachment | undefined, reason: Error): void {
-    this.#timer ??= setTimeout(() => this.#repeatHellos(), REDIAL_MAX_MILLIS * (0.5 + Math.random() / 2));
+    this.#timer ??= setTimeout(() => this.#repeatHellos(), REDIAL_MILLIS.max * (0.5 + Math.random() / 2));
     attachment?.user.events.down(this.#options.address.id, reason);
   }
 
@@ -334,9 +287,7 @@ export class ReplicaLink {
   #onWelcome({ replica, coordinator }: ReplicaMessage & { type: "welcome" }): void {
     const { address } = this.#options;
     if (replica !== address.id) throw new DecodeError(`it says that it is replica ${replica}`);
-    this.#welcomeTimeout?.stop();
-    this.#leaveQueue?.();
-    this.#welcomedAt = Math.min(this.#welcomedAt, performance.now());
+    this.#dialer.onWelcome();
     const greeted = this.#awaitingWelcome.shift();
     if (greeted !== undefined) {
       greeted.welcomed = true;
@@ -351,25 +302,16 @@ export class ReplicaLink {
   }
 
   #onClose(reason: Error): void {
-    this.#welcomeTimeout?.stop();
-    if (performance.now() - this.#welcomedAt > REDIAL_MAX_MILLIS) this.#failureCount = 0;
-    this.#welcomedAt = Number.POSITIVE_INFINITY;
     this.#heartbeat?.stop();
     clearTimeout(this.#timer);
-    this.#leaveQueue?.();
+    this.#timer = undefined;
     this.#writer = undefined;
-    this.#disconnect = undefined;
     this.#countedClients = new Map([...this.#users.keys()].map((client) => [client, false]));
     this.#awaitingWelcome = [];
-    if (this.#users.size === 0) return;
-    const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failureCount, 16), REDIAL_MAX_MILLIS);
-    if (performance.now() >= (this.#options.hurriesUntil ?? 0)) this.#failureCount += 1;
-    // The delay is random, from half to all of the span, so that clients do not reconnect simultaneously.
-    const redial = (): void => {
-      this.#timer = undefined;
-      this.dial();
-    };
-    this.#timer = setTimeout(redial, span * (0.5 + Math.random() / 2));
+    if (this.#users.size > 0) this.#reportDown(reason);
+  }
+
+  #reportDown(reason: Error): void {
     this.#options.onDown?.(reason);
     for (const attachment of [...this.#users.values()]) {
       attachment.welcomed = false;

@@ -22,6 +22,8 @@ interface LatestEvents {
  */
 export class SharedLinks {
   readonly epochs: LinkSource["epochs"];
+  /** The number of messages that have been sent. */
+  sentCount = 0;
   readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, SharedLink & { readonly latest: LatestEvents }>();
 
@@ -52,7 +54,10 @@ export class SharedLinks {
       get up() {
         return link.up;
       },
-      send: (message) => link.send(message),
+      send: (message) => {
+        this.sentCount += 1;
+        link.send(message);
+      },
       close: () => {
         if (!users.delete(events) || users.size > 0) return;
         this.#links.delete(replica);
@@ -62,7 +67,7 @@ export class SharedLinks {
   }
 
   #dial(replica: ReplicaId, user: LinkUser): SharedLink | null {
-    const users = new Set<LinkEvents>();
+    const users = new Set([user.events]);
     const latest: LatestEvents = {};
     const notify = (event: (events: LinkEvents) => void): typeof event => {
       for (const events of users) event(events);
@@ -85,6 +90,7 @@ export class SharedLinks {
         for (const each of users) each.message(from, reply);
       },
       read: (from, reply) => void notify((each) => each.read?.(from, reply)),
+      isIdle: () => [...users].every((each) => each.isIdle?.() === true),
     };
     const link = this.#pool.open(replica, { ...user, events });
     if (link === null) return null;

@@ -271,22 +271,4 @@ describe("a client", () => {
     const { timestamp } = await (await open({ certificate })).submit(Uint8Array.of(1));
     expect(timestamp / TICKS_PER_MILLI).toBeLessThan(end + 1_000);
   });
-
-  test("does not take the wait for its registration for a distance", async () => {
-    const { open, fakes } = await replicas(() => undefined);
-    let isRegistered = false;
-    for (const fake of fakes) {
-      const { script } = fake;
-      // Replica 2 registers the key first, and only replica 1 answers later hellos in time.
-      fake.script = (...given) => {
-        if (fake.id === 1 && isRegistered) script(...given);
-        if (fake.id !== 2 || isRegistered) return;
-        setTimeout(() => {
-          isRegistered = true;
-          script(...given);
-        }, 100);
-      };
-    }
-    expect((await open({ coordinator: "nearest" })).coordinator).toBe(1);
-  });
 });
