@@ -25,6 +25,7 @@ import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { engineText, epochText, servicesText } from "../cluster/epoch-text.ts";
 import { type ClientOptions, descriptionPath, withClusterOptions } from "../cluster/find-cluster.ts";
+import { gateRemarksOf, namedGateOf } from "../cluster/gate-facts.ts";
 import { historyText } from "../cluster/history-text.ts";
 import { instanceTable } from "../cluster/instance-table.ts";
 import { linkTable } from "../cluster/link-table.ts";
@@ -141,7 +142,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     const replicas = statuses.map((report, replica) =>
       report === null
         ? { replica, member: epoch.members[replica], answers: false }
-        : { answers: true, ...report },
+        : { answers: true, ...report, gate: namedGateOf(report, genesis.admission.names) },
     );
     const settings = { ...trust, history: historyOf(genesis), issuers: issuerFactsOf(found) };
     printJson({
@@ -167,6 +168,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
       ...importWarningsOf(reports),
       ...conversionRemarksOf(reports),
       ...clientWarningsOf(reports),
+      ...gateRemarksOf(reports, genesis.admission.names).map(printable),
       ...timeWarningsOf(reports),
       ...quotaWarningsOf(reports),
     ])

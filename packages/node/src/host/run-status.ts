@@ -2,6 +2,7 @@ import { Replica, type ReplicaStatus } from "@destiny/core/replica/replica";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { epochOf } from "../genesis/epoch.ts";
 import { epochReportOf, fromGenesis } from "../observability/epoch-facts.ts";
+import { gateStatusOf } from "../observability/gate-status.ts";
 import { limitOf, linkReportOf } from "../observability/link-report.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { ClientServerStatistics } from "../transport/clients/options.ts";
@@ -37,6 +38,10 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
       .map((totals) => ({ ...totals, link: linkReportOf(run.links.of(totals.peer)) })),
     limit: limitOf(run.links),
     clients: clients?.statistics() ?? EMPTY_CLIENT_STATISTICS,
+    gate:
+      driver.replica instanceof Replica
+        ? gateStatusOf(driver.replica.gate.report(), core.issuers)
+        : undefined,
     store: disk.store.statistics(),
     disk: run.diskSpace,
     held: driver.held,

@@ -6,6 +6,7 @@ import type { ClientServerStatistics } from "../transport/clients/options.ts";
 import type { PeerStatistics } from "../transport/mesh/options.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
+import type { GateStatus } from "./gate-status.ts";
 import type { LinkReport, ThroughputLimit } from "./link-report.ts";
 
 /** The signer that is in force for a member, as far as the reporting replica has executed. */
@@ -57,6 +58,8 @@ export interface NodeStatus {
   readonly peers: readonly PeerStatus[];
   readonly limit: ThroughputLimit;
   readonly clients: ClientServerStatistics;
+  /** Absent while the machine is no member. */
+  readonly gate?: GateStatus | undefined;
   readonly store: StoreStatistics;
   readonly disk?: DiskSpace | null;
   /** Number of effects that wait for the disk. */

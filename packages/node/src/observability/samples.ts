@@ -3,6 +3,7 @@ import type { IssuerUsage } from "@destiny/core/replica/wiring/replica-status";
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { StoreStatistics } from "../store/store-types.ts";
 import type { ClientServerStatistics } from "../transport/clients/options.ts";
+import type { GateAccount, GateStatus } from "./gate-status.ts";
 import type { NodeStatus, PeerStatus } from "./node-status.ts";
 import { REPLICA_READINGS, type Reading } from "./replica-readings.ts";
 
@@ -19,6 +20,7 @@ export type MetricsSource = Pick<
   | "store"
   | "disk"
   | "clients"
+  | "gate"
   | "held"
   | "misbehaviour"
   | "awaitedApproval"
@@ -197,6 +199,40 @@ interface Family<T> {
   readonly states: (source: MetricsSource) => readonly T[];
 }
 
+const GATE: Family<GateStatus> = {
+  readings: [
+    ["gate_places", "Requests that the gate allows between signing and execution", ({ places }) => places],
+    ["gate_taken_places", "Places of the gate that requests and permits hold", ({ taken }) => taken],
+    ["gate_waiting_sessions", "Sessions that wait for a place", ({ waiting }) => waiting],
+    [
+      "gate_refusals_total",
+      "Waits for a place that ended with OVERLOADED in this epoch",
+      ({ refused }) => refused,
+    ],
+  ],
+  labelNames: [],
+  labels: () => ({}),
+  states: ({ gate }) => (gate === undefined ? [] : [gate]),
+};
+
+const GATE_ACCOUNTS: Family<GateAccount> = {
+  readings: [
+    [
+      "gate_account_waiting_sessions",
+      "Waiting sessions of the most affected organisations and keys",
+      ({ waiting }) => waiting,
+    ],
+    [
+      "gate_account_recent_refusals",
+      "Refusals of the most affected organisations and keys in the last one to two minutes",
+      ({ refused }) => refused,
+    ],
+  ],
+  labelNames: ["account"],
+  labels: ({ organisation, key = "" }) => ({ account: organisation ?? key }),
+  states: ({ gate }) => gate?.accounts ?? [],
+};
+
 /** Updates the metrics that are derived from the replica's state, at each scrape. */
 export class Samples {
   readonly #registry: Registry;
@@ -209,6 +245,8 @@ export class Samples {
       this.#updaterOf(unlabelledFamily(STORE_READINGS, ({ store }) => store)),
       this.#updaterOf(unlabelledFamily(CLIENT_READINGS, ({ clients }) => clients)),
       this.#updaterOf(unlabelledFamily(HOST_READINGS, (source) => source)),
+      this.#updaterOf(GATE),
+      this.#updaterOf(GATE_ACCOUNTS),
       this.#updaterOf({
         readings: INSTANCE_READINGS,
         // Prometheus uses the label `instance` for the scraped target and renames ours, so

@@ -13,6 +13,7 @@ import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { ListenAddresses } from "../configuration/replica-settings.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
+import type { GateStatus } from "./gate-status.ts";
 import type { LinkReport, ThroughputLimit } from "./link-report.ts";
 import type { NodeStatus, SignerInForce } from "./node-status.ts";
 import type { QueryReport } from "./query-report.ts";
@@ -135,6 +136,8 @@ export interface StatusReport
   readonly clients: number;
   /** Connected clients whose libraries do not prove their keys. Absent up to version 0.5.0. */
   readonly oldClients?: number | undefined;
+  /** The places for calls, and who waits for one. Absent up to version 0.7.0. */
+  readonly gate?: GateStatus | undefined;
   readonly queuedBytes: number;
   readonly instances: readonly InstanceStatus[];
   /** Counts of refused input from peers and clients, keyed by `peer reason`. */
@@ -214,6 +217,7 @@ export function statusReport(
     transfer,
     clients,
     oldClients: status.clients.oldClients,
+    gate: status.gate,
     queuedBytes,
     time: core.time,
     quota: core.quota,

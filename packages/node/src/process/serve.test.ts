@@ -109,6 +109,12 @@ describe("a cluster of three", () => {
     }, 15_000);
   }, 20_000);
 
+  test("the status and the metrics show the gate", async () => {
+    const { gate } = (await (await fetch(url(0, "/status"))).json()) as StatusReport;
+    expect(gate).toMatchObject({ waiting: 0, refused: 0, accounts: [] });
+    expect(await (await fetch(url(0, "/metrics"))).text()).toMatch(/^destiny_gate_places [1-9]\d*$/m);
+  });
+
   test("the live report has the replica's own status and its view of its peers", async () => {
     const { replicas: reports } = (await (await fetch(url(1, "/live"))).json()) as LiveReport;
     expect(reports).toHaveLength(1);
