@@ -53,9 +53,7 @@ export interface Notice {
    * batches.
    */
   readonly assigns: boolean;
-  /**
-   * Whether the replica is close to overload, so that another nearby replica would serve the client better.
-   */
+  /** Replicas up to 0.7.0 set this when they are close to overload. Later ones report `isContended`. */
   readonly crowded: boolean;
   /** Present exactly if the link also carries inquiries. */
   readonly queue?: QueueReport;

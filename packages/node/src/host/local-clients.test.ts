@@ -44,7 +44,7 @@ async function bed(isTrusted: boolean) {
   onTestFinished(() => client.close());
   const requests: Request[] = [];
   const notices = { of: (id: string) => ({ client: id, latest: 0, assigns: true, crowded: false }) };
-  const replica = { notices, coordinatorOf: () => 0 };
+  const replica = { notices, gate: { forget: vi.fn() }, coordinatorOf: () => 0 };
   const driver = {
     submit: (request: Request) => requests.push(request),
     reassign: () => undefined,
@@ -57,7 +57,7 @@ async function bed(isTrusted: boolean) {
     return local.send({ type: "plain", client, timestamp, seq: 5, entry: 0, results });
   };
   const serve = (epoch = 0) => local.serve({ epoch, id: 0, replica, driver });
-  return { local, client, dialled, requests, next, execute, serve };
+  return { local, client, dialled, requests, next, execute, serve, gate: replica.gate };
 }
 
 test("a trusted replica's execution answers a request, which needs no connection and no verification", async () => {
@@ -69,6 +69,13 @@ test("a trusted replica's execution answers a request, which needs no connection
   execute(request);
   expect(await reply).toMatchObject({ seq: 5, proof: null, outcomes: [{ ok: true }] });
   expect([local.trusts(client.id), dialled.has(0)]).toEqual([true, false]);
+});
+
+test("the gate forgets a client that closes", async () => {
+  const { client, serve, gate } = await bed(true);
+  serve();
+  await client.close();
+  expect(gate.forget.mock.calls).toEqual([[client.id]]);
 });
 
 test("without trust, the reply of the client's own replica does not suffice", async () => {

@@ -19,6 +19,7 @@ export interface Seat {
 export interface LocalServer extends Seat {
   readonly replica: {
     readonly notices: { of(client: Digest): Notice };
+    readonly gate: { forget(client: Digest): void };
     coordinatorOf(client: Digest): ReplicaId;
   };
   readonly driver: {
@@ -72,7 +73,9 @@ export class LocalClients {
       },
       send: (message) => this.#submit(attachment, message),
       close: () => {
-        if (this.#isOpen(attachment)) this.#attachments.delete(user.client);
+        if (!this.#isOpen(attachment)) return;
+        this.#attachments.delete(user.client);
+        this.#serverOf(attachment)?.replica.gate.forget(user.client);
       },
     };
   }
@@ -123,10 +126,6 @@ export class LocalClients {
     this.#tell(attachment, (events) => events.up(server.id, coordinator, 0));
   }
 
-  /**
-   * The notice never says that the replica is crowded, because a local client costs the replica more at
-   * another coordinator.
-   */
   #sendNotice(attachment: Attachment, { id, replica }: LocalServer): void {
     const notice = replica.notices.of(attachment.user.client);
     this.#tell(attachment, (events) => events.notice(id, notice));

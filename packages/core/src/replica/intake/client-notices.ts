@@ -43,10 +43,15 @@ export class ClientNotices {
     this.#parts = parts;
   }
 
-  /** The present notice for a client. Only the driver knows whether the replica is crowded. */
-  of(client: Digest): Notice {
+  /** The highest timestamp that a client must not use again. */
+  latestOf(client: Digest): number {
     const { clients, time } = this.#parts.state;
-    const latest = Math.max(clients.latest(client), lastOrdered(client, clients, time));
+    return Math.max(clients.latest(client), lastOrdered(client, clients, time));
+  }
+
+  /** The present notice for a client. The gate takes it as sent. */
+  of(client: Digest): Notice {
+    const latest = this.latestOf(client);
     const assigns = this.#parts.orderer.routing.partitioned;
     this.#parts.handler.gate.onNotice(client);
     return { client, latest, assigns, crowded: false, queue: this.#report(client) };

@@ -18,7 +18,6 @@ import type {
 } from "../../transport/clients/options.ts";
 import { DEFAULT_CLIENT_LIMITS } from "../../transport/clients/options.ts";
 
-import { OverloadDetector } from "../driver/overload-detector.ts";
 import type { Refusals } from "../driver/refusals.ts";
 import type { ReplicaDriver } from "../driver/replica-driver.ts";
 import { clientPolicyOf } from "./from-genesis.ts";
@@ -55,17 +54,15 @@ export function openClientServer(
   { driver, replica, port, refusals, exports, log, plainReplies, users }: ClientServerParts,
 ): Promise<ClientServer> {
   const clientPolicy = clientPolicyOf(configuration.genesis);
-  const overload = new OverloadDetector();
   return ClientServer.open(
     {
       ...portOptionsOf(configuration, refusals),
       replica: configuration.id,
       cluster: configuration.preamble.cluster,
       coordinatorOf: (client) => replica.coordinatorOf(client),
-      noticeFor: (client) => ({
-        ...replica.notices.of(client),
-        crowded: replica.assigns && overload.crowded,
-      }),
+      noticeFor: (client) => replica.notices.of(client),
+      latestOf: (client) => replica.notices.latestOf(client),
+      onLeft: (client) => replica.gate.forget(client),
       callerOf: (key) => replica.userState.users?.callerOf(key) ?? key,
       onInquire: (inquiry) => driver.inquire(inquiry),
       admits: (client) => isAdmitted(clientPolicy, client) || isTrustedReader(clientPolicy, client),

@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto";
 import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
 import { CLOCK_TIMESTAMP_MAX } from "@destiny/core/kernel/ids";
 import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "@destiny/core/wire/client-id";
@@ -11,11 +10,6 @@ import type { ClientRegistry } from "./client-registry.ts";
 import type { ClientLimits, ClientServerOptions } from "./options.ts";
 import { RecentReplies } from "./recent-replies.ts";
 
-/**
- * A crowded replica notifies about one in this many clients per sweep. If all clients left at once, they
- * would overload the next replica.
- */
-const CLIENTS_PER_NOTICE = 20;
 /** The clients whose floors are checked in one sweep. */
 const FLOORS_PER_SWEEP = 2_048;
 /**
@@ -130,14 +124,13 @@ export class ClientSender {
     if (!this.takesReports(access)) return;
     const notice = this.noticeFor(access);
     const queue = { wait: 0, batchBytes: 0, ...notice.queue, isProgressing: true };
-    this.sendNotice(access, { ...notice, crowded: false, queue });
+    this.sendNotice(access, { ...notice, queue });
   }
 
   /** Called once a second. */
   sweep(): void {
     this.#recent.sweep();
     this.#tellFloors();
-    if (this.#options.noticeFor(NO_CLIENT).crowded) this.#askSomeToLeave();
   }
 
   /** Whether the client's library needs equal replies of f + 1 replicas. */
@@ -155,7 +148,8 @@ export class ClientSender {
 
   /** The timestamp above which an evicted session of the client's identity must continue. */
   #floorOf(client: ClientId): number {
-    return this.#options.noticeFor(identityOf(client) + EVICTED_SESSIONS).latest;
+    const evicted = identityOf(client) + EVICTED_SESSIONS;
+    return this.#options.latestOf?.(evicted) ?? this.#options.noticeFor(evicted).latest;
   }
 
   /** Tells clients of a floor that has risen, because a request below it would end with an unknown outcome. */
@@ -170,16 +164,9 @@ export class ClientSender {
       const floor = this.#floorOf(next.value);
       for (const access of this.#registry.of(next.value).filter(({ toldFloor }) => toldFloor < floor)) {
         access.toldFloor = floor;
-        this.sendNotice(access, { ...this.noticeFor(access), crowded: false });
+        this.sendNotice(access);
       }
     }
-  }
-
-  #askSomeToLeave(): void {
-    const clients = [...this.#registry.names()];
-    for (let told = 0; told < clients.length; told += CLIENTS_PER_NOTICE)
-      for (const access of this.#registry.of(clients[randomInt(clients.length)] as ClientId))
-        this.sendNotice(access);
   }
 }
 

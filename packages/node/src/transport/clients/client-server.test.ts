@@ -180,6 +180,17 @@ test("hello, welcome, a request, an assignment and a reply", async () => {
   expect(bed.faults).toEqual([]);
 });
 
+test("the replica learns when a client's last connection has closed", async () => {
+  const left: string[] = [];
+  const bed = await open({}, { onLeft: (client) => void left.push(client) });
+  const [first, second] = [await new Guest(bed).hello().sign(bed), await new Guest(bed).hello().sign(bed)];
+  first.socket.destroy();
+  await until(() => bed.server.statistics().connections === 1);
+  expect(left).toEqual([]);
+  second.socket.destroy();
+  await expect.poll(() => left).toEqual([ALICE]);
+});
+
 test("a request keeps no more memory alive than its own", async () => {
   const bed = await open();
   const guest = await new Guest(bed).hello().welcome();

@@ -222,7 +222,7 @@ export class ClientServer {
         access,
         request.timestamp > notice.latest ? Credential.NewRequest : Credential.Signature,
       );
-      if (this.#sender.takesReports(access)) this.#sender.sendNotice(access, { ...notice, crowded: false });
+      if (this.#sender.takesReports(access)) this.#sender.sendNotice(access, notice);
     };
     const reject = (): void => this.#sender.refuse(access, request.timestamp, RefusalCode.BadSignature);
     return onSubmit(request, { prove, reject });
@@ -240,7 +240,7 @@ export class ClientServer {
     if (!this.#sender.takesReports(access)) return this.#sender.askForRequests(access, inquiry);
     if (access.isProven) return this.#options.onInquire?.(inquiry);
     // A digest can be guessed, so the client must send the signed request to get its reply.
-    const notice = { ...this.#sender.noticeFor(access), crowded: false };
+    const notice = this.#sender.noticeFor(access);
     const unsent = inquiry.requests.filter(
       (each) => each.timestamp <= notice.latest && !access.hasSent(each),
     );
@@ -271,6 +271,8 @@ export class ClientServer {
     this.#reads.forget(connection);
     this.#hellos.forget(connection);
     this.#registry.remove(connection);
+    for (const client of connection.clients)
+      if (this.#registry.of(client).length === 0) this.#options.onLeft?.(client);
     const [first] = connection.clients;
     if (fault !== undefined && !this.#closed) this.#options.report(fault, first);
   }

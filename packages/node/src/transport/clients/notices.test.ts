@@ -71,12 +71,6 @@ test("a client learns which of its timestamps have passed, before its welcome an
   expect(told).toEqual([notice]);
 });
 
-test("an overloaded replica notifies its clients unasked", async () => {
-  notice = { ...usual, crowded: true };
-  await until(() => told.length === 3);
-  expect(told).toEqual([usual, "up", notice]);
-});
-
 test("a client's link that is cut silently closes at both ends, and reopens when the network returns", async () => {
   await new Promise((resolve) => setTimeout(resolve, 3_500)); // Nobody says anything but heartbeats.
   expect([told, faults]).toEqual([[notice, "up"], []]);

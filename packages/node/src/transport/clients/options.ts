@@ -180,11 +180,12 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly cluster: Digest;
   /** Returns the client's current coordinator, which is sent in the welcome. */
   readonly coordinatorOf: (client: Digest) => ReplicaId;
-  /**
-   * Returns the notice for a client. Notices are sent before the welcome, after a stale timestamp or nonce,
-   * and when the replica is crowded.
-   */
+  /** Returns the notice for a client. Notices are sent before the welcome, and after a stale timestamp or nonce. */
   readonly noticeFor: (client: Digest) => Notice;
+  /** Returns a notice's `latest` alone, which grants no permit. */
+  readonly latestOf?: (client: Digest) => number;
+  /** Called when a connection has closed, for each of its clients that has shown a credential on no other. */
+  readonly onLeft?: (client: Digest) => void;
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
   /** Absent below feature level 7. */
