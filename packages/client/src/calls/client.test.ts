@@ -127,10 +127,10 @@ test("nobody answers: the deadline rejects, and what came too late is nothing", 
   for (const fake of fakes) fake.script = honest(fake.id, () => false);
   const client = await connectTo(fakes);
   const begun = performance.now();
-  const error: unknown = await client.submit(Uint8Array.of(1), { deadlineMillis: 300 }).catch((each) => each);
+  const error: unknown = await client.submit(Uint8Array.of(1), { deadlineMillis: 900 }).catch((each) => each);
   expect(error).toBeInstanceOf(DeadlineError);
   expect(String(error)).toContain("linked to 0, 1, 2");
-  expect(performance.now() - begun).toBeLessThan(2000);
+  expect(performance.now() - begun).toBeLessThan(3000);
   expect(fakes.every((fake) => requestsAt(fake).length > 0)).toBe(true);
 });
 

@@ -90,7 +90,7 @@ export class Moves {
 
   /** Begins or ends the search for a candidate. Runs after requests are signed, and returns when to call again. */
   search(now: Micros): Micros {
-    const { submissions, permits, coordination, sender } = this.#parts;
+    const { submissions, coordination, sender } = this.#parts;
     this.#runStopwatches(now);
     if (!this.#isWaiting || coordination.coordinator === null) {
       this.endSearch(now);
@@ -101,10 +101,7 @@ export class Moves {
       sender.askAll();
       if (!submissions.underWay) return this.#waive(now);
     }
-    if (coordination.hasNoChoice) this.candidate = null;
-    else this.#chooseCandidate(isGone, now);
-    const searchAt = coordination.hasNoChoice ? NEVER : this.#searchAt(isGone);
-    if (this.candidate !== null && permits.isGranted(this.candidate)) return now + 1;
+    const searchAt = this.#continueSearch(isGone, now);
     return Math.min(searchAt, this.#lacksChoice && !sender.asksAll ? this.#censoredAt : NEVER);
   }
 
@@ -192,6 +189,16 @@ export class Moves {
     const atGate = followsAdvice ? (retryMicros / 2) * this.#jitter : patience;
     const lateAt = isGone ? 0 : Math.min(this.#replyWait.reaches(patience), this.#gateWait.reaches(atGate));
     return Math.max(lateAt, this.#budget.at, Math.ceil(this.#searchedAt + RETRIES.usual * retryMicros));
+  }
+
+  #continueSearch(isGone: boolean, now: Micros): Micros {
+    const { coordination, permits } = this.#parts;
+    if (coordination.hasNoChoice) {
+      this.candidate = null;
+      return NEVER;
+    }
+    this.#chooseCandidate(isGone, now);
+    return this.candidate !== null && permits.isGranted(this.candidate) ? now + 1 : this.#searchAt(isGone);
   }
 
   #chooseCandidate(isGone: boolean, now: Micros): void {

@@ -136,17 +136,7 @@ export class Replica {
     this.#checkpointer = checkpointer;
     this.#work = new CheckpointWork(parameters.checkpointBytes, quota);
     const handler: RequestHandler = new RequestHandler({
-      ...{
-        ...state,
-        self,
-        orderer,
-        parameters,
-        epoch,
-        port: this.#port,
-        proofs,
-        callerOf,
-        links: given.links,
-      },
+      ...{ ...state, ...common, orderer, parameters, epoch, proofs, callerOf, links: given.links },
       tell: (client, uploadWait) => this.notices.send(client, uploadWait === undefined ? {} : { uploadWait }),
       reply: (reply) => outbox.push({ type: "reply", reply }),
     });
@@ -168,10 +158,7 @@ export class Replica {
     const { live, unanimous } = this.queries;
     this.reads = new CertifiedReads({ ...options, ...common, live, users }, state.sources, unanimous);
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, witness, timed };
-    const { links } = given;
-    const served = { handler, queue: handler.queue, gate: this.gate, notices: this.notices };
-    const peers = { self, faults, transit, unheard: silence.unheard, orderer, status: this.#status };
-    this.#balancer = links && this.assigns ? new ClientBalancer({ ...served, ...peers, links }) : undefined;
+    this.#balancer = this.#createBalancer(silence);
     this.#pump = this.#createPump();
     this.#parts = this.#listParts();
   }
@@ -348,6 +335,15 @@ export class Replica {
       push: (effect) => this.#options.outbox.push(effect),
       covered: (seq) => this.#proofs.retire(epoch.slotsBefore + seq, parameters.checkpointPeriod),
       installed: (seq) => this.#onInstalled(epoch.slotsBefore + seq),
+    });
+  }
+
+  #createBalancer({ unheard }: Silence): ClientBalancer | undefined {
+    const { self, faults, links, transit } = this.#options;
+    if (links === undefined || !this.assigns) return undefined;
+    return new ClientBalancer({
+      ...{ self, faults, links, transit, unheard, orderer: this.#orderer, status: this.#status },
+      ...{ notices: this.notices, handler: this.#handler, queue: this.#handler.queue, gate: this.gate },
     });
   }
 

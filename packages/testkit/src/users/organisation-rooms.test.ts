@@ -1,13 +1,13 @@
 // The limits that each replica keeps by itself.
 
 import { FaultModel } from "@destiny/core/kernel/fault-model";
+import { LOST_MICROS } from "@destiny/core/kernel/flow";
+import { UNMEASURED_LINKS } from "@destiny/core/kernel/peer-links";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { Assignments } from "@destiny/core/ordering/dqbft/assignments";
 import type { OrdererContext } from "@destiny/core/ordering/orderer";
 import { ReassignmentRouting } from "@destiny/core/ordering/reassignment-routing";
 import { defaultParameters } from "@destiny/core/parameters";
-import { LOST_MICROS } from "@destiny/core/kernel/flow";
-import { UNMEASURED_LINKS } from "@destiny/core/kernel/peer-links";
 import { START } from "@destiny/core/replica/base/order-position";
 import { type ClientRead, type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import { Gate } from "@destiny/core/replica/intake/gate/gate";

@@ -6,7 +6,7 @@ import type { ClientId } from "../../../wire/client-id.ts";
 import { ClientPlaces } from "../../../wire/client-places.ts";
 import type { Request } from "../../../wire/request.ts";
 import { accountOf } from "../../../wire/user-id.ts";
-import { type GateReport, GateRefusals } from "./gate-report.ts";
+import { GateRefusals, type GateReport } from "./gate-report.ts";
 import { type Place, Places } from "./places.ts";
 import { Turns } from "./turns.ts";
 
