@@ -67,15 +67,17 @@ export class OrderPrimary {
   /** Proposes one O-value if the pacer allows, and records it as accepted. Returns its entries, or null. */
   propose(): OrderList | null {
     this.readings.hasNews = false;
-    const { context, instances, log } = this.#options;
+    const { context, instances, log, assignments } = this.#options;
     const { order } = instances;
     if (!order.mayPropose) return null;
     const lastProposed = order.nextSlot - 1;
     // Wait until the proposals that a new view repeats are accepted, because `log.next` depends on them
     // (dqbft.md 6).
     if (log.accepted < lastProposed) return null;
-    const available = this.#queue.available();
     const idle = order.decided >= lastProposed;
+    const available = this.#queue.available();
+    // A slot for each move of a crowd would fill a thin link with votes. Moves go with the next reference instead.
+    if (!idle && assignments.waiting > 0 && !this.#queue.hasReference) return null;
     const full = available >= context.parameters.orderEntriesMax;
     if (!this.#pacer.ready({ count: available, full, idle })) return null;
     this.#pacer.proposed(available);

@@ -53,6 +53,10 @@ export class OrderQueue {
     this.#assignments = assignments;
   }
 
+  get hasReference(): boolean {
+    return this.#orderable(1).length > 0;
+  }
+
   /** How many entries could be proposed now, counted up to the size of one O-value. */
   available(): number {
     const { entriesMax, assignmentsMax } = this.#limits;
