@@ -1,5 +1,6 @@
 import { BULK_BYTES_MIN } from "@destiny/core/kernel/flow";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { Random } from "@destiny/core/kernel/random";
 import type { Ranking } from "../ranking/ranking.ts";
 import { MoveBudget } from "./move-budget.ts";
 import type { Permits } from "./permits.ts";
@@ -38,7 +39,7 @@ export class Moves {
   /** The part of that wait since the gate's last answer. */
   readonly #gateSilence = new Stopwatch();
   /** A number that differs among clients, and a factor from 1 to 2 that follows from it. */
-  readonly #seed: number;
+  #seed: number;
   readonly #jitter: number;
   #searchedAt: Micros = -NEVER;
   #forgottenAt: Micros = -NEVER;
@@ -184,9 +185,10 @@ export class Moves {
   }
 
   #searchAt(isGone: boolean): Micros {
-    const { followsAdvice = true, retryMicros } = this.#parts.options;
+    const { followsAdvice = true, retryMicros, retryMaxMicros } = this.#parts.options;
     const patience = this.#patience;
-    const atGate = followsAdvice ? (retryMicros / 2) * this.#jitter : patience;
+    const forBytes = Math.min(MICROS_PER_BYTE * this.#parts.permits.wanted, retryMaxMicros);
+    const atGate = forBytes + (followsAdvice ? (retryMicros / 2) * this.#jitter : patience);
     const lateAt = isGone ? 0 : Math.min(this.#replyWait.reaches(patience), this.#gateWait.reaches(atGate));
     return Math.max(lateAt, this.#budget.at, Math.ceil(this.#searchedAt + RETRIES.usual * retryMicros));
   }
@@ -214,6 +216,8 @@ export class Moves {
     if (this.candidate === null) return;
     if (!isFree) this.#budget.spend(now);
     this.#refundUntil = isFree ? 0 : now + this.#parts.options.retryMicros;
+    // Clients that have chosen alike choose differently the next time.
+    this.#seed = new Random(this.#seed).below(0x1_0000);
     links.dial(this.candidate);
   }
 

@@ -2,6 +2,7 @@ import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import { Forward } from "../../wire/forward.ts";
+import type { AssignRequest } from "../../wire/messages.ts";
 import { RefusalCode } from "../../wire/reply.ts";
 import { BUNDLE_BYTES_MAX, isSupported, REQUEST_BYTES_MAX, type Request } from "../../wire/request.ts";
 import type { Answered } from "../execution/executor.ts";
@@ -278,6 +279,16 @@ export class RequestHandler {
   onEvicted(moved: readonly Digest[]): void {
     this.onInstalled();
     for (const client of moved) this.onAssigned(client);
+  }
+
+  /** A request that waits at the gate would be ordered after its client's move, and so cross the links in vain. */
+  onLeaving({ client, coordinator }: Pick<AssignRequest, "client" | "coordinator">): void {
+    if (
+      coordinator !== this.#options.self &&
+      this.gate.isWaiting(client) &&
+      this.#options.orderer.routing.partitioned
+    )
+      this.#queue.yield((each) => each !== client);
   }
 
   onAssigned(client: Digest): void {

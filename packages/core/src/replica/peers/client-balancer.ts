@@ -23,6 +23,7 @@ const SETTLE_PERIODS = 3;
  * The longest wait for a client's assignment to execute. A client that ignores advice gets none for as long.
  */
 const PATIENCE_PERIODS = 15;
+const CROWD = { sessionsPerReplica: 8, bytesEach: 16_384 };
 const NEVER = Number.NEGATIVE_INFINITY;
 
 interface SizedRequest {
@@ -114,9 +115,8 @@ export class ClientBalancer {
       links.areSaturated ||
       transit?.isBacklogged === true ||
       (this.#laggards.has(self) && this.#peers.some((peer) => links.of(peer).incomingBytes > 0));
-    const heldBytes = isLimited ? this.#countHeld() : 0;
-    // A crowd spreads by itself, and advice for each of its sessions would fill the link.
-    if (isLimited && !this.#parts.gate.isContended) this.#advise();
+    const [heldBytes, holders] = isLimited ? this.#countHeld() : [0, 0];
+    if (isLimited && !this.#isCrowd(heldBytes, holders)) this.#advise();
     // Behind long queues a busy session is served rarely, and must not be forgotten in between.
     this.#age((SAMPLE_WEIGHT / batchSeconds) * Math.min(1, (this.#servedBytes + 1) / (heldBytes + 1)));
     this.#servedBytes = 0;
@@ -129,9 +129,10 @@ export class ClientBalancer {
     return session;
   }
 
-  /** Counts the sessions that wait here, even if nothing of theirs has executed. Returns their bytes. */
-  #countHeld(): number {
+  /** Counts the sessions that wait here, even if nothing of theirs has executed. Returns their bytes and number. */
+  #countHeld(): [number, number] {
     const { self, queue, handler, gate } = this.#parts;
+    const holders = new Set<ClientId>();
     let total = 0;
     for (const { client, bytes } of [...queue.held(), ...gate.asks()]) {
       if (handler.coordinatorOf(client) !== self) continue;
@@ -139,8 +140,16 @@ export class ClientBalancer {
       session.bytes = Math.max(session.bytes, bytes.length);
       session.activeIn = this.#period;
       total += bytes.length;
+      holders.add(client);
     }
-    return total;
+    return [total, holders.size];
+  }
+
+  /** The gates spread many sessions with few bytes each. Advice for each of these would fill the link. */
+  #isCrowd(heldBytes: number, holders: number): boolean {
+    const { gate, faults } = this.#parts;
+    const areMany = gate.isContended || this.#sessions.size > CROWD.sessionsPerReplica * faults.n;
+    return areMany && heldBytes <= CROWD.bytesEach * holders;
   }
 
   /** Advises each active client of this replica to move or to stay. */

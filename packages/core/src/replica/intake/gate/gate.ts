@@ -171,16 +171,23 @@ export class Gate {
   }
 
   #sweep(session: Session, now: Micros): void {
-    const { isPending, holdsRequestOf } = this.#parts;
-    const { ask, permit, client } = session;
+    const { isPending } = this.#parts;
+    const { ask, permit } = session;
     if (ask !== null && now - ask.at >= STALE_MICROS) this.#endAsk(session);
-    // The request of a client that moves here enters only when the assignment has executed.
-    if (permit !== null && now - permit.since >= (holdsRequestOf(client) ? LOST_MICROS : REPORT_MICROS))
-      this.#endPermit(session, 0);
-    for (const [request, place] of session.placed)
+    if (permit !== null) this.#checkPermit(session, permit, now);
+    for (const [request, place] of session.placed) {
       if (now - place.since >= LOST_MICROS || !isPending(request)) this.#free(session, request, place);
+      else this.#places.onPending(place, now);
+    }
     session.waiting = session.waiting.filter(isPending);
     if (session.waiting.length === 0) this.#turns.delete(pathOf("signed", session));
+  }
+
+  /** The request of a client that moves here enters only when the assignment has executed. */
+  #checkPermit(session: Session, permit: Place, now: Micros): void {
+    const isMoving = this.#parts.holdsRequestOf(session.client);
+    if (now - permit.since >= (isMoving ? LOST_MICROS : REPORT_MICROS)) this.#endPermit(session, 0);
+    else if (isMoving) this.#places.onPending(permit, now);
   }
 
   #hasRoom({ account }: Session, bytes: number): boolean {

@@ -23,10 +23,11 @@ export interface Place {
 export class Places {
   /** Only this class changes the limit. */
   countMax: number = 2 * PLACES_MIN;
-  #bytesMax: number = 2 * WINDOW_BYTES_MIN;
+  #bytesMax: number = WINDOW_BYTES_MIN;
   readonly #counts = new Counts<Digest>();
   readonly #bytes = new Counts<Digest>();
   #leastLatency: Micros = QUEUE_MICROS.gate;
+  #resizedAt: Micros = 0;
   /** The mean time for which a request has recently held its place. */
   latency: Micros = 0;
 
@@ -62,14 +63,27 @@ export class Places {
   /** Scales the load that an executed request has met, so that its latency would have been the target. */
   onExecuted({ since, countThen, bytesThen }: Place, now: Micros): void {
     const latency = Math.max(1, now - since);
+    this.#resizedAt = now;
     this.latency += (latency - this.latency) / PLACES_MIN;
     this.#leastLatency = Math.min(this.#leastLatency, latency);
-    const exact = (2 * this.#leastLatency + QUEUE_MICROS.gate) / latency;
+    const exact = this.#target / latency;
     // One late request may be due to a pause of a process.
     const factor = Math.min(Math.max(exact, 0.5), 2 * GROWTH_MAX);
     const choose = factor >= 1 ? Math.max : Math.min;
     this.countMax = Math.max(PLACES_MIN, choose(this.countMax, factor * countThen));
     this.#bytesMax = Math.max(BATCH_BYTES_MIN, choose(this.#bytesMax, factor * bytesThen));
+  }
+
+  /** Halves the limits if a request is late while none executes, so that clients do not move to a gate that stands. */
+  onPending({ since }: Place, now: Micros): void {
+    if (now - Math.max(since, this.#resizedAt) < this.#target) return;
+    this.#resizedAt = now;
+    this.countMax = Math.max(PLACES_MIN, Math.min(this.countMax, this.count) / 2);
+    this.#bytesMax = Math.max(BATCH_BYTES_MIN, Math.min(this.#bytesMax, this.#bytes.total) / 2);
+  }
+
+  get #target(): Micros {
+    return 2 * this.#leastLatency + QUEUE_MICROS.gate;
   }
 
   /** Makes up for permits that others have waited for and nobody has used, so that these cannot block the gate. */
