@@ -187,8 +187,13 @@ export class Moves {
   #searchAt(isGone: boolean): Micros {
     const { followsAdvice = true, retryMicros, retryMaxMicros } = this.#parts.options;
     const patience = this.#patience;
-    const forBytes = Math.min(MICROS_PER_BYTE * this.#parts.permits.wanted, retryMaxMicros);
-    const atGate = forBytes + (followsAdvice ? (retryMicros / 2) * this.#jitter : patience);
+    const { wanted, waitMax } = this.#parts.permits;
+    const forBytes = Math.min(MICROS_PER_BYTE * wanted, retryMaxMicros);
+    // A call tries another gate before it is refused.
+    const atGate = Math.min(
+      forBytes + (followsAdvice ? (retryMicros / 2) * this.#jitter : patience),
+      waitMax / 2,
+    );
     const lateAt = isGone ? 0 : Math.min(this.#replyWait.reaches(patience), this.#gateWait.reaches(atGate));
     return Math.max(lateAt, this.#budget.at, Math.ceil(this.#searchedAt + RETRIES.usual * retryMicros));
   }

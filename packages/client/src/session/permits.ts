@@ -54,6 +54,11 @@ export class Permits {
     return now < this.#measuredUntil || links.isDown(coordinator) ? NEVER : BULK_BYTES_MIN;
   }
 
+  /** How long the first call may wait for its permit in all. */
+  get waitMax(): Micros {
+    return this.wanted === 0 ? NEVER : (this.#queue.firstDeadline - this.#since) / 2;
+  }
+
   /** Whether a replica has given a permit, or has no gate. */
   isGranted(replica: ReplicaId): boolean {
     const { links } = this.#parts;

@@ -67,6 +67,13 @@ export class CallQueue {
     );
   }
 
+  /** The earliest deadline of the calls at the heads of the lanes. */
+  get firstDeadline(): Micros {
+    return Math.min(
+      ...this.#lanes.map(({ waiting: [first] }) => first?.deadline ?? Number.POSITIVE_INFINITY),
+    );
+  }
+
   get hasUrgentCall(): boolean {
     return (this.#bundling.commands?.urgent.size ?? 0) > 0;
   }
