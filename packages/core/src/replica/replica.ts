@@ -119,8 +119,7 @@ export class Replica {
     const state = createExecutionState({ ...options, ...this.#stateHooks() });
     [this.#state, this.time] = [state, state.time];
     const { clients, roster: members, members: epoch, executor, time, unfinished, quota, users } = state;
-    this.#epoch = epoch;
-    this.#history = historyInEpoch(given.history, epoch);
+    [this.#epoch, this.#history] = [epoch, historyInEpoch(given.history, epoch)];
     const silence = new Silence(peersOf(self, faults.n));
     const context = { members, superior: createSuperior(() => this.#parts), ...silence, ...options };
     const orderer = options.ordering.create({ ...context, observer: observerInEpoch(given.observer, epoch) });
