@@ -208,3 +208,11 @@ test.each([
   expect(millis).toBeGreaterThan(least);
   expect(millis).toBeLessThan(most);
 });
+
+test("a call with little time tries another gate before it is refused", () => {
+  const stage = new GatedStage(3);
+  stage.waitAt = (replica) => (replica === 0 ? 1e6 : 0);
+  const ticket = stage.submitAll([new Uint8Array(100_000)], 2_000);
+  stage.untilMove(2_000);
+  expect([stage.error(ticket), stage.takeRequests().length]).toEqual([undefined, 1]);
+});

@@ -52,7 +52,8 @@ test("where all are away, a client asks at a limited pace, and finds the first t
     stage.pass(10);
   }
   expect(questions).toBeLessThan(30);
-  expect(stage.untilMove()).toBeLessThan(3_000);
+  // The next reminder wakes the session.
+  expect(stage.untilMove()).toBeLessThanOrEqual(8_000);
 });
 
 test("who was away once may be asked for again after a reply", () => {

@@ -249,3 +249,12 @@ test("the report counts the refusals of clients that have waited, and lists the 
   for (let i = 0; i < 2; i += 1) stage.pass(3_600e6);
   expect(stage.gate.report()).toMatchObject({ refused: 1, accounts: [] });
 });
+
+test("a gate at which nothing executes gives fewer places", () => {
+  const stage = new Stage();
+  for (const client of names(PLACES - 1)) stage.enter(client, 1, 1);
+  stage.pass(1);
+  expect(stage.gate.report().places).toBe(PLACES);
+  stage.pass(STALE_MICROS);
+  expect(stage.enter("new", 1, 1)).toBe(false);
+});
