@@ -21,6 +21,7 @@ import {
   isSignedHello,
 } from "@destiny/core/wire/signed-hello";
 import type { ProvedKey } from "./relay-places.ts";
+import { CopyFilter } from "./released/copy-filter.ts";
 
 /** Each new link costs a handshake, so a page may close all of its links once in this time, on average. */
 const HANG_UP_MILLIS = 1_000;
@@ -43,7 +44,7 @@ export class RelayLinks {
   readonly #pool: LinkSource;
   readonly #user: RelayUser;
   readonly #owner: LinksOwner;
-  readonly #links = new Map<ReplicaId, Link>();
+  readonly #links = new Map<ReplicaId, Pick<Link, "send" | "close">>();
   /** The newest challenge for each replica, until the page answers it. */
   readonly #challenges = new Map<ReplicaId, { readonly binding: Digest; answer(hello: Uint8Array): void }>();
   /** Whether the client answers challenges. Pages up to version 0.5.0 do not. */
@@ -109,7 +110,8 @@ export class RelayLinks {
         this.#challenges.set(replica, { binding, answer });
         pass(encodeChallenge(binding));
       });
-    const link = this.#pool.open(replica, {
+    const copies = this.#takesReports ? undefined : new CopyFilter(replica, (message) => link?.send(message));
+    const link: Link | null = this.#pool.open(replica, {
       ...this.#user,
       ...(this.#signsHellos && { signHello }),
       events: {
@@ -119,16 +121,26 @@ export class RelayLinks {
         },
         down: (_, { message }) => {
           claimed = undefined;
+          copies?.reset();
           this.#challenges.delete(replica);
           pass(encodeBroken(message));
         },
-        notice: (_, notice) => pass(encodeNotice(notice, this.#takesReports)),
-        message: (_, reply) => pass(encodeReplicaMessage(reply)),
+        notice: (_, notice) => {
+          copies?.onNotice(notice);
+          pass(encodeNotice(notice, this.#takesReports));
+        },
+        message: (_, reply) => {
+          copies?.onReply(reply);
+          pass(encodeReplicaMessage(reply));
+        },
         read: (_, reply) => pass(encodeReadReply(reply)),
       },
     });
     if (link === null) return;
-    this.#links.set(replica, link);
+    this.#links.set(replica, {
+      send: (message) => (copies !== undefined && link.up ? copies.offer(message) : link.send(message)),
+      close: () => link.close(),
+    });
     this.#linksMost = Math.max(this.#linksMost, this.#links.size);
     this.#owner.resized(this.#links.size);
   }
