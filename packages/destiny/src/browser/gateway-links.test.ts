@@ -331,3 +331,17 @@ test("a page waits longer for its only gateway after each failure", async () => 
   expect(waits).toEqual(["5000 ms", "7000 ms", "9000 ms"]);
   link.close();
 });
+
+test("further links do not make a page try a failed gateway more often", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const fetch = vi.fn().mockRejectedValue(new Error("refused"));
+  vi.stubGlobal("fetch", fetch);
+  const { events, links } = openLinks(["http://gateway.invalid"]);
+  for (let replica = 1; replica < 10; replica += 1) {
+    await vi.advanceTimersByTimeAsync(1_000);
+    links.open(replica, { client, hello: Uint8Array.of(1), events });
+  }
+  fetch.mockClear();
+  await vi.advanceTimersByTimeAsync(25_000);
+  expect(fetch.mock.calls.length).toSatisfy((count: number) => count >= 5 && count <= 11);
+});

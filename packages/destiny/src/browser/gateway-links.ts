@@ -61,6 +61,8 @@ export class GatewayLinks {
   readonly #gateways: readonly Gateway[];
   readonly #token: string | undefined;
   readonly #paths = new Map<ReplicaId, Path>();
+  /** The links that wait for the end of the pause after a relay has ended; undefined outside such a pause. */
+  #paused: Map<ReplicaId, Path> | undefined;
 
   constructor(gateways: readonly string[], epochs?: EpochFollower, token?: string) {
     this.#token = token;
@@ -114,6 +116,8 @@ export class GatewayLinks {
     if (this.#paths.get(replica) !== path || path.up) return;
     const gateway = this.#gateways[path.gateway];
     if (gateway === undefined) return;
+    if (gateway.relay === undefined && this.#paused !== undefined)
+      return void this.#paused.set(replica, path);
     path.dialledAt = performance.now();
     const coordinator = gateway.welcomes.get(replica);
     if (coordinator !== undefined) return this.#up(replica, path, coordinator);
@@ -248,16 +252,29 @@ export class GatewayLinks {
   #ended(gateway: Gateway, reason: Error): void {
     forgetRelay(gateway);
     gateway.failures += 1;
-    // The pages of a gateway that restarts must not all return at once.
-    const spread = 0.5 + Math.random() / 2;
+    const paused = this.#paused ?? this.#pause();
     for (const [replica, path] of [...this.#paths]) {
       if (this.#gateways[path.gateway] !== gateway) continue;
       path.gateway = this.#workingFrom(path.gateway + 1);
-      const failures = Math.min(...this.#gateways.map((each) => each.failures), 16);
-      const wait = Math.min(RETRY_MIN_MILLIS * 2 ** failures, RETRY_MAX_MILLIS);
+      // The event for another link may have made the client close this one.
+      if (this.#paths.get(replica) !== path) continue;
+      paused.set(replica, path);
       this.#down(replica, path, reason);
-      setTimeout(() => this.#dialIfWanted(replica, path), spread * wait);
     }
+  }
+
+  /** The length is random, because the pages of a gateway that restarts must not all return at once. */
+  #pause(): Map<ReplicaId, Path> {
+    const failures = Math.min(...this.#gateways.map((each) => each.failures), 16);
+    const millis = Math.min(RETRY_MIN_MILLIS * 2 ** failures, RETRY_MAX_MILLIS);
+    const paused = new Map<ReplicaId, Path>();
+    const resume = (): void => {
+      this.#paused = undefined;
+      for (const [replica, path] of paused) this.#dialIfWanted(replica, path);
+    };
+    setTimeout(resume, millis * (0.5 + Math.random() / 2));
+    this.#paused = paused;
+    return paused;
   }
 
   #up(replica: ReplicaId, path: Path, coordinator: ReplicaId): void {
