@@ -152,7 +152,7 @@ export class Client {
     return this.#reader;
   }
 
-  /** See `LinkSource.graceMillis`. */
+  /** @deprecated Has no effect. */
   get graceMillis(): number {
     return this.#parts.pool.graceMillis ?? 0;
   }

@@ -34,10 +34,7 @@ export interface LinkSource {
   open(replica: ReplicaId, user: LinkUser): Link | null;
   /** Whether the links serve one client only, so that closing one frees a place at its replica. */
   readonly isExclusive?: boolean;
-  /**
-   * How much longer than usual a client waits before it suspects a replica. Suspicion costs handshakes and slots,
-   * so thousands of clients that suspect together would keep a cluster overloaded.
-   */
+  /** @deprecated Has no effect. */
   readonly graceMillis?: number;
   /**
    * Notifies clients of each later epoch, in which replica ids may differ. If absent, the clients stay in

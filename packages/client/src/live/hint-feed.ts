@@ -25,7 +25,6 @@ interface HintFeedOptions {
   readonly name: Digest;
   readonly links: Pick<ReadLinks, "start">;
   readonly timing: Timing;
-  graceMillis(): number;
   /** The queries with which the feed begins, once the replica has opened it. */
   queries(): Iterable<FeedChange>;
   onHint(hint: Hint): void;
@@ -108,9 +107,9 @@ export class HintFeed {
 
   #request(changes: readonly FeedChange[], onAnswer: (hints: readonly Hint[]) => void): void {
     if (this.#isClosed) return;
-    const { replica, name, links, timing, graceMillis, onFailure } = this.#options;
+    const { replica, name, links, timing, onFailure } = this.#options;
     const waitsLong = this.#isOfferedLongWait && changes.length === 0;
-    const silenceMillis = waitsLong ? LONG_SILENCE_MILLIS : SILENCE_MILLIS + graceMillis();
+    const silenceMillis = waitsLong ? LONG_SILENCE_MILLIS : SILENCE_MILLIS;
     const silence = new timing.Countdown(silenceMillis, onFailure);
     const cancel = (): void => {
       this.#requests.delete(cancel);

@@ -8,8 +8,8 @@ import { HintSources, type LiveClient } from "./hint-sources.ts";
 const NONE = new Uint8Array(0);
 
 test.each([
-  { question: NONE, waitsLong: undefined, replicas: [1, 2], closed: [0] },
-  { question: Uint8Array.of(LONG_WAIT), waitsLong: true, replicas: [0, 1], closed: [] },
+  { question: NONE, waitsLong: undefined, replicas: [1, 2], closed: [0], pollSeconds: 5 },
+  { question: Uint8Array.of(LONG_WAIT), waitsLong: true, replicas: [0, 1], closed: [], pollSeconds: 21 },
 ])("after a change of the coordinator, feeds (long waits: $waitsLong) are at $replicas", (row) => {
   const [polls, closed] = [new Set<Poll>(), [] as number[]];
   const start = (poll: Poll) => {
@@ -32,4 +32,6 @@ test.each([
   }
   const waits = [...polls].map(({ replica, request }) => [replica, decodeFeedRequest(request).waitsLong]);
   expect([waits, closed]).toEqual([row.replicas.map((replica) => [replica, row.waitsLong]), row.closed]);
+  sources.replace(1, "failed");
+  expect([sources.areEnough, Math.ceil(sources.pollSeconds)]).toEqual([false, row.pollSeconds]);
 });

@@ -7,9 +7,13 @@ import type { Client } from "../calls/client.ts";
 import type { Fault } from "../ranking/ranking.ts";
 import { HintFeed } from "./hint-feed.ts";
 
+/** While fewer than f + 1 replicas give hints, all queries are read at this interval. */
+const POLL_SECONDS = 5;
+/** Many clients lose their feeds together, so each of them then takes one to two times this interval. */
+const CROWD_POLL_SECONDS = 15;
+
 /** What live queries need of a client. */
-export type LiveClient = Pick<Client, "reader" | "coordinator" | "ranking" | "timing"> &
-  Partial<Pick<Client, "graceMillis">>;
+export type LiveClient = Pick<Client, "reader" | "coordinator" | "ranking" | "timing">;
 
 interface HintListener {
   queries(): Iterable<FeedChange>;
@@ -29,6 +33,8 @@ export class HintSources {
   /** The replicas whose feeds have ended, and whose links may still be open. */
   readonly #left = new Set<ReplicaId>();
   #feedCount = 0;
+  /** Whether f + 1 replicas had many feeds when this client last had enough. */
+  #isInCrowd = false;
 
   constructor(client: LiveClient, listener: HintListener) {
     this.#client = client;
@@ -40,12 +46,20 @@ export class HintSources {
     return [...this.#feeds.values()].filter(({ isOpen }) => isOpen).length >= this.#needed;
   }
 
+  /** The interval at which queries are read while feeds are missing. */
+  get pollSeconds(): number {
+    if (!this.#isInCrowd) return POLL_SECONDS;
+    const { client } = this.#client.reader.links;
+    return CROWD_POLL_SECONDS * (1 + client.charCodeAt(client.length - 1) / 256);
+  }
+
   change(change: FeedChange): void {
     for (const feed of this.#feeds.values()) feed.change(change);
   }
 
   /** Opens the missing feeds. A substitute stays until the feeds before it are open. */
   choose(): void {
+    if (this.areEnough) this.#isInCrowd = this.#shouldStay;
     if (!this.#shouldStay) this.#openFromCoordinator();
     this.#closeSpareLinks();
   }
@@ -97,7 +111,6 @@ export class HintSources {
     const name = digestOf(writeClient(new Writer(), links.client).u48(this.#feedCount).finish());
     const feed = new HintFeed({
       ...{ replica, name, links, timing },
-      graceMillis: () => this.#client.graceMillis ?? 0,
       queries: () => this.#listener.queries(),
       onHint: (hint) => this.#listener.onHint(replica, hint),
       onFailure: () => this.replace(replica, "failed"),

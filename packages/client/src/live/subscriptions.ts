@@ -10,8 +10,6 @@ const SUBSCRIPTIONS_MAX = 10_000;
 /** Further reads wait here, so that they do not fill the queue of the connection's calls. */
 const READS_MAX = 512;
 const READ_DEADLINE_MILLIS = 10_000;
-/** While fewer than f + 1 replicas give hints, all queries are read at this interval. */
-const POLL_SECONDS = 5;
 
 /** Makes a verified, linearizable read. */
 export type LiveRead = (
@@ -102,14 +100,10 @@ export class Subscriptions {
     this.#tick();
   }
 
-  get #graceMillis(): number {
-    return this.#client.graceMillis ?? 0;
-  }
-
   #tick(): void {
     this.#timer = new this.#client.timing.Countdown(1_000, () => this.#tick());
     if (!this.#sources.areEnough) this.#secondsWithoutHints += 1;
-    const polls = this.#secondsWithoutHints >= POLL_SECONDS + this.#graceMillis / 1_000;
+    const polls = this.#secondsWithoutHints >= this.#sources.pollSeconds;
     if (polls) this.#secondsWithoutHints = 0;
     this.#sources.choose();
     for (const subscription of this.#byId.values()) subscription.tick(polls);
@@ -120,7 +114,7 @@ export class Subscriptions {
     if (this.#readCount > READS_MAX) await new Promise<void>((resolve) => this.#waitingReads.push(resolve));
     try {
       if (!isWanted()) return undefined;
-      const { outcome } = await this.#read(operation, READ_DEADLINE_MILLIS + 2 * this.#graceMillis);
+      const { outcome } = await this.#read(operation, READ_DEADLINE_MILLIS);
       return outcome.ok || outcome.code !== OutcomeCode.Overloaded ? outcome : undefined;
     } catch (error) {
       if (isFinal(error)) queueMicrotask(() => this.#endAll(error));

@@ -308,14 +308,14 @@ test("a page uses requests if its WebSocket never opens, and learns why the gate
   link.close();
 });
 
-test("a gateway with many pages gives a limited grace, and gets it too if the page has no other", async () => {
+test("a page waits longer for its only gateway if that has many pages", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const gateway = await openGateway();
-  const { events, link, links } = openLinks([gateway.url]);
+  const { events, link } = openLinks([gateway.url]);
   await eventually(() => expect(gateway.streams).toHaveLength(1));
-  expect(links.graceMillis).toBe(0);
   gateway.say(PACE, "3600000");
-  await eventually(() => expect(links.graceMillis).toBe(8_000));
+  gateway.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+  await eventually(() => expect(link.up).toBe(true));
   vi.advanceTimersByTime(17_000);
   expect(events.down.mock.calls[0]?.[1].message).toContain("silent for 17000 ms");
   link.close();

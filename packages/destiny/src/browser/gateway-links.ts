@@ -20,8 +20,6 @@ import { GatewayRelay, type RelayEvents } from "./gateway-relay.ts";
 
 const RETRY_MIN_MILLIS = 50;
 const RETRY_MAX_MILLIS = 5000;
-/** The grace for each second by which a gateway with many pages has slowed its heartbeats. */
-const GRACE_FACTOR = 2;
 
 /** One replica's link, through one gateway at a time. */
 interface Path {
@@ -38,8 +36,8 @@ interface Gateway {
   readonly url: string;
   relay: GatewayRelay | undefined;
   failures: number;
-  /** Follows from the pace that the gateway has last named. */
-  graceMillis?: number;
+  /** The time between heartbeats that the gateway has last named. */
+  paceMillis?: number;
   /** The epoch that the gateway's last heartbeat named. */
   epoch: number;
   /** The replicas to which the relay has a link, and the coordinator that each of them named. */
@@ -76,12 +74,6 @@ export class GatewayLinks {
       notices: new Map(),
       dialled: new Map(),
     }));
-  }
-
-  /** As `LinkSource.graceMillis`. Of the gateways that have named a pace, the least crowded counts. */
-  get graceMillis(): number {
-    const named = this.#gateways.flatMap(({ graceMillis }) => graceMillis ?? []);
-    return named.length === 0 ? 0 : Math.min(...named);
   }
 
   /** As `LinkPool.open`, for a single client. */
@@ -129,9 +121,9 @@ export class GatewayLinks {
           void this.epochs?.look(gateway.url, pagesOfGateway(gateway.url, this.#token));
       },
       pace: (millis) => {
-        gateway.graceMillis = GRACE_FACTOR * Math.max(0, millis - HEARTBEAT_MILLIS);
+        gateway.paceMillis = millis;
       },
-      graceMillis: () => this.#graceFor(gateway),
+      patienceMillis: () => this.#patienceWith(gateway),
       ended: (reason) => this.#ended(gateway, reason),
     };
     gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, this.#token);
@@ -142,9 +134,11 @@ export class GatewayLinks {
   }
 
   /** A page that leaves its only gateway opens all links there again, which helps no gateway that is overloaded. */
-  #graceFor({ graceMillis = 0, failures }: Gateway): number {
+  #patienceWith({ paceMillis = 0, failures }: Gateway): number {
     if (this.#gateways.length > 1) return 0;
-    return Math.max(graceMillis, GRACE_FACTOR * Math.min(failures * HEARTBEAT_MILLIS, PACE_MILLIS_MAX));
+    return (
+      2 * Math.max(paceMillis - HEARTBEAT_MILLIS, Math.min(failures * HEARTBEAT_MILLIS, PACE_MILLIS_MAX))
+    );
   }
 
   async #answerChallenge(gateway: Gateway, replica: ReplicaId, binding: Digest): Promise<void> {

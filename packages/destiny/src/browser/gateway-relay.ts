@@ -39,7 +39,7 @@ export interface RelayEvents {
   /** The gateway names the time between its heartbeats, which grows with the number of its pages. */
   pace(millis: number): void;
   /** Asks how much longer than usual the gateway may be silent. */
-  graceMillis(): number;
+  patienceMillis(): number;
   /** The relay has ended, or could not be opened. */
   ended(reason: Error): void;
 }
@@ -74,7 +74,7 @@ export class GatewayRelay {
     this.#silence = new SilenceWatch(
       () => void this.#probe(),
       (millis) => this.#end(new Error(`${this.#url} has been silent for ${millis} ms`)),
-      events.graceMillis,
+      events.patienceMillis,
     );
     this.#hello = hello;
     for (const feature of [PACE, TAKES_REPORTS]) this.send(feature, new Uint8Array(0));

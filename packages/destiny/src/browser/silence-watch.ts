@@ -14,12 +14,12 @@ export class SilenceWatch {
   heartbeatMillis: number = HEARTBEAT_MILLIS;
   readonly #probe: () => void;
   readonly #giveUp: (silentMillis: number) => void;
-  readonly #graceMillis: () => number;
+  readonly #patienceMillis: () => number;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #stopped = false;
 
-  constructor(probe: () => void, giveUp: (silentMillis: number) => void, graceMillis: () => number) {
-    this.#graceMillis = graceMillis;
+  constructor(probe: () => void, giveUp: (silentMillis: number) => void, patienceMillis: () => number) {
+    this.#patienceMillis = patienceMillis;
     this.#probe = probe;
     this.#giveUp = giveUp;
     this.heard();
@@ -29,7 +29,7 @@ export class SilenceWatch {
   heard(): void {
     if (this.#stopped) return;
     clearTimeout(this.#timer);
-    const probeMillis = this.heartbeatMillis + LATE_MILLIS + this.#graceMillis();
+    const probeMillis = this.heartbeatMillis + LATE_MILLIS + this.#patienceMillis();
     this.#timer = setTimeout(() => {
       this.#timer = setTimeout(() => this.#giveUp(probeMillis + GIVE_UP_MILLIS), GIVE_UP_MILLIS);
       this.#probe();

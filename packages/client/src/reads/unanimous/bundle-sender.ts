@@ -33,7 +33,6 @@ export interface ReadingClient {
   readonly coordinator: ReplicaId | null;
   readonly ranking: Ranking;
   readonly isLinked: boolean;
-  readonly graceMillis?: number;
   readonly timing: Timing;
   submit(operation: Uint8Array): Promise<unknown>;
 }
@@ -87,7 +86,7 @@ export class BundleSender {
 
   /** Needs {@link canVerify} and a linked client. Calls `done` once and later, unless {@link reset} comes first. */
   send(queries: readonly Uint8Array[], needsPosition: boolean, done: OnAnswer): void {
-    const { timing, coordinator, graceMillis = 0 } = this.client;
+    const { timing, coordinator } = this.client;
     const members = this.#epoch ?? this.#enterEpoch();
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
     const expected = expectedCallerOf(members.cluster, this.client.key);
@@ -112,7 +111,7 @@ export class BundleSender {
       end(this.#verify(outcome, digestOf(request), members, needsPosition));
     const poll = { replica, topic: ReadTopic.Unanimous, request, done: onReply };
     const cancel = members.links.start(poll);
-    const timer = timing.inBackground(BUNDLE_MILLIS_MAX + graceMillis, () => end("member-late"));
+    const timer = timing.inBackground(BUNDLE_MILLIS_MAX, () => end("member-late"));
     const stop = (): void => {
       this.#underWay.delete(stop);
       timer.stop();

@@ -267,8 +267,7 @@ export class UnanimousReader {
   /** At least half of a read's remaining time is left for ordering it. */
   #setDue(read: Read, now: number): void {
     const patience = read.lane === "largeReads" ? BUNDLE_MILLIS_MAX : this.#sender.account.patience;
-    const { graceMillis = 0 } = this.#sender.client;
-    read.dueAt = now + Math.min(patience + graceMillis, (read.call.deadline / 1000 - now) / 2);
+    read.dueAt = now + Math.min(patience, (read.call.deadline / 1000 - now) / 2);
     this.#wakeAt(read.dueAt, now);
   }
 
