@@ -84,11 +84,12 @@ export class Dialer {
   }
 
   #dial(notBefore: number): void {
-    const { address, isPaced } = this.#options;
-    const queue = handshakeQueueOf(address.clientHost, address.clientPort, isPaced);
+    const { address, queueHandshake } = this.#options;
+    const queue = handshakeQueueOf(address.clientHost, address.clientPort);
     const isIdle = (): boolean => this.#link.isIdle();
     const start = (): void => {
-      this.#leaveQueue = queue.enter(() => this.#open());
+      const open = (): void => this.#open();
+      this.#leaveQueue = queueHandshake?.(address.id, open) ?? queue.enter(open);
     };
     this.#isLate = false;
     this.#disconnect = (reason) => this.#onClose(reason);

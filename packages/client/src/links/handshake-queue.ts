@@ -14,17 +14,7 @@ export class HandshakeQueue {
   /** Where idle links wait before they enter this queue. */
   readonly idle: IdleDials = new IdleDials();
   readonly #waitingStarts = new Set<() => void>();
-  readonly #isPaced: boolean;
   #runningCount = 0;
-  #isPausing = false;
-
-  /**
-   * A paced queue begins one handshake in each turn of the event loop. A handshake costs as much as dozens of
-   * messages, so the open connections would otherwise wait for seconds, and be opened again too.
-   */
-  constructor(isPaced: boolean) {
-    this.#isPaced = isPaced;
-  }
 
   /**
    * Calls `start` when a place is free. The returned function frees the place or leaves the queue; further
@@ -50,27 +40,18 @@ export class HandshakeQueue {
 
   #startNext(): void {
     const [next] = this.#waitingStarts;
-    if (next === undefined || this.#isPausing || this.#runningCount >= HANDSHAKES_MAX) return;
+    if (next === undefined || this.#runningCount >= HANDSHAKES_MAX) return;
     this.#waitingStarts.delete(next);
-    if (this.#isPaced) this.#pause();
     next();
-  }
-
-  #pause(): void {
-    this.#isPausing = true;
-    setImmediate(() => {
-      this.#isPausing = false;
-      this.#startNext();
-    });
   }
 }
 
 const queues = new Map<string, HandshakeQueue>();
 
 /** The queue of this process for a replica's address. */
-export function handshakeQueueOf(host: string, port: number, isPaced = false): HandshakeQueue {
-  const key = `${host} ${port} ${isPaced}`;
-  const queue = queues.get(key) ?? new HandshakeQueue(isPaced);
+export function handshakeQueueOf(host: string, port: number): HandshakeQueue {
+  const key = `${host} ${port}`;
+  const queue = queues.get(key) ?? new HandshakeQueue();
   queues.set(key, queue);
   return queue;
 }

@@ -1,8 +1,12 @@
 import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext } from "node:tls";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ReplicaAddress } from "../cluster-description.ts";
 import { CLIENT_PROTOCOLS, FOLLOWING_PROTOCOLS } from "./client-protocols.ts";
 import type { OpenSocket } from "./open-socket.ts";
+
+/** As `HandshakeQueue.enter`, for a link to this replica. */
+export type QueueHandshake = (replica: ReplicaId, start: () => void) => () => void;
 
 /** Options of a `ReplicaLink`. */
 export interface LinkOptions {
@@ -13,8 +17,8 @@ export interface LinkOptions {
   /** The time between the ticks of the `Heartbeat`. */
   readonly heartbeatMillis?: number | undefined;
   readonly welcomeMillis?: number;
-  /** Whether handshakes wait in a paced `HandshakeQueue`. */
-  readonly isPaced?: boolean;
+  /** Replaces the process's `HandshakeQueue`. */
+  readonly queueHandshake?: QueueHandshake;
   /** The epoch in which the replica has the id `address.id`; 0 by default. */
   readonly epoch?: number;
   /**

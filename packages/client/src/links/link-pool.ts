@@ -59,7 +59,7 @@ export interface LinkPoolOptions {
   /** Opens the pool's TCP connections; direct ones by default. */
   readonly openSocket?: OpenSocket | undefined;
   /** Replaces the usual times of each connection. */
-  readonly times?: Pick<LinkOptions, "heartbeatMillis" | "welcomeMillis" | "isPaced">;
+  readonly times?: Pick<LinkOptions, "heartbeatMillis" | "welcomeMillis" | "queueHandshake">;
 }
 
 /**

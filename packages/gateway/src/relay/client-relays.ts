@@ -9,6 +9,7 @@ import { unlessMalformed } from "@destiny/core/wire/reader";
 import { HEARTBEAT_MILLIS, PACE_MILLIS_MAX } from "@destiny/core/wire/relayed";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { HttpError } from "../http/http-error.ts";
+import { DialQueue } from "./dial-queue.ts";
 import { type PageChannel, Relay, type RelayHost } from "./relay.ts";
 import { RelayPlaces } from "./relay-places.ts";
 
@@ -16,7 +17,7 @@ import { RelayPlaces } from "./relay-places.ts";
  * A welcome waits for the page's signature, and for the registration of a certified key. Heartbeats only keep a
  * link open, because the page notices a silent replica by its own timeouts.
  */
-const LINK_TIMES = { welcomeMillis: 15_000, heartbeatMillis: 10_000, isPaced: true };
+const LINK_TIMES = { welcomeMillis: 15_000, heartbeatMillis: 10_000 };
 /** The time between heartbeats grows by a second for so many relays. */
 const RELAYS_PER_SECOND = 200;
 
@@ -45,8 +46,10 @@ export class ClientRelays {
     this.#cluster = cluster;
     this.#host = {
       places: new RelayPlaces(room),
+      dials: new DialQueue(),
       backlogBytes: 0,
-      openPool: () => new LinkPool(cluster, { epochs, locate, times: LINK_TIMES }),
+      openPool: (queueHandshake) =>
+        new LinkPool(cluster, { epochs, locate, times: { ...LINK_TIMES, queueHandshake } }),
       heartbeatMillis: () =>
         Math.min(HEARTBEAT_MILLIS * (1 + Math.floor(this.#relays.size / RELAYS_PER_SECOND)), PACE_MILLIS_MAX),
     };

@@ -31,7 +31,7 @@ const notice = { ...bareNotice, queue: { wait: 0, batchBytes: 0, isProgressing: 
 function scene(features = [SIGNS_HELLOS]) {
   const users: LinkUser[] = [];
   const link = { up: true, send: vi.fn(), close: vi.fn() };
-  const owner = { write: vi.fn(), resized: vi.fn(), proved: vi.fn(), end: vi.fn() };
+  const owner = { write: vi.fn(), resized: vi.fn(), reached: vi.fn(), proved: vi.fn(), end: vi.fn() };
   const open = (replica: number, user: LinkUser) => (replica === 0 && users.push(user) > 0 ? link : null);
   const links = new RelayLinks({ open }, { client, hello }, owner);
   const send = (replica: number, message: Uint8Array = new Uint8Array(0)) =>
@@ -50,7 +50,7 @@ function scene(features = [SIGNS_HELLOS]) {
     await undefined;
     return link.send.mock.calls.map(([frame]) => decodeClientMessage(frame, digestOf));
   };
-  return { link, owner, events, send, greet, relay };
+  return { links, link, owner, events, send, greet, relay };
 }
 
 test("a key is proved by the welcome of its signed hello, and a refusal reaches the page", async () => {
@@ -145,4 +145,15 @@ test.each([
   const { events, relay } = scene(row.features);
   events.notice(0, row.first);
   expect(await relay(submit(1), submit(1))).toMatchObject([{ type: "submit" }, { type: "submit" }]);
+});
+
+test("a link's attempts count as failed until one reaches the replica, and a further link ranks behind it", async () => {
+  const { links, owner, greet } = scene();
+  expect([0, 0, 1].map((replica) => links.beginAttempt(replica))).toEqual([
+    { rank: 0, hasFailed: false },
+    { rank: 0, hasFailed: true },
+    { rank: 1, hasFailed: false },
+  ]);
+  await greet(signedBy(client));
+  expect([owner.reached.mock.calls, links.beginAttempt(0).hasFailed]).toEqual([[[0]], false]);
 });

@@ -20,6 +20,7 @@ import {
   encodeChallenge,
   isSignedHello,
 } from "@destiny/core/wire/signed-hello";
+import type { Dial } from "./dial-queue.ts";
 import type { ProvedKey } from "./relay-places.ts";
 import { CopyFilter } from "./released/copy-filter.ts";
 
@@ -35,6 +36,8 @@ interface LinksOwner {
   write(frame: Uint8Array): void;
   /** The number of links has changed. */
   resized(links: number): void;
+  /** A handshake with this replica has succeeded. */
+  reached(replica: ReplicaId): void;
   proved(key: ProvedKey): void;
   end(reason: string): void;
 }
@@ -47,6 +50,8 @@ export class RelayLinks {
   readonly #links = new Map<ReplicaId, Pick<Link, "send" | "close">>();
   /** The newest challenge for each replica, until the page answers it. */
   readonly #challenges = new Map<ReplicaId, { readonly binding: Digest; answer(hello: Uint8Array): void }>();
+  /** The replicas that the newest attempt of their link has not reached. */
+  readonly #unreached = new Set<ReplicaId>();
   /** Whether the client answers challenges. Pages up to version 0.5.0 do not. */
   #signsHellos = false;
   /** Pages up to version 0.7.0 get no reports of the queue, and so send no inquiries. */
@@ -78,10 +83,22 @@ export class RelayLinks {
     challenge.answer(answer.signedHello);
   }
 
+  /** Called before each attempt of a link. Gives what decides its turn. */
+  beginAttempt(replica: ReplicaId): Pick<Dial, "rank" | "hasFailed"> {
+    const index = [...this.#links.keys()].indexOf(replica);
+    const hasFailed = index >= 0 && this.#unreached.has(replica);
+    this.#unreached.add(replica);
+    return { rank: index >= 0 ? index : this.#links.size, hasFailed };
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
+  }
+
+  #onReached(replica: ReplicaId): void {
+    if (this.#unreached.delete(replica)) this.#owner.reached(replica);
   }
 
   #hangUp(replica: ReplicaId): void {
@@ -107,6 +124,7 @@ export class RelayLinks {
           claimed = this.#keyIn(hello);
           resolve(hello);
         };
+        this.#onReached(replica);
         this.#challenges.set(replica, { binding, answer });
         pass(encodeChallenge(binding));
       });
@@ -116,6 +134,7 @@ export class RelayLinks {
       ...(this.#signsHellos && { signHello }),
       events: {
         up: (_, coordinator) => {
+          this.#onReached(replica);
           if (claimed !== undefined) this.#owner.proved(claimed);
           pass(encodeReplicaMessage({ type: "welcome", replica, coordinator }));
         },

@@ -1,3 +1,4 @@
+import type { QueueHandshake } from "@destiny/client/links/link-options";
 import type { LinkPool } from "@destiny/client/links/link-pool";
 import { REPLY_BYTES_MAX } from "@destiny/core/wire/client-protocol";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
@@ -12,6 +13,7 @@ import {
   PACE,
   RELAYED_OVERHEAD_BYTES,
 } from "@destiny/core/wire/relayed";
+import type { DialQueue } from "./dial-queue.ts";
 import { RelayLinks, type RelayUser } from "./relay-links.ts";
 import type { Place, RelayPlaces } from "./relay-places.ts";
 
@@ -38,9 +40,10 @@ export interface PageChannel {
 /** What the relays of a gateway share. */
 export interface RelayHost {
   readonly places: RelayPlaces;
+  readonly dials: DialQueue;
   /** The unread bytes of all relays, as of each one's last write. */
   backlogBytes: number;
-  openPool(): LinkPool;
+  openPool(queueHandshake: QueueHandshake): LinkPool;
   /** The time between the heartbeats for a page that follows the gateway's pace. */
   heartbeatMillis(): number;
 }
@@ -64,15 +67,23 @@ export class Relay {
   #hasEnded = false;
 
   constructor(host: RelayHost, user: RelayUser, address: string, channel: PageChannel) {
-    const { places } = host;
+    const { places, dials } = host;
     this.#host = host;
     this.#channel = channel;
-    this.#pool = host.openPool();
+    this.#pool = host.openPool((replica, start) =>
+      dials.enter({
+        replica,
+        start,
+        group: this.#place.holder?.group ?? "",
+        ...this.#links.beginAttempt(replica),
+      }),
+    );
     const end = (reason: string): void => this.#end(textFrame(HANG_UP, reason));
     this.#place = places.take(address, end);
     this.#links = new RelayLinks(this.#pool, user, {
       write: (frame) => this.#write(frame),
       resized: (links) => places.resize(this.#place, 1 + links),
+      reached: (replica) => dials.onReached(replica),
       proved: (key) => places.prove(this.#place, key),
       end,
     });
