@@ -89,6 +89,7 @@ replicaPartMayImport.machine = ["base", "checkpoints", "reads", "replica"];
 export const replicaSubfolders = {
   state: ["retention", "clients", "members", "tree", "users", "idempotency", "events", "quota"],
   execution: ["invocation", "time"],
+  intake: ["gate"],
   checkpoints: ["transfer", "forms", "released"],
   reads: ["unanimous", "live"],
 };

@@ -39,11 +39,12 @@ class Stage {
   awaitsReady = true;
   isAdmission = false;
 
-  constructor(sole: number | null = 0, featureLevel = 4) {
+  constructor(sole: number | null = 0, featureLevel = 4, isGated = false) {
     this.sole = sole;
     const stage = this;
     this.handler = new RequestHandler({
       self: SELF,
+      links: isGated ? { now: () => 0 } : undefined,
       orderer: {
         executed: 0,
         routing: {
@@ -65,7 +66,12 @@ class Stage {
           void this.forwarded.push({ to, timestamp: (message as Forward).request.timestamp }),
         report: (peer) => void this.reported.push(peer),
       },
-      parameters: defaultParameters(3, { pipeline: 4, intakeBytesMax: 4096, batchBytes: 1000, featureLevel }),
+      parameters: defaultParameters(3, {
+        pipeline: 4,
+        intakeBytesMax: isGated ? 2 ** 24 : 4096,
+        batchBytes: 1000,
+        featureLevel,
+      }),
       clients: this.clients,
       executor: {
         maySubmit: () => this.admitted,
@@ -317,3 +323,18 @@ test("below level 4, a request that names a predecessor is malformed", () => {
   expect(stage.replies).toMatchObject([{ code: RefusalCode.Malformed }]);
   expect([stage.batch(), stage.reported]).toEqual([[], [2]]);
 });
+
+test.each([
+  [false, [3]],
+  [true, []],
+])(
+  "a request without a place waits for an execution; if its client is leaving (%s), the next batch is %j",
+  (leaves, batch) => {
+    const [stage, client] = [new Stage(null, 4, true), clientOf("b", SELF)];
+    for (const timestamp of [1, 2, 3]) stage.handler.submit(request(client, timestamp, 100_000));
+    expect([stage.batch(), stage.batch(), stage.batch()]).toEqual([[1], [2], []]);
+    if (leaves) stage.handler.onLeaving({ client, coordinator: 2 });
+    stage.execute(client, 1);
+    expect(stage.batch()).toEqual(batch);
+  },
+);

@@ -281,17 +281,17 @@ export class RequestHandler {
     for (const client of moved) this.onAssigned(client);
   }
 
-  /** A request that waits at the gate would be ordered after its client's move, and so cross the links in vain. */
+  /** Called for an assignment that has yet to be ordered. */
   onLeaving({ client, coordinator }: Pick<AssignRequest, "client" | "coordinator">): void {
-    if (
-      coordinator !== this.#options.self &&
-      this.gate.isWaiting(client) &&
-      this.#options.orderer.routing.partitioned
-    )
-      this.#queue.yield((each) => each !== client);
+    const { self, orderer } = this.#options;
+    if (!orderer.routing.partitioned) return;
+    this.gate.setMoving(client, coordinator === self);
+    // A request that waits at the gate would be ordered after the move, and so cross the links in vain.
+    if (coordinator !== self && this.gate.isWaiting(client)) this.#queue.yield((each) => each !== client);
   }
 
   onAssigned(client: Digest): void {
+    this.gate.setMoving(client, false);
     if (this.#policy.coordinates(client)) this.#queue.adopt(client);
     const newest = this.#queue.of(client).at(-1);
     if (newest !== undefined) this.#options.orderer.routing.expect(newest, this.coordinatorOf(client));

@@ -192,7 +192,8 @@ test("silent clients lose their permits and turns, and a closed connection loses
 });
 
 test("a client that moves here keeps its permit while its request waits for the assignment, but not for ever", () => {
-  const stage = new Stage().ask(["a"]);
+  const stage = new Stage().ask(["a", "without an assignment"]);
+  stage.gate.setMoving("a", true);
   stage.holdsRequest = true;
   stage.pass(REPORT_MICROS);
   expect(stage.gate.report().taken).toBe(1);

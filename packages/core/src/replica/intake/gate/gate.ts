@@ -37,6 +37,7 @@ interface Session {
   readonly account: Digest;
   ask: { readonly line: Line; readonly bytes: number; readonly at: Micros } | null;
   permit: Place | null;
+  isMoving?: boolean;
   /** The signed requests without a place, in the order of their timestamps. */
   waiting: Request[];
   readonly placed: Map<Request, Place>;
@@ -129,6 +130,12 @@ export class Gate {
     this.#open();
   }
 
+  /** Says whether the client's assignment to this replica waits to be ordered. */
+  setMoving(client: ClientId, isMoving: boolean): void {
+    const session = this.#sessions.get(client);
+    if (session !== undefined) session.isMoving = isMoving;
+  }
+
   /** Called when a client's last connection has closed. Sends nothing. */
   forget(client: ClientId): void {
     const session = this.#sessions.get(client);
@@ -185,7 +192,7 @@ export class Gate {
 
   /** The request of a client that moves here enters only when the assignment has executed. */
   #checkPermit(session: Session, permit: Place, now: Micros): void {
-    const isMoving = this.#parts.holdsRequestOf(session.client);
+    const isMoving = session.isMoving === true && this.#parts.holdsRequestOf(session.client);
     if (now - permit.since >= (isMoving ? LOST_MICROS : REPORT_MICROS)) this.#endPermit(session, 0);
     else if (isMoving) this.#places.onPending(permit, now);
   }
