@@ -5,6 +5,7 @@ import type { BackgroundShare } from "./background-share.ts";
 import { count, LaneQueue, type QueuedMessage } from "./lane-queue.ts";
 import { LinkLoad } from "./link-load.ts";
 import { LinkWindow } from "./link-window.ts";
+import { RepeatFilter } from "./repeat-filter.ts";
 import { Lane, type Traffic } from "./traffic.ts";
 import type { WindowCeiling } from "./window-ceiling.ts";
 
@@ -80,6 +81,7 @@ export class LinkScheduler<Item> {
   readonly #lanes = [new LaneQueue<Item>(), new LaneQueue<Item>()] as const;
   readonly #window: LinkWindow;
   readonly #load: LinkLoad;
+  readonly #repeats = new RepeatFilter();
   readonly #sent: SentChunk[] = [];
   /** The names of the queued and the unacknowledged messages, with their numbers. */
   readonly #names = new Map<string, number>();
@@ -137,6 +139,7 @@ export class LinkScheduler<Item> {
 
   /** Queues or drops a message. Returns false if the driver must instead send it like an urgent one. */
   push(item: Item, bytes: number, traffic: Traffic): boolean {
+    if (traffic.urgent !== undefined) return !this.#repeats.admits(traffic.urgent, this.#sent.length, this.#host.now());
     const queue = this.#lanes[traffic.lane];
     if (traffic.isSmall && !queue.instances.has(traffic.instance)) return false;
     if (traffic.duplicateOf !== null && this.#names.has(traffic.duplicateOf)) return true;
@@ -191,6 +194,7 @@ export class LinkScheduler<Item> {
     if (newest === undefined) return false;
 
     const now = this.#host.now();
+    this.#repeats.onAck(ack.chunks, now);
     let ackedBytes = 0;
     let bulkQueuedAt = now;
     for (const { bytes, traffic, queuedAt, isLast } of this.#sent.splice(0, ack.chunks)) {

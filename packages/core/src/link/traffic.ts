@@ -15,7 +15,17 @@ const URGENT_ROLES: readonly MessageRole[] = ["vote", "proof", "view-change", "n
 export const Lane = { Bulk: 0, Background: 1 } as const;
 export type Lane = (typeof Lane)[keyof typeof Lane];
 
-/** How a link treats a message that is not urgent. */
+/** A shorter urgent message fits a packet, and may be repeated like a vote. */
+const LONG_BYTES_MIN = 1_024;
+
+/** A long urgent message, which passes the `RepeatFilter`. */
+export interface Repeatable {
+  /** The same object for all copies: the message, or the view change that it forwards. */
+  readonly subject: object;
+  readonly isBroadcast: boolean;
+}
+
+/** How a link treats a message that it may queue or drop. */
 export interface Traffic {
   readonly lane: Lane;
   readonly instance: InstanceId;
@@ -32,12 +42,23 @@ export interface Traffic {
    * The message is dropped while one with this name is queued or unacknowledged; null if it is always sent.
    */
   readonly duplicateOf: string | null;
+  /** If present, the message is sent at once or not at all, and the other fields do not apply. */
+  readonly urgent?: Repeatable;
 }
 
 const NO_NAMES: readonly string[] = [];
 
-/** Classifies a message whose frame has `bytes` bytes. Returns null if the message is urgent. */
-export function trafficOf(
+/** Classifies a message whose frame has `bytes` bytes. Returns null if the message is urgent and short. */
+export function trafficOf(instance: InstanceId, message: Message, bytes: number, isBroadcast: boolean): Traffic | null {
+  const traffic = laneTrafficOf(instance, message, bytes, isBroadcast);
+  if (traffic !== null || bytes < LONG_BYTES_MIN) return traffic;
+  const subject = (message as { readonly viewChange?: Message }).viewChange ?? message;
+  const urgent = { subject, isBroadcast };
+  return { lane: Lane.Bulk, instance, isSmall: false, names: NO_NAMES, duplicateOf: null, urgent };
+}
+
+/** Returns null if the message is urgent. */
+function laneTrafficOf(
   instance: InstanceId,
   message: Message,
   bytes: number,
