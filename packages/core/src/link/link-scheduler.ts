@@ -139,7 +139,8 @@ export class LinkScheduler<Item> {
 
   /** Queues or drops a message. Returns false if the driver must instead send it like an urgent one. */
   push(item: Item, bytes: number, traffic: Traffic): boolean {
-    if (traffic.urgent !== undefined) return !this.#repeats.admits(traffic.urgent, this.#sent.length, this.#host.now());
+    if (traffic.urgent !== undefined)
+      return !this.#repeats.admits(traffic.urgent, this.#sent.length, this.#host.now());
     const queue = this.#lanes[traffic.lane];
     if (traffic.isSmall && !queue.instances.has(traffic.instance)) return false;
     if (traffic.duplicateOf !== null && this.#names.has(traffic.duplicateOf)) return true;

@@ -49,7 +49,12 @@ export interface Traffic {
 const NO_NAMES: readonly string[] = [];
 
 /** Classifies a message whose frame has `bytes` bytes. Returns null if the message is urgent and short. */
-export function trafficOf(instance: InstanceId, message: Message, bytes: number, isBroadcast: boolean): Traffic | null {
+export function trafficOf(
+  instance: InstanceId,
+  message: Message,
+  bytes: number,
+  isBroadcast: boolean,
+): Traffic | null {
   const traffic = laneTrafficOf(instance, message, bytes, isBroadcast);
   if (traffic !== null || bytes < LONG_BYTES_MIN) return traffic;
   const subject = (message as { readonly viewChange?: Message }).viewChange ?? message;

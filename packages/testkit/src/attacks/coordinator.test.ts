@@ -8,6 +8,7 @@ import {
   instanceAt,
   isOf,
   openImpatient,
+  presumeDown,
   requestOf,
   SECOND,
   viewsOf,
@@ -129,6 +130,7 @@ test("H17, adversary (n): one dead D-instance and load on all others: nobody els
   cluster.submit(3, "first");
   cluster.settle();
   cluster.crash(3);
+  presumeDown(cluster, 3);
   const orphan = cluster.client(3);
   orphan.submit([commandOf("orphan")]);
   for (let i = 0; i < 20; i += 1) {
@@ -150,6 +152,7 @@ test("H19: f dead primaries in a row: as many view changes, and then it is stabl
   const cluster = openImpatient();
   cluster.crash(3);
   cluster.crash(4);
+  presumeDown(cluster, 3);
   const orphan = cluster.client(3);
   orphan.submit([commandOf("orphan")]);
   for (const replica of cluster.replicas) orphan.ask(replica);
@@ -198,6 +201,7 @@ test("H23 (n3): a window of slots that nobody can decide is no excuse: time goes
   // Announced to one replica each, which never answers for it; and no room for commands.
   cluster.drop(isOf(3, MessageKind.Pull, MessageKind.CommitSig));
   for (let i = 0; i < 4; i += 1) forger.send(3, forger.batch([]), 1 + (i % 2));
+  presumeDown(cluster, 3);
   const orphan = cluster.client(3);
   orphan.submit([commandOf("orphan")]);
   for (const replica of [0, 1, 2, 4]) orphan.ask(replica);

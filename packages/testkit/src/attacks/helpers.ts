@@ -1,8 +1,10 @@
-import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
+import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import type { Reference } from "@destiny/core/ordering/dqbft/order-value";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { Parameters } from "@destiny/core/parameters";
+import { STATUS_TIMER } from "@destiny/core/replica/base/root-timers";
 import { type Evidence, MessageKind, type Proposal } from "@destiny/core/wire/messages";
+import { Status } from "@destiny/core/wire/progress";
 import { Request } from "@destiny/core/wire/request";
 import { requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -28,8 +30,21 @@ export function openImpatient(n = 5, parameters: Partial<Parameters> = {}): Clus
 /** Who is left of five once R3, the usual victim, is gone. */
 export const SURVIVORS: readonly ReplicaId[] = [0, 1, 2, 4];
 
-/** The client of a coordinator that may be dead asks everybody, for something if it waits for nothing. */
+/** Ends three status periods at once, in which only this replica sent no status. A test's period is an hour. */
+export function presumeDown(cluster: Cluster, silent: ReplicaId): void {
+  const others = cluster.replicas.filter((replica) => replica !== silent);
+  const status = new Status({ executed: 0, stable: 0, decided: [], views: [] });
+  for (const self of [...others, ...others, ...others]) {
+    cluster.world.host(self).act((replica) => {
+      for (const peer of others) if (peer !== self) replica.receive(peer, ROOT, status);
+      replica.expire(ROOT, STATUS_TIMER);
+    });
+  }
+}
+
+/** The client of a coordinator that is presumed down asks everybody, for something if it waits for nothing. */
 export function askAll(cluster: Cluster, coordinator: ReplicaId): void {
+  presumeDown(cluster, coordinator);
   const client = cluster.client(coordinator);
   if (client.outstanding === 0) client.submit([commandOf(`asked of ${coordinator}`)]);
   for (const replica of cluster.replicas) client.ask(replica);

@@ -12,6 +12,7 @@ import {
   instanceAt,
   isOf,
   openImpatient,
+  presumeDown,
   ref,
   requestOf,
   SECOND,
@@ -23,6 +24,7 @@ import {
 /** R3 dies, and a client that does not move has its instance taken over. */
 function bereave(cluster: Cluster): void {
   cluster.crash(3);
+  presumeDown(cluster, 3);
   const orphan = cluster.client(3);
   orphan.submit([commandOf("orphan")]);
   for (const replica of cluster.replicas) orphan.ask(replica);
@@ -81,6 +83,7 @@ test("H25 (n5): all instances in foreign views, and silence: all homes come back
 test("H25: what a view change dropped is proposed again by its home, once it is back", () => {
   const cluster = openImpatient();
   cluster.drop(({ from, ...letter }) => from === 3 && isOf(3, MessageKind.Prepare)({ from, ...letter }));
+  presumeDown(cluster, 3);
   const submission = cluster.submit(3, "dropped");
   for (const replica of cluster.replicas) cluster.client(3).ask(replica);
   cluster.run(3 * SECOND);
@@ -145,6 +148,7 @@ test("H24 (n4): an old view's lying header, shown again, accuses nobody of the p
   const cluster = openImpatient();
   const liar = new Forger(cluster, 3);
   const lie = liar.certify(3, encodeBatch([], digestOf), [], { seq: 1, extension: 7 });
+  presumeDown(cluster, 3);
   const orphan = cluster.client(3);
   orphan.submit([commandOf("orphan")]);
   for (const replica of [0, 1, 2, 4]) orphan.ask(replica);
@@ -224,4 +228,20 @@ test("H13, adversary (l): a replica that has lost its log is mute, and its insta
   cluster.run(60 * SECOND);
   expect(submission.answeredAt).not.toBeNull();
   for (const replica of [0, 1, 2, 4]) expect(cluster.executed(replica)).toEqual(["before", "after"]);
+});
+
+test("requests during a pause of the whole network replace no coordinator; one that stays silent is replaced", () => {
+  const cluster = openImpatient(5, { statusPeriod: SECOND });
+  cluster.world.network.drop(({ from, to }) => from >= 5 && to === 3);
+  const pause = cluster.hold(() => true);
+  cluster.submit(3, "alpha");
+  for (const replica of cluster.replicas) cluster.client(3).ask(replica);
+  cluster.run(10 * SECOND);
+  pause.lift();
+  cluster.run(2.5 * SECOND);
+  expect(complainedOf(cluster)).toEqual([]);
+  cluster.crash(3);
+  for (const replica of cluster.replicas) cluster.client(3).ask(replica);
+  cluster.run(5 * SECOND);
+  expect(viewsOf(cluster, 3, [0, 1, 2, 4])).toEqual([1]);
 });

@@ -8,7 +8,16 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { type Cluster, commandOf } from "../cluster.ts";
 import { Forger } from "../forger.ts";
-import { instanceAt, openImpatient, ref, requestOf, SECOND, SURVIVORS, viewsOf } from "./helpers.ts";
+import {
+  instanceAt,
+  openImpatient,
+  presumeDown,
+  ref,
+  requestOf,
+  SECOND,
+  SURVIVORS,
+  viewsOf,
+} from "./helpers.ts";
 
 // What no correct replica ever voted for, and a real NewView proposes again: dqbft.md 12, adversary (h); 9, H8, H12 and H21.
 
@@ -71,6 +80,7 @@ test("adversary (h): a batch with a forged client signature comes in by a NewVie
   const forged = Request.create(fields, digestOf, () => new Uint8Array(64));
   const proposal = coordinator.batch([forged, requestOf(cluster, 3, "genuine")]);
   smuggle(3, coordinator, proposal, 4);
+  presumeDown(cluster, 3);
   const orphan = cluster.addClient(3);
   orphan.submit([commandOf("waits for its home")]);
   for (const replica of SURVIVORS) orphan.ask(replica);

@@ -6,6 +6,7 @@ import {
   instanceAt,
   isOf,
   openImpatient,
+  presumeDown,
   ref,
   requestOf,
   SECOND,
@@ -20,6 +21,7 @@ import { Forger } from "../forger.ts";
 function onProbation(parameters = {}): Cluster {
   const cluster = openImpatient(5, parameters);
   cluster.crash(3);
+  presumeDown(cluster, 3);
   cluster.client(3).submit([commandOf("first")]);
   for (const replica of cluster.replicas) cluster.client(3).ask(replica);
   cluster.run(3 * SECOND);
@@ -133,6 +135,7 @@ test("3.2.4: 'If the D-instance appears to behave for a certain period (denoted 
 test("3.2.4: 'If correct replicas identify that the O-instance primary assigns sequence numbers optimistically for a D-instance on probation period even after some grace period, the O-instance primary will be replaced via a view change.'", () => {
   const cluster = openImpatient(5, { pullDelay: SECOND / 50 });
   const [coordinator, primary] = [new Forger(cluster, 3), new Forger(cluster, 0)];
+  presumeDown(cluster, 3);
   const orphan = cluster.client(3);
   orphan.submit([commandOf("orphan")]);
   for (const replica of [1, 2, 4]) orphan.ask(replica);
@@ -152,6 +155,7 @@ test("3.2.4: 'If correct replicas identify that the O-instance primary assigns s
 test("3.2.4: an O-primary that orders a probation slot by its header is refused by all, and replaced", () => {
   const cluster = openImpatient();
   const primary = new Forger(cluster, 0);
+  presumeDown(cluster, 3);
   const orphan = cluster.client(3);
   cluster.crash(3);
   orphan.submit([commandOf("orphan")]);

@@ -88,15 +88,16 @@ test("3.2.5, case 1: 'If it does not receive f + 1 responses for its command in 
   toClient.lift();
 });
 
-test("3.2.5, case 1: 'Correct replicas that have not yet seen the D-instance sequence number assigned for the command will forward the command to the target coordinator and wait for the coordinator'", () => {
-  const cluster = openImpatient();
-  const { network } = cluster.world;
-  network.drop(({ from, to }) => from >= 5 && to === 3);
-  askAll(cluster, 3);
+test("3.2.5, case 1, deviation: a command is neither forwarded nor timed while its coordinator is up, and its client moves", () => {
+  const cluster = openImpatient(5, { statusPeriod: SECOND });
+  cluster.world.network.drop(({ from, to }) => from >= 5 && to === 3);
+  cluster.submit(3, "ignored");
+  for (const replica of cluster.replicas) cluster.client(3).ask(replica);
   cluster.run(5 * SECOND);
-  expect(cluster.count(MessageKind.Forward)).toBeGreaterThan(0);
-  for (const replica of cluster.replicas) expect(cluster.executed(replica)).toEqual(["asked of 3"]);
-  expect(viewsOf(cluster, 3, cluster.replicas)).toEqual([0]);
+  cluster.client(3).reassign(1);
+  cluster.run(SECOND);
+  for (const replica of cluster.replicas) expect(cluster.executed(replica)).toEqual(["ignored"]);
+  expect([cluster.count(MessageKind.Forward), complainedOf(cluster)]).toEqual([0, []]);
 });
 
 test("3.2.5, case 1: 'If the timers expire before receiving the message, correct replicas will invoke the view-change procedure for that D-instance. The failure of a D-instance does not affect the O-instance progress'", () => {

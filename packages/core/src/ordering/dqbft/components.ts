@@ -57,10 +57,9 @@ function createSequencer(
     superior: {
       execute: (delivery) => {
         superior.execute(delivery);
-        const { coordinator, value } = delivery;
+        const { coordinator } = delivery;
         const slot = (sequencer.cut[coordinator] ?? 0) + 1;
         observer?.onExecuted(coordinator, slot, delivery);
-        detector.onExecuted(coordinator, value, slot);
       },
       checkpoint: (seq, part) => superior.checkpoint(seq, part),
       isCheckpointDue: () => superior.isCheckpointDue(),

@@ -84,9 +84,8 @@ class Dqbft implements Orderer {
       get away() {
         return router.away;
       },
-      expect: (request, coordinator) =>
-        failures.detector.expect(request, coordinator, sequencer.cut[coordinator] ?? 0),
-      served: (client, timestamp) => failures.detector.served(client, timestamp),
+      expect: (_request, coordinator) => failures.detector.onNeeded(coordinator),
+      served: () => {},
       reassign: (request) => this.#reassign(request),
     };
   }
@@ -129,6 +128,7 @@ class Dqbft implements Orderer {
     const { instances, submissions } = this.#state;
     const { self } = this.#context;
     const { own } = instances;
+    if (batches.waiting && !own.mayPropose) this.#failures.detector.onNeeded(self);
     for (;;) {
       const idle = (this.#sequencer.cut[self] ?? 0) >= own.nextSlot - 1;
       if (!(idle || batches.waiting) || !own.mayPropose || own.view % this.#n !== 0) return;
@@ -205,6 +205,7 @@ class Dqbft implements Orderer {
 
   pursue(from: ReplicaId, status: Status): void {
     this.#delays.order.onStatus(from);
+    this.#failures.detector.onStatus(from);
     const { decided, views } = status;
     this.#delays.execution.onStatus(from, decided);
     const { progress, instances } = this.#state;
@@ -253,7 +254,7 @@ class Dqbft implements Orderer {
   #onMessage(from: ReplicaId, message: Message): void {
     const { relays, gapFilling, reinstatement, detector } = this.#failures;
     if (message instanceof AssignRequest) this.#onAssignRequest(from, message);
-    else if (message instanceof Complaint) detector.onComplaint(message);
+    else if (message instanceof Complaint) detector.onComplaint(from, message);
     else if (message instanceof Contradiction) detector.convict(message);
     else if (message instanceof HeaderRelay) relays.onRelay(from, message);
     else if (message instanceof Need) gapFilling.onNeed(from, message);

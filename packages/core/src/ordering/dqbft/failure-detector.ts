@@ -1,24 +1,18 @@
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
-import type { Digest, InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "../../kernel/ids.ts";
+import type { InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "../../kernel/ids.ts";
 import { violated } from "../../kernel/invariant.ts";
 import { proposalWindowOf } from "../../kernel/slot-ring.ts";
-import { requestsOf } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
 import type { Contradiction } from "../../wire/contradiction.ts";
-import type { Proposal } from "../../wire/messages.ts";
-import type { Request } from "../../wire/request.ts";
 import type { Complaint } from "../../wire/suspicion.ts";
-import type { Value } from "../../wire/value.ts";
 import type { OrdererContext } from "../orderer.ts";
 import { Blame } from "../suspicion/blame.ts";
 import { Duty, type Key } from "../suspicion/stopwatches.ts";
 import type { Watch, WatchAccount } from "../suspicion/watch.ts";
 import { AssignmentRelay } from "./assignment-relay.ts";
 import type { Assignments } from "./assignments.ts";
-import { Expectations } from "./expectations.ts";
 import type { GapFilling } from "./gap-filling.ts";
-import type { Headers } from "./headers.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 
@@ -27,11 +21,6 @@ import type { OrderLog } from "./order-log.ts";
  * (`F_O` in dqbft.md 11). After half as many, it is sent the slot's certificate.
  */
 const ORDER_SLOTS_MAX = 64;
-/**
- * A coordinator may fill this many windows of slots without proposing an awaited client request. After that
- * the request is overdue (`F_D` in dqbft.md 11).
- */
-const CENSORSHIP_WINDOWS_MAX = 4;
 
 export interface FailureDetectorOptions {
   readonly context: OrdererContext;
@@ -39,7 +28,6 @@ export interface FailureDetectorOptions {
   readonly log: OrderLog;
   readonly assignments: Assignments;
   readonly gapFilling: GapFilling;
-  readonly headers: Headers;
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
@@ -49,7 +37,7 @@ export interface FailureDetectorOptions {
 
 /**
  * Times the duties of the primaries of all instances, following the table in dqbft.md 8. The primary of a
- * dissemination instance (D-instance) must propose clients' requests and get its slots decided. The primary
+ * dissemination instance (D-instance) must get its slots decided, and be up if clients need it. The primary
  * of the ordering instance (the O-primary) must order decided slots and reassignment requests. A timeout
  * leads to a complaint about that primary.
  */
@@ -58,15 +46,15 @@ export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   readonly #blame: Blame;
   readonly #watches: readonly Watch[];
-  readonly #expectations: Expectations;
+  /** The coordinators whose clients have sent requests here since their last status. */
+  readonly #needed = new Set<ReplicaId>();
   /**
    * By D-instance: the decided slot that waits to be ordered, and (`#unfilledSlots`) the ordered slot that
    * waits to be decided; 0 if there is none.
    */
   readonly #unorderedSlots: SequenceNumber[];
   readonly #unfilledSlots: SequenceNumber[];
-  /** Instances whose window is full. Their primaries cannot propose, so the wait for proposals is paused. */
-  readonly #fullWindows = new Set<InstanceId>();
+  #isOrderWindowFull = false;
   /** Instances whose stopwatches do not reflect their latest progress yet. See {@link onProgress}. */
   readonly #outdated = new Set<InstanceId>();
 
@@ -85,7 +73,6 @@ export class FailureDetector {
       return this.#blame.watch({ instance, agreement, period, help, isUrgent: isOrder, mayRest: !isOrder });
     });
     this.assignmentRelay = new AssignmentRelay(options, this.#watch(instances.orderInstance));
-    this.#expectations = new Expectations(faults.n);
     this.#unorderedSlots = instances.all.map(() => 0);
     this.#unfilledSlots = new Array<SequenceNumber>(faults.n).fill(0);
   }
@@ -94,9 +81,29 @@ export class FailureDetector {
     return this.#blame.checks(complaint);
   }
 
-  onComplaint(complaint: Complaint): void {
+  onComplaint(from: ReplicaId, complaint: Complaint): void {
     this.#updateOutdated();
     this.#blame.receive(complaint);
+    if (complaint.signer === from && complaint.instance === from) this.#onSelfComplaint(complaint);
+  }
+
+  /** Joins a coordinator's complaint about itself, unless this replica has a slot to time or will get one. */
+  #onSelfComplaint({ instance, view, decided }: Complaint): void {
+    const { instances, context } = this.#options;
+    const agreement = instances.of(instance);
+    if (view < agreement.view || decided < agreement.known || context.transit?.isSending(instance)) return;
+    if (this.#isLedByCoordinator(instance)) this.#watch(instance).complainOnce();
+  }
+
+  /** Whether this replica cannot propose although its instance is idle and has room, as after a loss of its log. */
+  get #isMute(): boolean {
+    const { instances, context } = this.#options;
+    const { mayPropose, known, decided, low } = instances.of(context.self);
+    return (
+      !mayPropose &&
+      known <= decided &&
+      known < low + proposalWindowOf(context.parameters.disseminationWindow)
+    );
   }
 
   /** Handles proof that a primary has signed two proposals for one slot, which ends the primary's view. */
@@ -107,12 +114,14 @@ export class FailureDetector {
 
   onLinkDown(peer: ReplicaId): void {
     this.#updateOutdated();
+    if (this.#needed.has(peer)) this.#awaitIfDown(peer);
     this.#blame.onLinkDown(peer);
   }
 
   /** Called at each tick of the timer that drives the stopwatches of all instances. */
   onTimer(): void {
     this.#updateOutdated();
+    for (const coordinator of this.#needed) this.#awaitIfDown(coordinator);
     this.assignmentRelay.tick();
     this.#blame.onTimer();
   }
@@ -146,7 +155,7 @@ export class FailureDetector {
   /** Whether the O-primary must wait for a stable checkpoint before it proposes again. */
   get isOrderWindowFull(): boolean {
     this.#updateOrderPause();
-    return this.#fullWindows.has(this.#options.instances.orderInstance);
+    return this.#isOrderWindowFull;
   }
 
   /** Resets the timeouts of a D-instance that returns to its original primary. */
@@ -154,44 +163,31 @@ export class FailureDetector {
     this.#watch(instance).reinstated();
   }
 
-  // Starts timing a request (dqbft.md 8, first row), but only in a view of the coordinator, as a substitute
-  // proposes no commands (H25). `executed` is the last executed slot of the coordinator's D-instance.
-  expect(request: Request, coordinator: ReplicaId, executed: SequenceNumber): void {
-    const before = this.#expectations.expect(request, coordinator);
-    if (before !== null) this.#watch(before).stop(Duty.Proposal, request.client);
-    if (!this.#isLedByCoordinator(coordinator)) return;
-    if (!this.#isProposed(coordinator, request, executed)) this.#expectFrom(coordinator, request.client);
+  /**
+   * Notes that a client of this coordinator has sent a request here. The request is not timed: a client that
+   * is not served moves by itself, and replacing a busy coordinator would only add load (dqbft.md 8).
+   */
+  onNeeded(coordinator: ReplicaId): void {
+    this.#needed.add(coordinator);
+    this.#awaitIfDown(coordinator);
   }
 
-  /** Stops timing a client's request, which no longer needs to be proposed. */
-  served(client: Digest, timestamp: number): void {
-    const coordinator = this.#expectations.served(client, timestamp);
-    if (coordinator !== null) this.#watch(coordinator).stop(Duty.Proposal, client);
+  /** A status ends the wait for its sender, and is the occasion to look for peers that have sent none. */
+  onStatus(from: ReplicaId): void {
+    if (this.#needed.delete(from)) this.#watch(from).stop(Duty.Proposal);
+    for (const coordinator of this.#needed) this.#awaitIfDown(coordinator);
   }
 
   /**
-   * Called when a D-instance accepts a proposal. Stops timing the awaited requests that the batch contains.
+   * Times a coordinator that is presumed down, so that clients learn that it is away. A replica that misses
+   * more than f peers is itself cut off, and a substitute owes clients nothing (H25). A mute replica
+   * times itself, because only a view change lets it propose again.
    */
-  onDisseminating(instance: ReplicaId, { value }: Proposal): void {
-    if (value === null || !this.#expectations.hasAnyFor(instance)) return;
-    const watch = this.#watch(instance);
-    watch.count(Duty.Proposal);
-    for (const request of requestsOf(value, this.#options.context.hash)) {
-      if (this.#expectations.isMet(instance, request)) watch.stop(Duty.Proposal, request.client);
-    }
-  }
-
-  /**
-   * Called after a batch has executed. Requests of its clients that are still expected, and are not in a
-   * later proposal, are timed again.
-   */
-  onExecuted(coordinator: ReplicaId, value: Value, executed: SequenceNumber): void {
-    if (!this.#expectations.hasAnyFor(coordinator) || !this.#isLedByCoordinator(coordinator)) return;
-    for (const { client } of requestsOf(value, this.#options.context.hash)) {
-      const timestamp = this.#expectations.expected(coordinator, client);
-      if (timestamp === 0 || this.#isProposed(coordinator, { client, timestamp }, executed)) continue;
-      this.#expectFrom(coordinator, client);
-    }
+  #awaitIfDown(coordinator: ReplicaId): void {
+    const { self, unheard, faults } = this.#options.context;
+    const isDown = coordinator === self ? this.#isMute : unheard.has(coordinator) && unheard.size <= faults.f;
+    if (isDown && this.#isLedByCoordinator(coordinator)) this.#watch(coordinator).start(Duty.Proposal);
+    else this.#watch(coordinator).stop(Duty.Proposal);
   }
 
   /** Called when an O-value is accepted or decided. */
@@ -208,9 +204,7 @@ export class FailureDetector {
     const watch = this.#watch(instance);
     watch.follow();
     if (instance === instances.orderInstance) return this.assignmentRelay.onEntered();
-    watch.stopAll(Duty.Proposal);
-    if (!this.#isLedByCoordinator(instance)) return;
-    for (const client of this.#expectations.of(instance)) this.#expectFrom(instance, client);
+    if (this.#needed.has(instance)) this.#awaitIfDown(instance);
   }
 
   /**
@@ -233,11 +227,8 @@ export class FailureDetector {
   /** Updates an instance's stopwatches at once. */
   updateStopwatches(instance: InstanceId): void {
     this.#watch(instance).follow();
-    const { context, instances } = this.#options;
+    const { instances } = this.#options;
     if (instance === instances.orderInstance) return this.#updateOrderPause();
-    const { known, low } = instances.of(instance);
-    const isFull = known >= low + proposalWindowOf(context.parameters.disseminationWindow);
-    this.#pauseWhileWindowIsFull(instance, [Duty.Proposal], isFull);
     this.#updateOrderStopwatches(instance);
   }
 
@@ -256,21 +247,13 @@ export class FailureDetector {
   #updateOrderPause(): void {
     const { context, log, instances } = this.#options;
     const { low } = instances.order;
-    this.#pauseWhileWindowIsFull(
-      instances.orderInstance,
-      [Duty.Order, Duty.Assign],
-      log.accepted >= low + proposalWindowOf(context.parameters.orderWindow),
-    );
-  }
-
-  #pauseWhileWindowIsFull(instance: InstanceId, duties: readonly Duty[], full: boolean): void {
-    if (full === this.#fullWindows.has(instance)) return;
-    if (full) {
-      this.#fullWindows.add(instance);
-      for (const duty of duties) this.#watch(instance).pause(duty);
-    } else {
-      this.#fullWindows.delete(instance);
-      for (const duty of duties) this.#watch(instance).resume(duty);
+    const isFull = log.accepted >= low + proposalWindowOf(context.parameters.orderWindow);
+    if (isFull === this.#isOrderWindowFull) return;
+    this.#isOrderWindowFull = isFull;
+    const watch = this.#watch(instances.orderInstance);
+    for (const duty of [Duty.Order, Duty.Assign]) {
+      if (isFull) watch.pause(duty);
+      else watch.resume(duty);
     }
   }
 
@@ -304,32 +287,9 @@ export class FailureDetector {
     if (slot > 0) watch.start(Duty.Fill, slot);
   }
 
-  /** Whether a batch above this slot contains the request, or a later one of its client. */
-  #isProposed(
-    coordinator: ReplicaId,
-    { client, timestamp }: Pick<Request, "client" | "timestamp">,
-    above: SequenceNumber,
-  ): boolean {
-    const { headers, context } = this.#options;
-    return headers.some(coordinator, above, (value) =>
-      requestsOf(value, context.hash).some(
-        (proposed) => proposed.client === client && proposed.timestamp >= timestamp,
-      ),
-    );
-  }
-
-  #expectFrom(coordinator: ReplicaId, client: Digest): void {
-    const { disseminationWindow } = this.#options.context.parameters;
-    this.#watch(coordinator).start(Duty.Proposal, client, CENSORSHIP_WINDOWS_MAX * disseminationWindow);
-  }
-
   /** Called at half of a timeout: sends the primary the data that it may lack, before it is blamed. */
   #onHalfTimeout(instance: InstanceId, duty: Duty, key: Key): void {
     const { context, gapFilling, instances, log } = this.#options;
-    if (duty === Duty.Proposal) {
-      if (!context.superior.forward(String(key))) this.#watch(instance).stop(duty, key);
-      return;
-    }
     if (duty === Duty.Fill) return gapFilling.ask(instance);
     if (duty === Duty.Assign) return this.assignmentRelay.onLate();
     const { primary } = instances.order;

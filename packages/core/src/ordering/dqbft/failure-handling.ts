@@ -42,7 +42,7 @@ export interface FailureHandling {
 export function createFailureHandling(environment: DqbftEnvironment, state: DqbftState): FailureHandling {
   const { context, port, jobs } = environment;
   const { self, faults, parameters, hash } = context;
-  const { instances, headers, log, assignments } = state;
+  const { instances, log, assignments } = state;
   const rootPort = new Port(context.outbox, ROOT);
   const window = parameters.disseminationWindow;
   const gapFilling = new GapFilling({ self, faults, hash, port, rootPort, instances, log, window });
@@ -52,7 +52,6 @@ export function createFailureHandling(environment: DqbftEnvironment, state: Dqbf
     jobs,
     timer: Timer.Blame,
     instances,
-    headers,
     log,
     assignments,
     gapFilling,

@@ -45,14 +45,6 @@ export class Headers {
     return headers.sort((a, b) => a.seq - b.seq);
   }
 
-  /** Whether any value of the D-instance above this slot satisfies `test`. */
-  some(instance: ReplicaId, above: SequenceNumber, test: (value: Value) => boolean): boolean {
-    for (const { header, value } of this.#proposalsOf(instance).values()) {
-      if (header.seq > above && value !== null && test(value)) return true;
-    }
-    return false;
-  }
-
   /** Discards all headers of a D-instance whose view has changed. */
   clear(instance: ReplicaId): void {
     this.#bySlot[instance] = null;

@@ -138,7 +138,6 @@ export class NoticeRouter {
     this.#context.observer?.onStage("proposed", instance, proposal.seq);
     this.#state.headers.put(instance, proposal);
     this.#delays.decisionTimes?.onHeader(instance, proposal.seq);
-    this.#failures.detector.onDisseminating(instance, proposal);
     this.#failures.relays.onSlot();
   }
 

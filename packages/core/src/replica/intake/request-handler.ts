@@ -106,7 +106,7 @@ export class RequestHandler {
     const outcome =
       isCrowded || this.#predecessors.isMissing(request) ? "busy" : this.#queue.add(request, ours);
     if (outcome === "busy") return this.responder.refuse(request, RefusalCode.Busy);
-    // A request for another coordinator is kept too: that coordinator must propose it in time, and this
+    // A request for another coordinator is kept too: the orderer may time that coordinator, and this
     // replica may become the coordinator (dqbft.md 4.1, 8).
     if (!ours || outcome === "known") this.#options.orderer.routing.expect(request, coordinator);
     if (!ours || this.#options.orderer.routing.away.length > 0) this.responder.redirect(request);

@@ -17,9 +17,8 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "expects a substitute to propose commands, and replaces it because it may not",
     source: "dqbft.md 14, T_D in foreign views (H25)",
     file: FAILURE_DETECTOR,
-    find: "    if (!this.#isLedByCoordinator(coordinator)) return;\n    if (!this.#isProposed",
-    replace: "    if (!this.#isProposed",
-    more: [{ file: FAILURE_DETECTOR, find: "    if (!this.#isLedByCoordinator(instance)) return;\n" }],
+    find: "isDown && this.#isLedByCoordinator(coordinator)",
+    replace: "isDown",
     test: ["packages/testkit/src/attacks/home.test.ts", "H25: a dead home whose clients do not move"],
   },
   "accuses-present-view": {
@@ -89,12 +88,11 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     test: ["packages/testkit/src/attacks/order.test.ts", "the O-primary crashes: D-instances go on"],
   },
   "proposals-untimed": {
-    title: "waits for ever for a coordinator that proposes nothing",
+    title: "waits for ever for a coordinator that is down",
     source: "dqbft.md 8, T_D",
     file: FAILURE_DETECTOR,
-    find: "this.#watch(coordinator).start(Duty.Proposal, client, CENSORSHIP_WINDOWS_MAX * disseminationWindow);",
-    replace:
-      "this.#watch(coordinator).stop(Duty.Proposal, client + CENSORSHIP_WINDOWS_MAX * disseminationWindow);",
+    find: "this.#watch(coordinator).start(Duty.Proposal);",
+    replace: "return;",
     test: ["packages/testkit/src/attacks/coordinator.test.ts", "H17, adversary (n)"],
   },
   "fill-untimed": {
