@@ -199,7 +199,7 @@ export class RequestHandler {
   /**
    * Handles a delivered batch of this replica. Requests that did not execute, because their client has moved,
    * their predecessor has not executed or the limit on results was reached, are queued again or forwarded to
-   * their coordinator.
+   * the new primary.
    */
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;
@@ -213,7 +213,8 @@ export class RequestHandler {
       const coordinator = this.coordinatorOf(request.client);
       if (coordinator === self) continue; // The client policy no longer allows this client.
       orderer.routing.expect(request, coordinator);
-      this.#forward(request);
+      // A client that moves sends its requests to the new coordinator itself.
+      if (!orderer.routing.partitioned) this.#forward(request);
     }
   }
 
