@@ -15,6 +15,7 @@ import type { Assignments } from "./assignments.ts";
 import type { GapFilling } from "./gap-filling.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
+import { QuorumContact } from "./quorum-contact.ts";
 
 /**
  * The O-primary may propose this many slots without a reference to a disseminated slot before it is overdue
@@ -44,6 +45,7 @@ export interface FailureDetectorOptions {
 export class FailureDetector {
   readonly assignmentRelay: AssignmentRelay;
   readonly #options: FailureDetectorOptions;
+  readonly #contact: QuorumContact;
   readonly #blame: Blame;
   readonly #watches: readonly Watch[];
   /** The coordinators whose clients have sent requests here since their last status. */
@@ -62,7 +64,8 @@ export class FailureDetector {
     this.#options = options;
     const { context, port, jobs, timer, instances } = options;
     const { self, faults, parameters, superior } = context;
-    const behind = (): boolean => superior.behind;
+    this.#contact = new QuorumContact(context);
+    const behind = (): boolean => superior.behind || this.#contact.isLost;
     const { unheard, transit } = context;
     this.#blame = new Blame({ self, faults, port, jobs, timer, parameters, behind, unheard, transit });
     this.#watches = instances.all.map((agreement, instance) => {
@@ -174,6 +177,10 @@ export class FailureDetector {
 
   /** A status ends the wait for its sender, and is the occasion to look for peers that have sent none. */
   onStatus(from: ReplicaId): void {
+    // The messages that have queued during a long pause need time too.
+    if (this.#contact.isLongLost)
+      for (const watch of this.#watches) for (const duty of Object.values(Duty)) watch.restart(duty);
+    this.#contact.onStatus(from);
     if (this.#needed.delete(from)) this.#watch(from).stop(Duty.Proposal);
     for (const coordinator of this.#needed) this.#awaitIfDown(coordinator);
   }
