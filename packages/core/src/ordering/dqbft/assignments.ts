@@ -44,6 +44,11 @@ export class Assignments {
     return this.#unproposed.size;
   }
 
+  /** The requests that are not proposed yet, oldest first. */
+  get unproposed(): readonly AssignRequest[] {
+    return [...this.#unproposed].map(({ request }) => request);
+  }
+
   /** The first {@link RELAYED_MAX} requests that are not proposed yet. */
   get oldest(): readonly Readonly<PendingAssignment>[] {
     const oldest: PendingAssignment[] = [];
