@@ -188,6 +188,8 @@ export interface Routing {
   expect(request: Request, coordinator: ReplicaId): void;
   /** Stops waiting for the client's requests up to the timestamp, which have executed or never will. */
   served(client: Digest, timestamp: number): void;
+  /** Called when an assignment has moved a client away from this coordinator. */
+  left?(coordinator: ReplicaId): void;
   /** Submits a client's authenticated request for another coordinator to be ordered. */
   reassign(request: AssignRequest): void;
 }

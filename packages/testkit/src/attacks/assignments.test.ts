@@ -54,3 +54,11 @@ test("a crowd whose assignments take several timeouts causes no complaint and no
   expect(complainedOf(cluster)).toEqual([]);
   expect(relaysIn(cluster)).toHaveLength(120);
 });
+
+test("one assignment away from a silent coordinator makes all replicas replace it", () => {
+  const cluster = openImpatient(5, { statusPeriod: SECOND });
+  cluster.crash(3);
+  move(cluster, cluster.client(3).key, 2);
+  cluster.run(5 * SECOND);
+  expect(viewsOf(cluster, 3, [0, 1, 2, 4])).toEqual([1]);
+});

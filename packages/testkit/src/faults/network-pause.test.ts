@@ -3,12 +3,8 @@ import { complainedOf, SECOND } from "../attacks/helpers.ts";
 import { Cluster } from "../cluster.ts";
 
 test.for(["destiny", "dqpbft"])("%s: open slots cause no complaint during a pause of the network", (name) => {
-  const cluster = Cluster.of(name, {
-    n: 4,
-    seed: 1,
-    parameters: { statusPeriod: SECOND },
-    mesh: { rates: [] },
-  });
+  const options = { n: 4, seed: 1, parameters: { statusPeriod: SECOND }, mesh: { rates: [] } };
+  const cluster = Cluster.of(name, options);
   cluster.run(2.1 * SECOND);
   const pause = cluster.hold(() => true);
   for (const replica of cluster.replicas) cluster.submit(replica, `of ${replica}`);

@@ -86,6 +86,7 @@ class Dqbft implements Orderer {
       },
       expect: (_request, coordinator) => failures.detector.onNeeded(coordinator),
       served: () => {},
+      left: (coordinator) => failures.detector.onNeeded(coordinator),
       reassign: (request) => this.#reassign(request),
     };
   }

@@ -48,7 +48,7 @@ export class FailureDetector {
   readonly #contact: QuorumContact;
   readonly #blame: Blame;
   readonly #watches: readonly Watch[];
-  /** The coordinators whose clients have sent requests here since their last status. */
+  /** The coordinators whose clients have left them or sent requests here since their last status. */
   readonly #needed = new Set<ReplicaId>();
   /**
    * By D-instance: the decided slot that waits to be ordered, and (`#unfilledSlots`) the ordered slot that
@@ -167,8 +167,8 @@ export class FailureDetector {
   }
 
   /**
-   * Notes that a client of this coordinator has sent a request here. The request is not timed: a client that
-   * is not served moves by itself, and replacing a busy coordinator would only add load (dqbft.md 8).
+   * Notes that a client of this coordinator has left it or sent a request here. No request is timed: a client
+   * that is not served moves by itself, and replacing a busy coordinator would only add load (dqbft.md 8).
    */
   onNeeded(coordinator: ReplicaId): void {
     this.#needed.add(coordinator);

@@ -52,7 +52,9 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
       const { state, history, orderer, handler, balancer } = partsOf();
       if (state.members.hasEnded) return;
       history?.onAssigned(orderer.executed + 1, request);
+      const former = handler.coordinatorOf(request.client);
       if (!state.executor.assign(request)) return;
+      orderer.routing.left?.(former);
       handler.onAssigned(request.client);
       balancer?.onAssigned(request.client);
     },
