@@ -77,7 +77,8 @@ export class OrderPrimary {
     const idle = order.decided >= lastProposed;
     const available = this.#queue.available();
     // A slot for each move of a crowd would fill a thin link with votes. Moves go with the next reference instead.
-    if (!idle && assignments.waiting > 0 && !this.#queue.hasReference) return null;
+    const hasFewMoves = assignments.waiting > 0 && assignments.waiting < context.parameters.assignmentsMax;
+    if (!idle && hasFewMoves && !this.#queue.hasReference) return null;
     const full = available >= context.parameters.orderEntriesMax;
     if (!this.#pacer.ready({ count: available, full, idle })) return null;
     this.#pacer.proposed(available);
