@@ -32,6 +32,8 @@ export interface CrowdPlan {
   readonly trigger: (typeof TRIGGERS)[number];
   /** How long the trigger lasts. */
   readonly seconds: number;
+  /** The seconds for which a run goes on without a recovery, after the time allowed for it. */
+  readonly overtime?: number;
   readonly fault: (typeof FAULTS)[number];
 }
 

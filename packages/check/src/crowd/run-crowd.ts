@@ -9,8 +9,8 @@ import { beginFault } from "./faulty-replicas.ts";
 import type { Call } from "./ledger.ts";
 import { Recovery } from "./recovery.ts";
 
-/** The seconds of a run's phases. A run goes on for `overtime` after the time allowed for its recovery. */
-const SECONDS = { gather: 10, before: 4, overtime: 20, last: 3 };
+/** The seconds of a run's phases. */
+const SECONDS = { gather: 10, before: 4, overtime: 10, last: 3 };
 /** An answer is prompt within `usual` seconds. Each faulty replica may cost a user one move more. */
 export const PROMPT_SECONDS = { usual: 2, move: 4 } as const;
 const BUSY_CONNECTIONS = 8;
@@ -77,7 +77,8 @@ export async function runCrowd(
   const during =
     countOutcomes(ledger.calls, ({ ended }) => ended > calmed - seconds).answered / seconds / capacity;
   const recovery = new Recovery(ledger.calls, { calmed, prompt, spare: (1 - base) * capacity });
-  const hasTime = (): boolean => crowd.now < calmed + recovery.allowed + prompt + SECONDS.overtime;
+  const hasTime = (): boolean =>
+    crowd.now < calmed + recovery.allowed + prompt + (plan.overtime ?? SECONDS.overtime);
   while (recovery.took(crowd.now) === null && hasTime()) await run(1, base);
   const [normalAfter, { allowed }, { viewChanges }] = [
     recovery.took(crowd.now),

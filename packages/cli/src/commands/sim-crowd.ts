@@ -64,6 +64,7 @@ export function simCrowdCommand(): Command {
     .option("--release <folder>", "a built checkout of version 0.7.0 or later; without it no user is old")
     .option("--old <share>", "the share of the users that run the library of --release", decimal(0, 1))
     .option("--old-replicas", "run the replicas of --release")
+    .option("--overtime <seconds>", "how long to wait for a late recovery (default: 10)", whole(10, 600))
     .option("--timeline", "print the calls and the traffic of each second")
     .addHelpText("after", EXAMPLES)
     .action(simCrowd);
