@@ -8,16 +8,18 @@ test.each([
   { bytes: 32_768, transit: { isAnySending: true }, claims: true },
   { bytes: 32_768, transit: { isBacklogged: true }, claims: true },
   { bytes: 100, transit: { isAnySending: true, isBacklogged: true }, claims: false },
+  { bytes: 100, transit: {}, isLate: true, claims: true },
   { bytes: 100, transit: { isCrowded: true }, claims: true },
 ])(
   "a coordinator that holds $bytes bytes, with $transit, claims progress: $claims",
-  ({ bytes, transit, claims }) => {
+  ({ bytes, transit, isLate = false, claims }) => {
     const notices = new ClientNotices({
       options: { self: 0, links: UNMEASURED_LINKS, transit, parameters: { statusPeriod: 1_000_000 } },
       state: { clients: { latest: () => 0, last: () => 0 } },
       orderer: { routing: { partitioned: true } },
       handler: {
         gate: { onNotice() {} },
+        late: { shouldWait: () => isLate },
         coordinatorOf: () => 0,
         queue: { of: () => [{ bytes: { length: bytes } }] },
       },

@@ -154,9 +154,10 @@ export class ClientNotices {
       batchBytes: isLimited ? window.batchBytes : 0,
       ...(handler.gate.isContended && { isContended: true }),
       isProgressing:
-        coordinator === self || holdsLong
+        handler.late.shouldWait(client) ||
+        (coordinator === self || holdsLong
           ? hasDelivered || awaitsValues || links.areSaturated || transit?.isCrowded === true
-          : transit?.mayBeSending(coordinator) === true,
+          : transit?.mayBeSending(coordinator) === true),
     };
   }
 }

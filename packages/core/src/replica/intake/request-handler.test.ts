@@ -64,6 +64,7 @@ class Stage {
       port: {
         send: (to, message) =>
           void this.forwarded.push({ to, timestamp: (message as Forward).request.timestamp }),
+        setTimer: () => {},
         report: (peer) => void this.reported.push(peer),
       },
       parameters: defaultParameters(3, {
@@ -338,3 +339,14 @@ test.each([
     expect(stage.batch()).toEqual(batch);
   },
 );
+
+test("in a crowd of late clients, only the first copy of a request is answered", () => {
+  const { handler, replies } = new Stage();
+  const crowd = [..."abcdefghijklmnop"].map((name) => request(clientOf(name, 0), 5));
+  for (const each of [...crowd, ...crowd]) handler.submit(each);
+  expect(replies.splice(0)).toHaveLength(2 * crowd.length);
+  handler.late.tick();
+  handler.late.tick();
+  for (const each of [...crowd, request(alice, 6)]) handler.submit(each);
+  expect(replies).toMatchObject([{ client: alice, timestamp: 6 }]);
+});

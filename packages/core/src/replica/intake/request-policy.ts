@@ -18,8 +18,8 @@ import type { UserTable } from "../state/users/user-table.ts";
 export interface RequestParts extends Callers {
   readonly self: ReplicaId;
   readonly orderer: Pick<Orderer, "routing" | "executed">;
-  /** The outlet for effects: asks the driver to send messages and report faulty peers. */
-  readonly port: Pick<Port, "send" | "report">;
+  /** The outlet for effects: asks the driver to send messages, set timers and report faulty peers. */
+  readonly port: Pick<Port, "send" | "report" | "setTimer">;
   readonly parameters: Parameters;
   readonly clients: ClientTable;
   readonly executor: Executor;

@@ -6,7 +6,7 @@ import type { SuperiorParts } from "./superior.ts";
 
 /** The parts of a replica that set timers of the root instance. */
 export interface TimedParts
-  extends Pick<SuperiorParts, "pump" | "checkpointer" | "reads" | "queries" | "proofs"> {
+  extends Pick<SuperiorParts, "pump" | "checkpointer" | "reads" | "queries" | "proofs" | "handler"> {
   readonly clock: ClockReader;
   readonly batches: BatchSource;
 }
@@ -21,5 +21,6 @@ export function onRootTimeout(parts: TimedParts, timer: TimerId): void {
   else if (timer === timers.LIVE_TIMER) parts.queries.live.tick();
   else if (timer === timers.TIME_TIMER) parts.clock.tick();
   else if (timer === timers.COMPARISON_TIMER) parts.proofs.comparison?.tick();
+  else if (timer === timers.LATE_TIMER) parts.handler.late.tick();
   else parts.batches.onTimer(timer);
 }

@@ -53,6 +53,7 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
       if (state.members.hasEnded) return;
       history?.onAssigned(orderer.executed + 1, request);
       const former = handler.coordinatorOf(request.client);
+      handler.late.onMoved(request);
       if (!state.executor.assign(request)) return;
       orderer.routing.left?.(former);
       handler.onAssigned(request.client);
