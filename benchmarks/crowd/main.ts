@@ -48,7 +48,7 @@ async function measure(version: string, colour: string, plan: CrowdPlan) {
 }
 
 const lines = [
-  ...(await measure("this version", "#0072b2", PLAN)),
+  ...(await measure("current", "#0072b2", PLAN)),
   ...(await measure("0.7.0", "#d55e00", { ...PLAN, old: 1, oldReplicas: true })),
 ];
 const panel = {
