@@ -31,6 +31,11 @@ export class MoveBudget {
     this.#spentAt = now;
   }
 
+  /** Called when another gate is full too. After f such gates the cluster is overloaded, and a search only adds load. */
+  slowDown(): void {
+    this.#slowdown = SLOWDOWN_MAX;
+  }
+
   refund(): void {
     this.#tokens = Math.min(this.#tokens + 1, this.#tokensMax);
   }

@@ -116,7 +116,9 @@ export class Moves {
       this.endSearch(now);
       this.restart();
     }
-    if (this.#next === null) this.preferences.answered(since, submissions.bytesInFlight, now);
+    // A wait that is reason for a search must not cause a trial too.
+    const hasQueued = submission.heldMicros > this.#gatePatience(submission.bytes);
+    if (this.#next === null && !hasQueued) this.preferences.answered(since, submissions.bytesInFlight, now);
   }
 
   /** A coordinator must not empty the budget by answering just after each search has begun. */
@@ -184,16 +186,19 @@ export class Moves {
     return Math.min(this.#replyWait.reaches(patience), this.#gateSilence.reaches(patience), starvedAt);
   }
 
-  #searchAt(isGone: boolean): Micros {
+  /** The time after which a request of this size has waited too long for its permit. */
+  #gatePatience(bytes: number): Micros {
     const { followsAdvice = true, retryMicros, retryMaxMicros } = this.#parts.options;
+    const forBytes = Math.min(MICROS_PER_BYTE * bytes, retryMaxMicros);
+    return forBytes + (followsAdvice ? (retryMicros / 2) * this.#jitter : this.#patience);
+  }
+
+  #searchAt(isGone: boolean): Micros {
+    const { retryMicros } = this.#parts.options;
     const patience = this.#patience;
     const { wanted, waitMax } = this.#parts.permits;
-    const forBytes = Math.min(MICROS_PER_BYTE * wanted, retryMaxMicros);
     // A call tries another gate before it is refused.
-    const atGate = Math.min(
-      forBytes + (followsAdvice ? (retryMicros / 2) * this.#jitter : patience),
-      waitMax / 2,
-    );
+    const atGate = Math.min(this.#gatePatience(wanted), waitMax / 2);
     const lateAt = isGone ? 0 : Math.min(this.#replyWait.reaches(patience), this.#gateWait.reaches(atGate));
     return Math.max(lateAt, this.#budget.at, Math.ceil(this.#searchedAt + RETRIES.usual * retryMicros));
   }
@@ -211,6 +216,7 @@ export class Moves {
   #chooseCandidate(isGone: boolean, now: Micros): void {
     const { coordination, links, ranking } = this.#parts;
     const { candidate } = this;
+    if (this.#isQueuedAt(candidate) && this.#isQueuedAt(coordination.coordinator)) this.#budget.slowDown();
     // Links that keep closing must not make the client sign assignments without a pause.
     const isFree =
       candidate === null ? isGone && !coordination.hasTriedAllReplicas : !this.#isCandidate(candidate);
@@ -234,6 +240,11 @@ export class Moves {
     this.#forgottenAt = now;
     coordination.forgetAway();
     return this.#successor(now);
+  }
+
+  #isQueuedAt(replica: ReplicaId | null): boolean {
+    const { permits } = this.#parts;
+    return replica !== null && permits.hasAnswered(replica) && !permits.isGranted(replica);
   }
 
   #isGone(replica: ReplicaId): boolean {

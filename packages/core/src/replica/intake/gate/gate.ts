@@ -122,7 +122,7 @@ export class Gate {
       const session = this.#sessions.get(client);
       if (session === undefined) continue;
       for (const [request, place] of session.placed) {
-        if (request.timestamp === timestamp) this.#places.onExecuted(place, now);
+        if (request.timestamp === timestamp) this.#places.onExecuted(place, now, request.count);
         if (request.timestamp <= timestamp) this.#free(session, request, place);
       }
       this.#dropIfIdle(session);
@@ -245,7 +245,7 @@ export class Gate {
   #wait(line: Line, session: Session): void {
     this.#turns.add(pathOf(line, session), session);
     // A few busy connections limit themselves by their own windows.
-    if (this.#turns.size > this.#places.countMax) [this.isContended, this.#wasEmpty] = [true, false];
+    if (this.#turns.size > this.#places.room) [this.isContended, this.#wasEmpty] = [true, false];
   }
 
   #tell(client: ClientId, wait?: Micros): void {

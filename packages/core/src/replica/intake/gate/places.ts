@@ -3,7 +3,7 @@ import { GROWTH_MAX, QUEUE_MICROS, UNDER_WAY_MIN, WINDOW_BYTES_MIN } from "../..
 import type { Digest, Micros } from "../../../kernel/ids.ts";
 import { BATCH_BYTES_MIN } from "../../../kernel/peer-links.ts";
 
-/** Fewer requests would make batches whose votes cost more than their contents. */
+/** Fewer calls would make batches whose votes cost more than their contents. */
 const PLACES_MIN = 16;
 
 /** The place of a permit or of a request. */
@@ -27,12 +27,19 @@ export class Places {
   readonly #counts = new Counts<Digest>();
   readonly #bytes = new Counts<Digest>();
   #leastLatency: Micros = QUEUE_MICROS.gate;
+  /** The mean number of calls in a recent request. */
+  #callsEach = 1;
   #resizedAt: Micros = 0;
   /** The mean time for which a request has recently held its place. */
   latency: Micros = 0;
 
   get count(): number {
     return this.#counts.total;
+  }
+
+  /** The number of places from which shares and queues are judged. Large bundles do not make it small. */
+  get room(): number {
+    return Math.max(this.countMax, PLACES_MIN);
   }
 
   get isFull(): boolean {
@@ -44,7 +51,7 @@ export class Places {
   /** Whether the account, with a further request, would have at most half of an equal share among so many. */
   isModest(account: Digest, bytes: number, accounts: number): boolean {
     return (
-      2 * accounts * (this.#counts.of(account) + 1) <= this.countMax &&
+      2 * accounts * (this.#counts.of(account) + 1) <= this.room &&
       2 * accounts * (this.#bytes.of(account) + bytes) <= this.#bytesMax
     );
   }
@@ -61,7 +68,8 @@ export class Places {
   }
 
   /** Scales the load that an executed request has met, so that its latency would have been the target. */
-  onExecuted({ since, countThen, bytesThen }: Place, now: Micros): void {
+  onExecuted({ since, countThen, bytesThen }: Place, now: Micros, calls = 1): void {
+    this.#callsEach += (calls - this.#callsEach) / PLACES_MIN;
     const latency = Math.max(1, now - since);
     this.#resizedAt = now;
     this.latency += (latency - this.latency) / PLACES_MIN;
@@ -70,7 +78,7 @@ export class Places {
     // One late request may be due to a pause of a process.
     const factor = Math.min(Math.max(exact, 0.5), 2 * GROWTH_MAX);
     const choose = factor >= 1 ? Math.max : Math.min;
-    this.countMax = Math.max(PLACES_MIN, choose(this.countMax, factor * countThen));
+    this.countMax = Math.max(this.#countMin, choose(this.countMax, factor * countThen));
     this.#bytesMax = Math.max(BATCH_BYTES_MIN, choose(this.#bytesMax, factor * bytesThen));
   }
 
@@ -78,8 +86,12 @@ export class Places {
   onPending({ since }: Place, now: Micros): void {
     if (now - Math.max(since, this.#resizedAt) < this.#target) return;
     this.#resizedAt = now;
-    this.countMax = Math.max(PLACES_MIN, Math.min(this.countMax, this.count) / 2);
+    this.countMax = Math.max(this.#countMin, Math.min(this.countMax, this.count) / 2);
     this.#bytesMax = Math.max(BATCH_BYTES_MIN, Math.min(this.#bytesMax, this.#bytes.total) / 2);
+  }
+
+  get #countMin(): number {
+    return Math.max(UNDER_WAY_MIN, PLACES_MIN / this.#callsEach);
   }
 
   get #target(): Micros {
