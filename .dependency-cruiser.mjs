@@ -10,6 +10,7 @@ import {
   replicaPartMayImport,
   replicaSubfolders,
   servicePartMayImport,
+  sessionPartMayImport,
 } from "./tools/layers.mjs";
 
 const TESTS = "\\.test\\.ts$|^(tests|examples|benchmarks)/";
@@ -131,6 +132,7 @@ export default {
     },
     ...layersOf("replica", REPLICA, replicaPartMayImport, replicaSubfolders),
     ...layersOf("service", SERVICE, servicePartMayImport),
+    ...layersOf("session", "^packages/client/src/session/", sessionPartMayImport),
     ...layersOf("node", NODE, nodeFolderMayImport, nodeSubfolders),
     {
       name: "core-agreements-are-strangers",

@@ -193,6 +193,16 @@ export const releasedServiceSeams = {
   ],
 };
 
+/** A part of client/session may import these parts and no other. A call passes them in this order. */
+export const sessionPartMayImport = {
+  requests: [],
+  queue: ["requests"],
+  sending: ["requests", "queue"],
+  moving: ["requests", "sending"],
+  replies: ["requests", "sending"],
+  session: ["requests", "queue", "sending", "moving", "replies"],
+};
+
 /** The gateway's folders, lowest first, under the same rule. */
 export const gatewayFolders = [
   "metrics",

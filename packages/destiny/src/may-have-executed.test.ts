@@ -1,5 +1,5 @@
 import { DeadlineError, RefusedError, RemovedError } from "@destiny/client/client-errors";
-import { errorOfRefusal } from "@destiny/client/session/refusal-error";
+import { errorOfRefusal } from "@destiny/client/session/replies/refusal-error";
 import { MalformedOperation } from "@destiny/core/service/interface/service";
 import { type Outcome, OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";

@@ -7,7 +7,7 @@ import {
   type VerifiedReceipt,
 } from "@destiny/client/proofs/receipt";
 import type { VerifiedReply, VouchedRead } from "@destiny/client/proofs/verified-reply";
-import type { ReceiptOption } from "@destiny/client/session/queue/receipt-option";
+import type { ReceiptOption } from "@destiny/client/session/requests/receipt-option";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { routeOf } from "@destiny/core/service/versions/routes";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";

@@ -1,10 +1,15 @@
 import { createSigner } from "@destiny/client/calls/session-options";
 import { type Call, requestCall } from "@destiny/client/session/queue/call";
 import { CallQueue } from "@destiny/client/session/queue/call-queue";
-import { RequestSigner } from "@destiny/client/session/request-signer";
+import { RequestSigner } from "@destiny/client/session/requests/request-signer";
+import type {
+  ProofJob,
+  SessionOptions,
+  SessionPort,
+  Settlement,
+} from "@destiny/client/session/requests/session-port";
+import { Timestamps } from "@destiny/client/session/requests/timestamps";
 import { Session } from "@destiny/client/session/session";
-import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
-import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";

@@ -13,8 +13,8 @@ import {
   requestCall,
 } from "../session/queue/call.ts";
 import type { CallQueue } from "../session/queue/call-queue.ts";
-import type { ReceiptOption } from "../session/queue/receipt-option.ts";
 import type { Sequencing } from "../session/queue/sequencing.ts";
+import type { ReceiptOption } from "../session/requests/receipt-option.ts";
 import { checkMillis } from "./connect-options.ts";
 
 /** An upper bound on the encoding overhead of a result. */

@@ -2,7 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Countdown } from "@destiny/system/time/running-time";
 import { RETRY_MILLIS } from "../ranking/durations.ts";
-import { Gathering } from "../session/gathering.ts";
+import { Gathering } from "../session/moving/gathering.ts";
 import type { Takers } from "../session/queue/takers.ts";
 import type { Client } from "./client.ts";
 import type { ClientListener } from "./client-parts.ts";

@@ -10,9 +10,9 @@ import type { Ed25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { type ClientKey, callerOf, immediateKeyOf } from "../keys/client-key.ts";
 import { drawSession } from "../links/draw-session.ts";
-import { RequestSigner } from "../session/request-signer.ts";
-import type { SessionOptions } from "../session/session-port.ts";
-import { Timestamps } from "../session/timestamps.ts";
+import { RequestSigner } from "../session/requests/request-signer.ts";
+import type { SessionOptions } from "../session/requests/session-port.ts";
+import { Timestamps } from "../session/requests/timestamps.ts";
 import type { FullOptions } from "./connect-options.ts";
 
 /**

@@ -2,7 +2,7 @@ import { RefusalCode } from "@destiny/core/wire/reply";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 import { SupersededError } from "../client-errors.ts";
-import { TICKS_PER_MILLI } from "./timestamps.ts";
+import { TICKS_PER_MILLI } from "./requests/timestamps.ts";
 
 // A client whose clock is wrong, or was when its key was last used.
 

@@ -3,8 +3,8 @@ import type { Request } from "@destiny/core/wire/request";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { describe, expect, test } from "vitest";
 import { RefusedError, SupersededError } from "../client-errors.ts";
-import { CLAIM_COUNT } from "./released/reservation.ts";
-import type { Separation } from "./request-signer.ts";
+import { CLAIM_COUNT } from "./requests/released/reservation.ts";
+import type { Separation } from "./requests/request-signer.ts";
 
 /** A connection with one call. All connections have the same key and the same clock. */
 function calling(separation: Separation, operation = 1) {

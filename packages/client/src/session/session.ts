@@ -6,21 +6,21 @@ import { type PlainReply, type ProvenReply, RefusalCode, type Reply } from "@des
 import { ClosedError, SupersededError } from "../client-errors.ts";
 import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
 import { Ranking } from "../ranking/ranking.ts";
-import { AwaitedProofs } from "./awaited-proofs.ts";
-import { Coordination } from "./coordination.ts";
-import { Links } from "./links.ts";
-import { Moves } from "./moves.ts";
-import { PastTimestamps } from "./past-timestamps.ts";
-import { Permits } from "./permits.ts";
+import { Moves } from "./moving/moves.ts";
 import type { CallQueue } from "./queue/call-queue.ts";
-import { Refusals } from "./refusals.ts";
-import { countPlainReply, startVerification } from "./reply-checks.ts";
-import { RequestSender } from "./request-sender.ts";
-import type { RequestSigner } from "./request-signer.ts";
-import type { SendWindow } from "./send-window.ts";
-import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
-import { SHORT_BYTES_MAX, type Submission } from "./submission.ts";
-import { Submissions } from "./submissions.ts";
+import { AwaitedProofs } from "./replies/awaited-proofs.ts";
+import { Refusals } from "./replies/refusals.ts";
+import { countPlainReply, startVerification } from "./replies/reply-checks.ts";
+import { PastTimestamps } from "./requests/past-timestamps.ts";
+import type { RequestSigner } from "./requests/request-signer.ts";
+import type { SendWindow } from "./requests/send-window.ts";
+import type { ProofJob, SessionOptions, SessionPort } from "./requests/session-port.ts";
+import { SHORT_BYTES_MAX, type Submission } from "./requests/submission.ts";
+import { Coordination } from "./sending/coordination.ts";
+import { Links } from "./sending/links.ts";
+import { Permits } from "./sending/permits.ts";
+import { RequestSender } from "./sending/request-sender.ts";
+import { Submissions } from "./sending/submissions.ts";
 
 const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another key";
 

@@ -3,7 +3,7 @@ import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { writeEpochPage } from "@destiny/client/epochs/epoch-page";
-import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
+import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage, type ReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeReadReply, ReadRefusal } from "@destiny/core/wire/client-reads";

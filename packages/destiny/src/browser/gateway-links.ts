@@ -2,7 +2,7 @@ import type { EpochFollower, PageSource } from "@destiny/client/epochs/epoch-fol
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import type { Link } from "@destiny/client/links/link-pool";
 import type { LinkUser } from "@destiny/client/links/link-user";
-import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
+import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeNotice, type Notice } from "@destiny/core/wire/client-link";
 import { decodeReplicaMessage } from "@destiny/core/wire/client-protocol";

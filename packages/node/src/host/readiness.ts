@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { signRequest } from "@destiny/client/session/request-signer";
+import { signRequest } from "@destiny/client/session/requests/request-signer";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";

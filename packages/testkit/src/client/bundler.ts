@@ -4,8 +4,8 @@ import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
 import type { QueuePolicy } from "@destiny/client/session/queue/bundling-lane";
 import { CallQueue } from "@destiny/client/session/queue/call-queue";
 import type { Taker } from "@destiny/client/session/queue/takers";
-import type { Settlement } from "@destiny/client/session/session-port";
-import type { Submission } from "@destiny/client/session/submission";
+import type { Settlement } from "@destiny/client/session/requests/session-port";
+import type { Submission } from "@destiny/client/session/requests/submission";
 import { Countdown, REAL_TIMING, runningMillis } from "@destiny/system/time/running-time";
 
 const UNLIMITED = Number.POSITIVE_INFINITY;

@@ -1,9 +1,14 @@
 import { type Call, requestCall } from "@destiny/client/session/queue/call";
 import { CallQueue } from "@destiny/client/session/queue/call-queue";
-import { RequestSigner, type Separation } from "@destiny/client/session/request-signer";
+import { RequestSigner, type Separation } from "@destiny/client/session/requests/request-signer";
+import type {
+  ProofJob,
+  SessionOptions,
+  SessionPort,
+  Settlement,
+} from "@destiny/client/session/requests/session-port";
+import { Timestamps } from "@destiny/client/session/requests/timestamps";
 import { Session } from "@destiny/client/session/session";
-import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
-import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { type ClientMessage, decodeClientMessage } from "@destiny/core/wire/client-protocol";

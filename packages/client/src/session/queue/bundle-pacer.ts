@@ -1,6 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
-import type { SendWindow } from "../send-window.ts";
+import type { SendWindow } from "../requests/send-window.ts";
 
 /**
  * Usual limit on the time for which an operation waits for the reply to an earlier request. A cluster in

@@ -7,7 +7,7 @@ import type { Outcome } from "@destiny/core/wire/reply";
 import type { Timing } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, SupersededError } from "../../client-errors.ts";
 import type { VerifiedReply } from "../../proofs/verified-reply.ts";
-import type { Settlement } from "../session-port.ts";
+import type { Settlement } from "../requests/session-port.ts";
 import { BundleCount } from "./bundle-count.ts";
 import { BundlePacer, holdMillisOf, returningBytesOf } from "./bundle-pacer.ts";
 import { type LaneName, type OperationCall, rejectCall } from "./call.ts";

@@ -1,7 +1,7 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Executed } from "../../proofs/verified-reply.ts";
-import type { Submission } from "../submission.ts";
-import type { ReceiptOption } from "./receipt-option.ts";
+import type { ReceiptOption } from "../requests/receipt-option.ts";
+import type { Submission } from "../requests/submission.ts";
 import type { Sequencing } from "./sequencing.ts";
 
 /**

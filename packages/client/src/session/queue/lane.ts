@@ -1,6 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import type { Settlement } from "../session-port.ts";
-import type { Submission } from "../submission.ts";
+import type { Settlement } from "../requests/session-port.ts";
+import type { Submission } from "../requests/submission.ts";
 import { Backlog } from "./backlog.ts";
 import { type Call, rejectCall } from "./call.ts";
 import type { Takers } from "./takers.ts";

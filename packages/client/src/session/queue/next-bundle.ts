@@ -1,7 +1,7 @@
 import { namesRuns } from "@destiny/core/replica/reads/unanimous/run-barrier";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
-import { Submission } from "../submission.ts";
+import { Submission } from "../requests/submission.ts";
 import type { OperationCall } from "./call.ts";
 
 /** Upper bounds on the encoding overhead of a request and of each operation. */

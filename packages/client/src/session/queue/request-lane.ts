@@ -1,7 +1,7 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { OverloadedError } from "../../client-errors.ts";
-import type { Settlement } from "../session-port.ts";
-import { Submission } from "../submission.ts";
+import type { Settlement } from "../requests/session-port.ts";
+import { Submission } from "../requests/submission.ts";
 import { type RequestCall, rejectCall } from "./call.ts";
 import { type Bundle, Lane } from "./lane.ts";
 

@@ -1,8 +1,8 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { BATCH_BYTES_MIN } from "@destiny/core/kernel/peer-links";
-import type { SendWindow } from "../send-window.ts";
-import type { Submission } from "../submission.ts";
+import type { SendWindow } from "../requests/send-window.ts";
+import type { Submission } from "../requests/submission.ts";
 
 /**
  * Spread bundles are so small that each session has this many in flight. With one, its coordinator's link

@@ -4,7 +4,7 @@ import { decodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import { SIGNING_PROTOCOL } from "@destiny/client/links/client-protocols";
 import { drawSession } from "@destiny/client/links/draw-session";
 import { bindingOf } from "@destiny/client/links/open-tls";
-import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
+import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
 import { EVICTED_SESSIONS } from "@destiny/core/wire/client-id";
 import { decodeNotice, HEARTBEAT, isHeartbeat, type Notice } from "@destiny/core/wire/client-link";
 import {

@@ -1,4 +1,4 @@
-import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
+import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
 import { CLOCK_TIMESTAMP_MAX } from "@destiny/core/kernel/ids";
 import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "@destiny/core/wire/client-id";
 import { encodeNotice, type Notice } from "@destiny/core/wire/client-link";

@@ -17,7 +17,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "session-digest-not-compared": {
     ...OWN_ANSWER,
     title: "accepts a reply that names another request's digest",
-    file: "packages/client/src/session/submission.ts",
+    file: "packages/client/src/session/requests/submission.ts",
     find: "digest === this.digest",
     replace: "true",
   },
@@ -38,7 +38,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "session-claims-not-random": {
     ...OWN_ANSWER,
     title: "claims every range with the same requests, so two connections reserve one range",
-    file: "packages/client/src/session/released/reservation.ts",
+    file: "packages/client/src/session/requests/released/reservation.ts",
     find: "new Array(count + 1)",
     replace: "new Array(1)",
   },
@@ -59,7 +59,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "client-names-no-predecessor": {
     title: "names no predecessor, so a later request overtakes a lost one",
     source: "docs/adr/call-order.md",
-    file: "packages/client/src/session/submissions.ts",
+    file: "packages/client/src/session/sending/submissions.ts",
     find: "return newest === 0",
     replace: "return newest >= 0",
     test: [ORDER_TEST, "lost messages"],
@@ -75,7 +75,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "client-moves-without-requests": {
     title: "moves to another coordinator and sends it only new requests, which overtake those in flight",
     source: "docs/clients.md",
-    file: "packages/client/src/session/request-sender.ts",
+    file: "packages/client/src/session/sending/request-sender.ts",
     find: "this.sendTo(coordinator);",
     test: [
       "packages/client/src/session/session-choice.test.ts",

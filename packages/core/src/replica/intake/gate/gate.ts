@@ -10,8 +10,14 @@ import { GateRefusals, type GateReport } from "./gate-report.ts";
 import { type Place, Places } from "./places.ts";
 import { Turns } from "./turns.ts";
 
+const USER_SESSIONS_MAX = 1_024;
 /** Further sessions are told to wait, but get no turn. */
-const ASKING_MAX = { keys: SESSIONS_MAX, key: SESSIONS_MAX / 4, users: SESSIONS_MAX, user: 1_024 } as const;
+const ASKING_MAX = {
+  keys: SESSIONS_MAX,
+  key: SESSIONS_MAX / 4,
+  users: SESSIONS_MAX,
+  user: USER_SESSIONS_MAX,
+} as const;
 /** Each request that finds no place withdraws so many standing permits. All at once would fill a thin link. */
 const WITHDRAWN_EACH = 16;
 

@@ -1,13 +1,13 @@
 import { BULK_BYTES_MIN } from "@destiny/core/kernel/flow";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import type { Ranking } from "../ranking/ranking.ts";
+import type { Ranking } from "../../ranking/ranking.ts";
+import type { Submission } from "../requests/submission.ts";
+import type { Permits } from "../sending/permits.ts";
+import type { RequestSender, SessionParts } from "../sending/request-sender.ts";
+import { Stopwatch } from "../sending/stopwatch.ts";
 import { MoveBudget } from "./move-budget.ts";
-import type { Permits } from "./permits.ts";
 import { Preferences } from "./preferences.ts";
-import type { RequestSender, SessionParts } from "./request-sender.ts";
-import { Stopwatch } from "./stopwatch.ts";
-import type { Submission } from "./submission.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** A call is late after so many times `retryMicros`. A client that was told to stay waits longer. */

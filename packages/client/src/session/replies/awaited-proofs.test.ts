@@ -2,7 +2,7 @@ import { RefusalCode } from "@destiny/core/wire/reply";
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Calls } from "../calls/calls.ts";
+import { Calls } from "../../calls/calls.ts";
 
 /** One request with two calls. The first has 30 s and may want a proof, and the second has 10 s. */
 async function send(needsProof: boolean, provesAgain = true) {

@@ -1,13 +1,13 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeClientMessage, INQUIRED_MAX } from "@destiny/core/wire/client-protocol";
-import { MILLIS } from "../ranking/durations.ts";
+import { MILLIS } from "../../ranking/durations.ts";
+import type { RequestSigner } from "../requests/request-signer.ts";
+import type { SessionOptions, SessionPort } from "../requests/session-port.ts";
+import type { Submission } from "../requests/submission.ts";
 import type { Coordination } from "./coordination.ts";
 import type { Links } from "./links.ts";
-import type { RequestSigner } from "./request-signer.ts";
-import type { SessionOptions, SessionPort } from "./session-port.ts";
 import { Stopwatch } from "./stopwatch.ts";
-import type { Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
 
 /** The parts of a session that all its other parts use. */

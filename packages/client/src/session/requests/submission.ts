@@ -5,7 +5,7 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { type PlainReply, type ProvenReply, type RefusalCode, sameBytes } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import type { ResultBudget } from "@destiny/core/wire/result-budget";
-import type { ReceiptOption } from "./queue/receipt-option.ts";
+import type { ReceiptOption } from "./receipt-option.ts";
 
 /**
  * A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs

@@ -1,10 +1,10 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { hasSession } from "@destiny/core/wire/client-id";
 import { isStale, type Refusal, RefusalCode } from "@destiny/core/wire/reply";
-import type { PastTimestamps } from "./past-timestamps.ts";
+import type { PastTimestamps } from "../requests/past-timestamps.ts";
+import type { Submission } from "../requests/submission.ts";
+import type { RequestSender, SessionParts } from "../sending/request-sender.ts";
 import { errorOfRefusal } from "./refusal-error.ts";
-import type { RequestSender, SessionParts } from "./request-sender.ts";
-import type { Submission } from "./submission.ts";
 
 interface RefusalParts extends SessionParts {
   readonly sender: RequestSender;

@@ -1,6 +1,6 @@
 import { RateMeter, REPORT_MICROS } from "@destiny/core/kernel/flow";
 import type { Micros } from "@destiny/core/kernel/ids";
-import { doubled, MILLIS } from "../ranking/durations.ts";
+import { doubled, MILLIS } from "../../ranking/durations.ts";
 
 /**
  * Decides when a client that has spread out returns to its first coordinator. The end of advice is not

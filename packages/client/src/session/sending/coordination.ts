@@ -1,7 +1,7 @@
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { AssignRequest } from "@destiny/core/wire/messages";
-import type { Ranking } from "../ranking/ranking.ts";
+import type { Ranking } from "../../ranking/ranking.ts";
 
 /**
  * Maximum number of redirects followed between two replies. Further hints are ignored, so that a redirect

@@ -1,7 +1,7 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { QueueReport } from "@destiny/core/wire/client-link";
-import { RETRY_MILLIS } from "../ranking/durations.ts";
-import type { SessionPort } from "./session-port.ts";
+import { RETRY_MILLIS } from "../../ranking/durations.ts";
+import type { SessionPort } from "../requests/session-port.ts";
 
 type LinksPort = Pick<SessionPort, "dial" | "hangUp" | "isSigning">;
 type LinkState = "dialling" | "up" | "down";

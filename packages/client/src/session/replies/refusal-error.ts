@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { DeadlineError, describeRefusal, RefusedError, SupersededError } from "../client-errors.ts";
+import { DeadlineError, describeRefusal, RefusedError, SupersededError } from "../../client-errors.ts";
 
 /**
  * The error for a refusal on which enough replicas agree. An expired request has an unknown outcome, like one

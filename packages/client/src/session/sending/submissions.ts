@@ -2,16 +2,16 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { BUNDLE_BYTES_MAX, REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
-import { RefusedError } from "../client-errors.ts";
-import type { VerifiedReply } from "../proofs/verified-reply.ts";
-import { lateError } from "./queue/backlog.ts";
-import type { CallQueue } from "./queue/call-queue.ts";
-import type { Taker } from "./queue/takers.ts";
-import { Claims } from "./released/claims.ts";
-import type { RequestSigner } from "./request-signer.ts";
-import { SendWindow } from "./send-window.ts";
-import type { SessionOptions, Settlement } from "./session-port.ts";
-import { SHORT_BYTES_MAX, type Submission } from "./submission.ts";
+import { RefusedError } from "../../client-errors.ts";
+import type { VerifiedReply } from "../../proofs/verified-reply.ts";
+import { lateError } from "../queue/backlog.ts";
+import type { CallQueue } from "../queue/call-queue.ts";
+import type { Taker } from "../queue/takers.ts";
+import { Claims } from "../requests/released/claims.ts";
+import type { RequestSigner } from "../requests/request-signer.ts";
+import { SendWindow } from "../requests/send-window.ts";
+import type { SessionOptions, Settlement } from "../requests/session-port.ts";
+import { SHORT_BYTES_MAX, type Submission } from "../requests/submission.ts";
 
 /** As the methods of `Permits`. */
 interface Permit {

@@ -1,9 +1,9 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { Judge } from "../ranking/judge.ts";
-import type { Ranking } from "../ranking/ranking.ts";
+import { Judge } from "../../ranking/judge.ts";
+import type { Ranking } from "../../ranking/ranking.ts";
+import type { SessionParts } from "../sending/request-sender.ts";
 import { Gathering } from "./gathering.ts";
 import type { MoveBudget } from "./move-budget.ts";
-import type { SessionParts } from "./request-sender.ts";
 
 /** A call through a coordinator at another site takes up to this many round trips to that site. */
 const DISTANT_ROUND_TRIPS = 4;

@@ -3,8 +3,8 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { isStamped, type PlainReply, type ProvenReply, rootOfReply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { SessionOptions, SessionPort } from "./session-port.ts";
-import type { Submission } from "./submission.ts";
+import type { SessionOptions, SessionPort } from "../requests/session-port.ts";
+import type { Submission } from "../requests/submission.ts";
 
 interface Received<R> {
   readonly from: ReplicaId;

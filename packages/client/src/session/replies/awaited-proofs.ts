@@ -1,7 +1,7 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { PlainReply } from "@destiny/core/wire/reply";
-import type { Submission } from "./submission.ts";
-import type { Submissions } from "./submissions.ts";
+import type { Submission } from "../requests/submission.ts";
+import type { Submissions } from "../sending/submissions.ts";
 
 /**
  * Keeps a reply on which f + 1 replicas agree while a proof of it is being verified, or a caller wants one.
