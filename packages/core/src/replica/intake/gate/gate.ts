@@ -114,8 +114,10 @@ export class Gate {
     const { length } = request.bytes;
     const hasPlace =
       session.waiting.length === 0 && (session.permit !== null || this.#hasRoom(session, length));
+    // The time of the upload counts, because uploads share this replica's link with its peers' batches.
+    const since = session.permit?.since;
     this.#endPermit(session, length);
-    if (hasPlace) this.#place(session, request);
+    if (hasPlace) this.#place(session, request, since);
     else this.#hold(session, request);
     return hasPlace;
   }
@@ -230,9 +232,9 @@ export class Gate {
     this.#tell(session.client, 0);
   }
 
-  #place(session: Session, request: Request): void {
+  #place(session: Session, request: Request, since?: Micros): void {
     session.servedAt = this.#now();
-    session.placed.set(request, this.#places.take(session.account, request.bytes.length, session.servedAt));
+    session.placed.set(request, this.#places.take(session.account, request.bytes.length, since ?? session.servedAt));
   }
 
   #hold(session: Session, request: Request): void {
