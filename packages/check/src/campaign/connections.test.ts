@@ -11,7 +11,7 @@ const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, connections: tru
  * evicts sessions. In seed 108, a connection gets the refusals of its clone, and must not sign its call
  * again.
  */
-const SEEDS = [1, 3, 6, 7, 108];
+const SEEDS = [1, 3, 4, 6, 7, 108];
 
 test("a small campaign with connections, with and without sessions, shows no violation and has seen each kind of lie", () => {
   const tally = new Tally();

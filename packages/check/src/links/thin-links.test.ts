@@ -79,7 +79,7 @@ test(
   "a burst of several clients is served in time, and violates L14 without flow control",
   () => {
     const subject = subjectOf({ protocol: "dqpbft", n: 4, slow: 0, links: true });
-    const plan = planOf(subject, 22);
+    const plan = planOf(subject, 19);
     expect(playPlan(subject, plan).finding).toBeNull();
     const links = { rates: [], ...plan.links, lacksFlowControl: true };
     expect(playPlan(subject, { ...plan, links }).finding?.oracle).toBe("L14 burst");
