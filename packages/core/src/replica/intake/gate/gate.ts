@@ -234,7 +234,10 @@ export class Gate {
 
   #place(session: Session, request: Request, since?: Micros): void {
     session.servedAt = this.#now();
-    session.placed.set(request, this.#places.take(session.account, request.bytes.length, since ?? session.servedAt));
+    session.placed.set(
+      request,
+      this.#places.take(session.account, request.bytes.length, since ?? session.servedAt),
+    );
   }
 
   #hold(session: Session, request: Request): void {
