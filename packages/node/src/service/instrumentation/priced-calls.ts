@@ -110,7 +110,10 @@ export class PricedCalls {
   #planQuickMethod({ arguments: given }: Acorn.CallExpression, called: Acorn.MemberExpression): boolean {
     if (!isPath(called) || given.some(isSpread)) return false;
     const name = nameOf(called.property);
-    if (name === "push" || name === "pop") return true;
+    if (name === "push" || name === "pop") {
+      this.#wraps.pass(called.object, "resized");
+      return true;
+    }
     if (CHARACTER_METHODS.has(name)) this.#wraps.pass(called.object, "read");
     else if (nameOf(called.object) !== "Math" || !QUICK_MATH.has(name)) return false;
     for (const each of given) this.#operators.numeric(each);

@@ -52,6 +52,9 @@ const [, a] = "a".match(/b/);
 const o = {}; return [...o.b]
 const o = {}; return [...o]
 const o = {}; return o.push(1)
+const o = {}; return o.a.push(1)
+const o = { a: [] }; return [o?.a.push(1), o.b?.push(1) ?? 0, o.b?.c.pop() ?? 0]
+class L extends Array { m() { return super.push(this.push(1)) } } return new L().m()
 const o = {}; return o.charAt(1)
 const o = { a: 1 }; return o.a?.(1)
 const o = { a: {} }; return o?.a.b(1)
@@ -151,6 +154,7 @@ a = 1n << 5000n | /x/.test(a)
 a = 2e3, A = class extends Array {} | new A(a)
 a = 1n << 5000n | Date.parse(a)
 a = new Proxy(list(1e3), {}) | a.lastIndexOf(-1)
+a = new Proxy([], {}) | for (let j = 0; j < 10; j++) a.push(j)
 a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
 const [earlier, present] = [runnerOf(COSTLY, LEVEL_7, 10_000), runnerOf(COSTLY, LEVEL_8, 10_000)];
@@ -204,7 +208,7 @@ test("the prices stay as they are, because they decide results", () => {
   const steps = bodies.map((body) => run(body) ?? Math.round(100 * work.units));
   expect(steps.join(" ")).toBe(
     "164282 164282 164282 29273 29526 29437 29317 29283 29352 39485 29439 24324 24429 24429 84382 " +
-      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34719 39569 31858 135989 2585",
+      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34719 39569 31858 135989 10195 2585",
   );
 });
 

@@ -89,6 +89,14 @@ export function newListSteps(length: number): number {
   return length > 0 && length <= DENSE_LENGTH_MAX ? STEPS.item * length : 0;
 }
 
+/** The receiver of `push` or `pop`. Through a proxy, V8 defines each item and the length on its slowest path. */
+export function resized<List>(list: List): List {
+  if (list === lastOwner || !Array.isArray(list)) return list;
+  if (isProxy(list)) chargeSize(5 * MEMBER_STEPS);
+  else lastOwner = list;
+  return list;
+}
+
 function chargeItem(owner: object, index: number): void {
   if (owner !== lastOwner && isProxy(owner)) return;
   lastOwner = owner;

@@ -1,7 +1,7 @@
 import { skippingSteps } from "./hash-keys.ts";
 import { chargeListing, listed, passed, rests } from "./iteration.ts";
 import { appended, joined, read } from "./joined-texts.ts";
-import { copied, defined, enumerated, indexed, name, store } from "./members.ts";
+import { copied, defined, enumerated, indexed, name, resized, store } from "./members.ts";
 import { equality, numeric, OPERATORS, printed } from "./operators.ts";
 import { constructed, method, priced } from "./priced-functions.ts";
 import { chargeSize } from "./sizes.ts";
@@ -10,7 +10,7 @@ import { chargeSize } from "./sizes.ts";
 export const PRICES_RUNTIME: object = {
   ...OPERATORS,
   ...{ size: chargeSize, priced, method, constructed, numeric, printed, joined, appended, read },
-  ...{ name, defined, store, indexed, enumerated, copied, listed, passed, rests },
+  ...{ name, defined, store, resized, indexed, enumerated, copied, listed, passed, rests },
   iterated(source: unknown): unknown {
     if (typeof source === "string") read(source);
     else if (!Array.isArray(source)) chargeSize(skippingSteps(source));
