@@ -176,7 +176,10 @@ export class Moves {
       2 * growth * window.replyMicros || NEVER,
       2 * options.retryMaxMicros,
     );
-    return RETRIES[options.leavesSlow ? "usual" : "staying"] * options.retryMicros + forBytes;
+    // A short call must not wait as long as the long requests before it may take.
+    const isUrgent = forBytes > options.retryMicros && this.#parts.coordination.hasChoice && submissions.hasShortCall;
+    const extra = isUrgent ? options.retryMicros : forBytes;
+    return RETRIES[options.leavesSlow ? "usual" : "staying"] * options.retryMicros + extra;
   }
 
   /** When a primary may be censoring this client. */

@@ -51,7 +51,9 @@ export class Permits {
     if (links.isUp(coordinator)) this.#isContended = links.report(coordinator)?.isContended === true;
     if (this.#isWaived || this.isGranted(coordinator)) return NEVER;
     if (this.#isContended) return -1;
-    return now < this.#measuredUntil || links.isDown(coordinator) ? NEVER : BULK_BYTES_MIN;
+    // Sessions that share a queue share a measurement. The first one would take all calls while the others ask.
+    const isMeasured = now < this.#measuredUntil || this.#queue.takers.isSpread;
+    return isMeasured || links.isDown(coordinator) ? NEVER : BULK_BYTES_MIN;
   }
 
   /** How long the first call may wait for its permit in all. */

@@ -89,6 +89,12 @@ export class Submissions implements Taker {
     return this.#unsigned.size;
   }
 
+  /** Whether a request that fits in one packet is in flight or waits. */
+  get hasShortCall(): boolean {
+    const isShort = ({ bytes }: Submission): boolean => bytes <= SHORT_BYTES_MAX;
+    return this.#all().some(isShort) || this.#queue.nextBytes(this, SHORT_BYTES_MAX) > 0;
+  }
+
   /** The submissions in flight, oldest first. */
   signed(): Iterable<Submission> {
     return this.#signed.values();
