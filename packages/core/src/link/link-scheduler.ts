@@ -164,6 +164,7 @@ export class LinkScheduler<Item> {
   /** The next chunk to send; null if there is none for now. */
   next(): Chunk<Item> | null {
     this.isHeldBack = false;
+    if (this.#repeats.needsProbe) return this.probe();
     if (this.waitingBytes === 0 || this.#sent.length >= MESSAGES_MAX) return null;
     const now = this.#host.now();
     const window = this.#window;
@@ -185,7 +186,8 @@ export class LinkScheduler<Item> {
     const now = this.#host.now();
     this.#sent.push({ bytes: 0, sentAt: now, inFlightBytes, traffic: null, queuedAt: now, isLast: false });
     this.#announcedBytes = waitingBytes;
-    const asksForAck = this.#window.roundTrip === 0;
+    const asksForAck = this.#window.roundTrip === 0 || this.#repeats.needsProbe;
+    this.#repeats.needsProbe = false;
     return { item: null, lane: Lane.Bulk, offset: 0, bytes: 0, restBytes: 0, waitingBytes, asksForAck };
   }
 

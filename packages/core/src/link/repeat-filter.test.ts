@@ -22,11 +22,12 @@ class Connection {
   }
 }
 
-test("no copy follows a long message until it has arrived; then a peer gets what it asks for", () => {
+test("until a long message has arrived, a peer gets one copy that it asks for", () => {
   const link = new Connection();
   const forward = { kind: MessageKind.PbftViewChangeForward, viewChange };
   link.scheduler.probe();
   expect(link.sends(viewChange)).toBe(true);
+  expect(link.sends(forward, false)).toBe(true);
   link.beat();
   link.seconds = 600;
   expect([link.sends(viewChange), link.sends(forward, false)]).toEqual([false, false]);
@@ -35,14 +36,14 @@ test("no copy follows a long message until it has arrived; then a peer gets what
   expect(link.scheduler.waitingBytes).toBe(0);
 });
 
-test("a broadcast that has arrived without effect passes again after pauses that double", () => {
+test("a broadcast that has arrived without effect passes again after pauses that grow", () => {
   const link = new Connection();
   const sentAt: number[] = [];
   for (; link.seconds < 100; link.seconds += 1) {
     if (link.sends(viewChange)) sentAt.push(link.seconds);
     link.beat();
   }
-  expect(sentAt).toEqual([0, 2, 6, 14, 30, 62, 94]);
+  expect(sentAt).toEqual([0, 1, 2, 4, 12, 44, 76]);
 });
 
 test("another message, a short message and a new connection are not held back", () => {
@@ -51,4 +52,14 @@ test("another message, a short message and a new connection are not held back", 
   expect([link.sends({ ...viewChange }), link.sends(viewChange, true, 200)]).toEqual([true, true]);
   link.scheduler = link.links.open(1, 1e6);
   expect(link.sends(viewChange)).toBe(true);
+});
+
+test("a copy that is held back makes the link ask once for an acknowledgement", () => {
+  const link = new Connection();
+  const probes = [1, 2, 3].map(() => [link.sends(viewChange), link.scheduler.next()?.asksForAck]);
+  expect(probes).toEqual([
+    [true, undefined],
+    [false, true],
+    [false, undefined],
+  ]);
 });

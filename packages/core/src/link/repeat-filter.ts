@@ -1,8 +1,8 @@
 import type { Micros } from "../kernel/ids.ts";
 import type { Repeatable } from "./traffic.ts";
 
-/** The pause between the arrival of a broadcast and its next copy. It doubles with each copy. */
-const PAUSE_MICROS = { first: 2_000_000, max: 32_000_000 };
+/** The pause between the arrival of a broadcast and its next copy. The first is well below the timeout of a view change. */
+const PAUSE_MICROS = { first: 125_000, growth: 4, max: 32_000_000 };
 /** The most messages that await an acknowledgement. Further ones are sent and not remembered. */
 const UNACKNOWLEDGED_MAX = 16_384;
 
@@ -10,16 +10,20 @@ interface LastCopy {
   /** The number of chunks that were sent before it. */
   readonly position: number;
   readonly pause: Micros;
+  readonly wasAskedFor: boolean;
   acknowledgedAt: Micros;
+  isProbed?: boolean;
 }
 
 /**
  * Keeps the protocols' retransmissions of long urgent messages off one connection. The connection delivers in
- * order, so the acknowledgement of a later chunk, at the latest a heartbeat's, shows that a message has
- * arrived. No copy is sent before that. Afterwards a peer gets what it asks for. A peer that could not use a
+ * order, so the acknowledgement of a later chunk shows that a message has
+ * arrived. Before that, a peer gets only the first copy that it asks for. A peer that could not use a
  * view change cannot ask for it, so a broadcast passes again if its sender still waits after a pause.
  */
 export class RepeatFilter {
+  /** Whether a copy waits for an acknowledgement, for which the link should ask. The link resets this. */
+  needsProbe = false;
   readonly #copies = new WeakMap<object, LastCopy>();
   readonly #unacknowledged = new Set<LastCopy>();
   #acknowledgedChunks = 0;
@@ -27,11 +31,19 @@ export class RepeatFilter {
   /** Whether the message is sent now, behind `chunksInFlight` unacknowledged chunks. */
   admits({ subject, isBroadcast }: Repeatable, chunksInFlight: number, now: Micros): boolean {
     const last = this.#copies.get(subject);
-    if (last !== undefined && now < last.acknowledgedAt + (isBroadcast ? last.pause : 0)) return false;
+    if (last !== undefined && isTooEarly(last, isBroadcast, now)) {
+      this.needsProbe ||= !last.isProbed && this.#unacknowledged.has(last);
+      last.isProbed = true;
+      return false;
+    }
     if (this.#unacknowledged.size >= UNACKNOWLEDGED_MAX) return true;
     const copy = {
       position: this.#acknowledgedChunks + chunksInFlight,
-      pause: last === undefined ? PAUSE_MICROS.first : Math.min(PAUSE_MICROS.max, 2 * last.pause),
+      pause:
+        last === undefined
+          ? PAUSE_MICROS.first
+          : Math.min(PAUSE_MICROS.max, PAUSE_MICROS.growth * last.pause),
+      wasAskedFor: !isBroadcast || last?.wasAskedFor === true,
       acknowledgedAt: Number.POSITIVE_INFINITY,
     };
     this.#copies.set(subject, copy);
@@ -47,4 +59,12 @@ export class RepeatFilter {
       this.#unacknowledged.delete(copy);
     }
   }
+}
+
+function isTooEarly(
+  { acknowledgedAt, pause, wasAskedFor }: LastCopy,
+  isBroadcast: boolean,
+  now: Micros,
+): boolean {
+  return isBroadcast ? now < acknowledgedAt + pause : wasAskedFor && now < acknowledgedAt;
 }

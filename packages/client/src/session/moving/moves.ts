@@ -177,7 +177,8 @@ export class Moves {
       2 * options.retryMaxMicros,
     );
     // A short call must not wait as long as the long requests before it may take.
-    const isUrgent = forBytes > options.retryMicros && this.#parts.coordination.hasChoice && submissions.hasShortCall;
+    const isUrgent =
+      forBytes > options.retryMicros && this.#parts.coordination.hasChoice && submissions.hasShortCall;
     const extra = isUrgent ? options.retryMicros : forBytes;
     return RETRIES[options.leavesSlow ? "usual" : "staying"] * options.retryMicros + extra;
   }
