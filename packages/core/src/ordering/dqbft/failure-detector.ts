@@ -94,6 +94,8 @@ export class FailureDetector {
   #onSelfComplaint({ instance, view, decided }: Complaint): void {
     const { instances, context } = this.#options;
     const agreement = instances.of(instance);
+    // A complaint skips at most f views. A later one is of a configuration that this replica has yet to reach.
+    if (view > agreement.view + context.faults.f) return;
     if (view < agreement.view || decided < agreement.known || context.transit?.isSending(instance)) return;
     if (this.#isLedByCoordinator(instance)) this.#watch(instance).complainOnce();
   }
