@@ -259,3 +259,21 @@ test("a gate at which nothing executes gives fewer places", () => {
   stage.pass(STALE_MICROS);
   expect(stage.enter("new", 1, 1)).toBe(false);
 });
+
+test("at a contended gate, signed requests get most turns, and clients that ask get some", () => {
+  const stage = full().ask(names(100, "asked"));
+  for (const name of names(100, "signed")) stage.enter(name);
+  const asked = stage
+    .drain()
+    .slice(0, 64)
+    .filter((name) => name.startsWith("asked"));
+  expect(asked).toHaveLength(4);
+});
+
+test("a quick request that has overtaken the others adds no places", () => {
+  const stage = new Stage();
+  const { places } = stage.gate.report();
+  for (const name of names(places)) stage.enter(name, 1, 100);
+  stage.gate.onExecuted([{ client: `${places - 1}`, timestamp: 1 }]);
+  expect(stage.gate.report().places).toBe(places);
+});

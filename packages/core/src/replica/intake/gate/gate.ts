@@ -20,6 +20,8 @@ const ASKING_MAX = {
 } as const;
 /** Each request that finds no place withdraws so many standing permits. All at once would fill a thin link. */
 const WITHDRAWN_EACH = 16;
+/** At a contended gate, so many signed requests pass for each permit. */
+const SIGNED_TURNS = 15;
 
 /** The three kinds of waits take turns, so clients that do not ask cannot keep out those that do. */
 type Line = "urgent" | "asked" | "signed";
@@ -68,6 +70,7 @@ export class Gate {
   readonly #standing = new Set<ClientId>();
   readonly #refusals = new GateRefusals();
   #wasEmpty = true;
+  #signedTurns = 0;
 
   constructor(parts: GateParts) {
     this.#parts = parts;
@@ -212,11 +215,18 @@ export class Gate {
 
   #open(): void {
     while (!this.#places.isFull) {
-      const next = this.#turns.take();
+      const next = this.#turns.take(this.#takeSignedTurn());
       if (next === undefined) return;
       if (next[0] === "signed") this.#releaseOldest(next[1]);
       else this.#grant(next[1]);
     }
+  }
+
+  /** A signed request that waits too long has an unknown outcome, whereas an unsigned one is only refused. */
+  #takeSignedTurn(): Line | undefined {
+    if (!this.isContended || !this.#turns.has("signed") || this.#turns.has("urgent")) return undefined;
+    this.#signedTurns = (this.#signedTurns + 1) % (SIGNED_TURNS + 1);
+    return this.#signedTurns > 0 ? "signed" : undefined;
   }
 
   #releaseOldest(session: Session): void {
@@ -275,8 +285,7 @@ export class Gate {
     session.permit = null;
     this.#places.free(permit);
     const held = Math.min(1, (this.#now() - permit.since) / REPORT_MICROS);
-    if (this.#turns.size > 0 && usedBytes < permit.bytes)
-      this.#places.addSpare(permit, held * (1 - usedBytes / permit.bytes));
+    if (this.#turns.size > 0 && usedBytes < permit.bytes) this.#places.addSpare(permit, held, usedBytes);
   }
 
   #free(session: Session, request: Request, place: Place): void {

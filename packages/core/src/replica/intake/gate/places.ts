@@ -14,6 +14,8 @@ export interface Place {
   /** The places and bytes that were taken at that time, this place included. */
   readonly countThen: number;
   readonly bytesThen: number;
+  /** The number of requests that had executed by then. */
+  readonly executedThen: number;
 }
 
 /**
@@ -29,6 +31,7 @@ export class Places {
   #leastLatency: Micros = QUEUE_MICROS.gate;
   /** The mean number of calls in a recent request. */
   #callsEach = 1;
+  #executed = 0;
   #resizedAt: Micros = 0;
   /** The mean time for which a request has recently held its place. */
   latency: Micros = 0;
@@ -59,7 +62,14 @@ export class Places {
   take(account: Digest, bytes: number, now: Micros): Place {
     this.#counts.add(account, 1);
     this.#bytes.add(account, bytes);
-    return { account, bytes, since: now, countThen: this.count, bytesThen: this.#bytes.total };
+    return {
+      account,
+      bytes,
+      since: now,
+      countThen: this.count,
+      bytesThen: this.#bytes.total,
+      executedThen: this.#executed,
+    };
   }
 
   free({ account, bytes }: Place): void {
@@ -68,7 +78,7 @@ export class Places {
   }
 
   /** Scales the load that an executed request has met, so that its latency would have been the target. */
-  onExecuted({ since, countThen, bytesThen }: Place, now: Micros, calls = 1): void {
+  onExecuted({ since, countThen, bytesThen, executedThen }: Place, now: Micros, calls = 1): void {
     this.#callsEach += (calls - this.#callsEach) / PLACES_MIN;
     const latency = Math.max(1, now - since);
     this.#resizedAt = now;
@@ -77,9 +87,12 @@ export class Places {
     const exact = this.#target / latency;
     // One late request may be due to a pause of a process.
     const factor = Math.min(Math.max(exact, 0.5), 2 * GROWTH_MAX);
+    this.#executed += 1;
+    // A request that has overtaken others, such as those of an account in debt, shows no room for their load.
+    const scale = factor < 1 ? factor : factor * Math.min(1, (this.#executed - executedThen) / countThen);
     const choose = factor >= 1 ? Math.max : Math.min;
-    this.countMax = Math.max(this.#countMin, choose(this.countMax, factor * countThen));
-    this.#bytesMax = Math.max(BATCH_BYTES_MIN, choose(this.#bytesMax, factor * bytesThen));
+    this.countMax = Math.max(this.#countMin, choose(this.countMax, scale * countThen));
+    this.#bytesMax = Math.max(BATCH_BYTES_MIN, choose(this.#bytesMax, scale * bytesThen));
   }
 
   /** Halves the limits if a request is late while none executes, so that clients do not move to a gate that stands. */
@@ -99,8 +112,9 @@ export class Places {
   }
 
   /** Makes up for permits that others have waited for and nobody has used, so that these cannot block the gate. */
-  addSpare({ bytes }: Place, part: number): void {
-    this.countMax += GROWTH_MAX * part;
-    this.#bytesMax += GROWTH_MAX * part * bytes;
+  addSpare({ bytes }: Place, held: number, usedBytes: number): void {
+    // A client that moves here asks once for its whole pipeline, whose first request uses only a part of the permit.
+    if (PLACES_MIN * usedBytes < bytes) this.countMax += GROWTH_MAX * held;
+    this.#bytesMax += GROWTH_MAX * held * (bytes - usedBytes);
   }
 }

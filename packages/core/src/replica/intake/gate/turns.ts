@@ -24,9 +24,14 @@ export class Turns<Item extends object> {
     this.#deleteIn(this.#root, path);
   }
 
-  /** Removes the item whose turn it is, and returns that item with the first name of its path. */
-  take(): readonly [string, Item] | undefined {
-    return this.size === 0 ? undefined : this.#takeFrom(this.#root);
+  /** Removes the item whose turn it is, and returns that item with the first name of its path. A `first` name has the turn. */
+  take(first?: string): readonly [string, Item] | undefined {
+    return this.size === 0 ? undefined : this.#takeFrom(this.#root, first);
+  }
+
+  /** Whether an item waits under this first name. */
+  has(first: string): boolean {
+    return this.#root.has(first);
   }
 
   #deleteIn(level: Level<Item>, [name = "", ...rest]: readonly string[]): void {
@@ -37,8 +42,8 @@ export class Turns<Item extends object> {
     } else if (level.delete(name)) this.size -= 1;
   }
 
-  #takeFrom(level: Level<Item>): readonly [string, Item] {
-    const [name, below] = level.entries().next().value as [string, Level<Item> | Item];
+  #takeFrom(level: Level<Item>, name = level.keys().next().value as string): readonly [string, Item] {
+    const below = level.get(name) as Level<Item> | Item;
     level.delete(name);
     if (!(below instanceof Map)) {
       this.size -= 1;
