@@ -40,7 +40,7 @@ export interface KeyedSettings {
   readonly rules: () => Rules;
 }
 
-/** Sends a connection's commands together with their idempotency keys (docs/adr/idempotency-keys.md). */
+/** Sends a connection's commands together with their idempotency keys (docs/adr/repeats.md). */
 export class KeyedCalls {
   readonly #send: Execute;
   readonly #settings: KeyedSettings;

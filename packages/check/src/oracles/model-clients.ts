@@ -9,7 +9,7 @@ interface ModelClient {
 }
 
 /**
- * The client table, restated from docs/adr/client-eviction.md and client-sessions.md. An identity's floor
+ * The client table, restated from docs/adr/client-sessions.md. An identity's floor
  * takes one record.
  */
 export class ModelClients {

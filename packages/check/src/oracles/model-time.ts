@@ -96,7 +96,7 @@ export class ModelTime {
   round = 1;
   #elapsed = 0;
   #offset = 0;
-  /** The elapsed time without outages, and the sum of what was left out (docs/adr/leases.md). */
+  /** The elapsed time without outages, and the sum of what was left out (docs/adr/etcd.md). */
   #leaseTime = 0;
   #paused = 0;
   /** The lease time from which the interval to the next round counts, and before which that round is not late. */

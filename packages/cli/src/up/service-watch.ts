@@ -17,7 +17,7 @@ import type { ReplicaSwitches } from "./replica-switches.ts";
 const PATIENCE_MILLIS = 15_000;
 const WITHOUT_SAVED_CODE = "--accept-changed-results starts with the present files instead of the saved code";
 
-/** `destiny up --watch`: brings each saved state of the service's files into force (docs/adr/watch.md). */
+/** `destiny up --watch`: brings each saved state of the service's files into force (docs/adr/code.md). */
 export class ServiceWatch {
   readonly #cluster: LocalCluster;
   readonly #say: (line: string) => void;

@@ -18,7 +18,7 @@ export type LiveRead = (
 ) => Promise<{ readonly outcome: Outcome }>;
 
 /**
- * The live queries of one client (docs/adr/live-queries.md). Every outcome comes from a read, and replicas
+ * The live queries of one client (docs/adr/reads.md). Every outcome comes from a read, and replicas
  * only hint when to read. Without subscribers there is no link and no timer.
  */
 export class Subscriptions {

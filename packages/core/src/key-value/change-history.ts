@@ -17,7 +17,7 @@ import type { Stored } from "./results.ts";
 const TRIM_WORK = { base: 5_000, creditMax: 100_000 } as const;
 
 /**
- * The changes of the store, each with what it has replaced (docs/adr/etcd-history.md). The store keeps this
+ * The changes of the store, each with what it has replaced (docs/adr/etcd.md). The store keeps this
  * history from the first request of etcd's API on. An etcd revision counts the operations that have changed
  * keys, while the store's own revision counts changes.
  */

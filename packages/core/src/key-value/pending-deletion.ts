@@ -8,7 +8,7 @@ import { RecordKind, recordKey } from "./pending-writes.ts";
 
 /**
  * Keys that an operation has deleted, and that steps must still remove from the state
- * (docs/adr/large-deletions.md).
+ * (docs/adr/etcd.md).
  */
 export interface PendingDeletion {
   /** The number of these keys. */

@@ -27,7 +27,7 @@ export interface IndexedKey {
 
 /**
  * Some of the history's changes in the order of their keys, and for each key in the order of time
- * (docs/adr/etcd-history.md).
+ * (docs/adr/etcd.md).
  */
 export class VersionIndex {
   readonly #tree: OrderedKeys;

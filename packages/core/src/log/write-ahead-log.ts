@@ -28,7 +28,7 @@ export interface WriteAheadLogOptions extends LogReaderOptions {
 }
 
 /**
- * A replica's log (docs/adr/write-ahead.md). Records are numbered from 1 by their *position*, and become
+ * A replica's log (docs/adr/store.md). Records are numbered from 1 by their *position*, and become
  * durable in that order, in groups. The driver decides when to {@link flush}.
  */
 export class WriteAheadLog {

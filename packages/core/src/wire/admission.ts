@@ -9,7 +9,7 @@ import { Writer } from "./writer.ts";
 
 /**
  * The replacement of a replica's external trusted subsystem, which administrators approve
- * (docs/adr/external-signer.md).
+ * (docs/adr/signer.md).
  */
 export interface Replacement {
   /**

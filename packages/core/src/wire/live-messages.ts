@@ -1,4 +1,4 @@
-// The requests and answers of reads with the topic `Live` (docs/adr/live-queries.md).
+// The requests and answers of reads with the topic `Live` (docs/adr/reads.md).
 
 import type { Digest } from "../kernel/ids.ts";
 import { Reader } from "./reader.ts";

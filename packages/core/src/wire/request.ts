@@ -68,7 +68,7 @@ export class Request implements Authenticity {
   readonly timestamp: number;
   /**
    * The timestamp of the client's previous request, or 0. This request is skipped until that timestamp is
-   * used up (docs/adr/call-order.md).
+   * used up (docs/adr/client-sessions.md).
    */
   readonly predecessor: number;
   /** Only a request of a client session can have one. */

@@ -9,7 +9,7 @@ import { Reader } from "./reader.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-// The formats of reads for which all members vouch (docs/adr/ordered-reads.md).
+// The formats of reads for which all members vouch (docs/adr/reads.md).
 
 const { bytes, digest, list, record, u16, u48 } = fields;
 

@@ -24,7 +24,7 @@ export interface SiblingOptions {
 
 /**
  * Finds the running gateways on this machine that differ from this one only in their ports
- * (docs/adr/etcd-api.md). Each listens on one of a few abstract Unix sockets. Any local process can take such
+ * (docs/adr/etcd.md). Each listens on one of a few abstract Unix sockets. Any local process can take such
  * a socket, so an answer must prove the secret.
  */
 export class SiblingGateways {

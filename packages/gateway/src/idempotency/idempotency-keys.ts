@@ -34,7 +34,7 @@ export interface IdempotencyOptions extends Partial<JournalLimits> {
 
 /**
  * Executes at most one request for each `Idempotency-Key`, and gives repeats the first answer
- * (docs/adr/idempotency-keys.md).
+ * (docs/adr/repeats.md).
  */
 export class IdempotencyKeys {
   readonly #options: IdempotencyOptions & { readonly ageMillis: number; readonly now: () => number };

@@ -1,4 +1,4 @@
-// The names of clients' keys (docs/adr/client-names.md).
+// The names of clients' keys (docs/adr/admission.md).
 
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";

@@ -22,8 +22,8 @@ const READ_MILLIS = 40;
 const WRITE_MILLIS = 6_000;
 
 /**
- * Causes faults that random plans hardly ever meet, each aimed at one condition of docs/adr/ordered-reads.md
- * or live-queries.md. Each has its own reader, because a client that was deceived orders its next reads.
+ * Causes faults that random plans hardly ever meet, each aimed at one condition of docs/adr/reads.md.
+ * Each has its own reader, because a client that was deceived orders its next reads.
  */
 export class DirectedFaults {
   readonly #stage: Stage;

@@ -14,7 +14,7 @@ import { describeUser, type Note, type Noted } from "./service.ts";
 const ISSUER_AHEAD_MILLIS = 300_000;
 
 /**
- * S24: which key acts for whom, restated from docs/adr/certified-users.md. The model gets the requests in the
+ * S24: which key acts for whom, restated from docs/adr/admission.md. The model gets the requests in the
  * order in which they end, so each command and each operation on users must have a request of its own.
  */
 export class UserModel {

@@ -32,7 +32,7 @@ type Options = Pick<
  * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and
  * replicas never execute a timestamp below one that has executed. From feature level 4, each request also
  * names the previous one in flight, so that replicas skip none. Below that level, a skipped request is signed
- * again, and may then execute after later ones (docs/adr/call-order.md).
+ * again, and may then execute after later ones (docs/adr/client-sessions.md).
  */
 export class Submissions implements Taker {
   session: Taker["session"];

@@ -49,7 +49,7 @@ export class CheckpointWork {
     return this.#bytes >= this.#bytesMax || (this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN);
   }
 
-  /** Notes a client's request, which holds until the next checkpoint (docs/adr/requested-checkpoints.md). */
+  /** Notes a client's request, which holds until the next checkpoint (docs/adr/state.md). */
   request(): void {
     this.#isRequested = true;
   }

@@ -72,7 +72,7 @@ function userExpiry(users: UserTable): RoundTask<unknown> {
   };
 }
 
-/** Converts and indexes the entries of collections (docs/adr/background-steps.md). */
+/** Converts and indexes the entries of collections (docs/adr/conversion.md). */
 function conversions({ service, epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
   // After the end of an epoch, the service's state may be that of the next version.
   const hasWork = (): boolean => epoch?.hasEnded !== true && service.state.background?.isPending() === true;

@@ -16,7 +16,7 @@ interface PredecessorsOptions {
 /**
  * A replica holds a request only if the request's predecessor is ordered or held too. Otherwise a client
  * could make its coordinator propose a request for ever, and make other replicas suspect that coordinator
- * (docs/adr/call-order.md).
+ * (docs/adr/client-sessions.md).
  */
 export class Predecessors {
   readonly #options: PredecessorsOptions;

@@ -19,7 +19,7 @@ const VISIT_BYTES = 32;
  * One step of the background work: moves a part of one collection into the ordered tree or brings its outdated
  * entries up to date, or else checks the indexes that an upgrade has kept, or else deletes a part of a dropped
  * index. The step is bounded by counts and bytes, so every replica does the same
- * (docs/adr/background-steps.md).
+ * (docs/adr/conversion.md).
  */
 export class BackgroundStep {
   readonly #storage: Storage;

@@ -1,4 +1,4 @@
-// The `next` of a page (docs/adr/exact-input.md). That of an index is "c", a checksum, a dot and the last
+// The `next` of a page (docs/adr/gateways.md). That of an index is "c", a checksum, a dot and the last
 // row. That of a collection is the last key. A row never begins with "c".
 
 import type { Range } from "../interface/collection-types.ts";

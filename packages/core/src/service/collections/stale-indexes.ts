@@ -1,5 +1,5 @@
 // An index is stale if its key function gives some entry another key than the one that is stored with the
-// entry (docs/adr/edited-indexes.md).
+// entry (docs/adr/conversion.md).
 
 import { functionGuard } from "../values/function-guard.ts";
 import type { Catalog, IndexRecord, Layout } from "./catalog.ts";

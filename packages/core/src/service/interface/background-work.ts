@@ -49,7 +49,7 @@ export interface IndexCheck {
 
 /**
  * The work that a state does between commands: it converts entries, and builds and deletes indexes
- * (docs/adr/background-steps.md).
+ * (docs/adr/conversion.md).
  */
 export interface BackgroundWork {
   /** Whether {@link step} has work. The answer depends only on the replicated state. */

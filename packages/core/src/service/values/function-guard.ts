@@ -7,7 +7,7 @@ export interface SourcePlace {
 /** A function that is running. */
 export type Callee = (...args: never[]) => unknown;
 
-/** Runs a user's functions, and throws if one has used a forbidden built-in (docs/adr/libraries.md). */
+/** Runs a user's functions, and throws if one has used a forbidden built-in (docs/adr/service-realm.md). */
 export interface FunctionGuard {
   /** Runs a command or query, whose changes the caller undoes if this method throws. */
   call<Result>(run: () => Result): Result;

@@ -8,7 +8,7 @@ export const INHERITED_NAMES: ReadonlySet<string> = new Set([
 
 /**
  * Decides what the objects of a plain state inherit during one call. Libraries need `constructor`, but
- * `balances[name]` must stay undefined if a client passes that name (docs/adr/libraries.md).
+ * `balances[name]` must stay undefined if a client passes that name (docs/adr/service-realm.md).
  */
 export interface InheritedMembers {
   /** Notes a text that the call has read from the state. */

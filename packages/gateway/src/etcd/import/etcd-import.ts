@@ -35,7 +35,7 @@ interface ImportOptions {
   readonly signal: AbortSignal;
 }
 
-/** Copies the keys of one revision of etcd, with their leases, into the store (docs/adr/etcd-api.md). */
+/** Copies the keys of one revision of etcd, with their leases, into the store (docs/adr/etcd.md). */
 export class EtcdImport {
   readonly #source: EtcdSource;
   readonly #target: ImportTarget;

@@ -273,7 +273,7 @@ function withReplies({ replies, ...others }: Parameters): Parameters {
   return rulesOf(others).applications ? { ...others, replies: "proven" } : others;
 }
 
-/** The default kinds of certificates for n replicas. docs/adr/certificate-schemes.md has the measurements. */
+/** The default kinds of certificates for n replicas. docs/adr/signatures.md has the measurements. */
 function defaultSchemes(n: number): Record<"commits" | "replies", SchemeKeys["kind"]> {
   if (n <= LIST_REPLICAS_MAX) return { commits: "list", replies: "list" };
   return { commits: "multisig", replies: "threshold" };

@@ -39,7 +39,7 @@ export function loadedDigestAt(code: ProgramCode, epoch: Genesis | undefined): s
   return (isReleased ? code.releasedDigest?.() : undefined) ?? code.loadedDigest();
 }
 
-/** Decides which code may run an epoch (docs/adr/approved-code.md). */
+/** Decides which code may run an epoch (docs/adr/code.md). */
 export class ApprovedCode {
   readonly #code: ProgramCode;
   readonly #newest: ServiceId | null;

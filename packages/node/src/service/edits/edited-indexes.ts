@@ -28,7 +28,7 @@ interface EditedIndexesOptions {
   readonly isDevelopment?: boolean | undefined;
 }
 
-/** Rebuilds, refuses or logs indexes that changed within one version (docs/adr/edited-indexes.md). */
+/** Rebuilds, refuses or logs indexes that changed within one version (docs/adr/conversion.md). */
 export class EditedIndexes {
   readonly #options: EditedIndexesOptions;
   #hasChecked = false;

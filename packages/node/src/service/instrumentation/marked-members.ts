@@ -1,4 +1,5 @@
-// A proxy cannot tell `item.constructor` from `balances[name]`, so the compiler marks the first (docs/adr/libraries.md).
+// A proxy cannot tell `item.constructor` from `balances[name]`, so the compiler marks the first
+// (docs/adr/service-realm.md).
 import { INHERITED_NAMES } from "@destiny/core/service/values/inherited-members";
 import type { AnyNode } from "acorn";
 import type { Wraps } from "./wraps.ts";

@@ -1,13 +1,12 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const TIME = "docs/adr/agreed-time.md";
-const READS = "docs/adr/certified-reads.md";
+const READS = "docs/adr/reads.md";
 const STORE = "docs/key-value.md";
 const AGREED_TIME = "packages/core/src/replica/execution/time/agreed-time.ts";
 const BATCH_CLOCK = "packages/core/src/replica/execution/time/batch-clock.ts";
 const EVENT_SOURCE = "packages/core/src/replica/state/events/event-source.ts";
 const READ_LOG = "packages/client/src/events/read-log.ts";
-const STATE_READS = "docs/adr/ordered-reads.md";
 const POLLS = "packages/core/src/replica/reads/unanimous/polls.ts";
 const GATEWAY_TESTS = "packages/check/src/applications/simulated-gateway.test.ts";
 const RUN_REQUEST = "packages/core/src/key-value/run-request.ts";
@@ -125,7 +124,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "applications-old-revision-shows-newest": {
     title: "answers a read at an old etcd revision with the newest keys",
-    source: "docs/adr/etcd-api.md",
+    source: "docs/adr/etcd.md",
     file: "packages/core/src/key-value/key-reader.ts",
     find: "if (revision === history.revision) return",
     replace: "if (revision <= history.revision) return",
@@ -142,7 +141,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "applications-read-joins-barrier": {
     title: "lets a read join a barrier that is already in flight",
-    source: STATE_READS,
+    source: READS,
     file: "packages/core/src/replica/reads/read-barriers.ts",
     find: "const reads = this.#take();\n    const found: OnFound = (result, reason) => {",
     replace: "const found: OnFound = (result, reason) => { const reads = this.#take();",
@@ -150,7 +149,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "applications-poll-of-a-quorum": {
     title: "ends a poll when a quorum has answered: a faulty member hides a write",
-    source: STATE_READS,
+    source: READS,
     file: POLLS,
     find: "this.#options.faults.n - 1",
     replace: "this.#options.faults.quorumBeside(1)",
@@ -158,21 +157,21 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "applications-poll-of-a-new-run": {
     title: "counts the answer of a member that has restarted, and has forgotten a write",
-    source: STATE_READS,
+    source: READS,
     file: POLLS,
     find: "if (!this.#runs.check(from, answer.run)) return;",
     test: [GATEWAY_TESTS, "a poll does not believe the only correct witness"],
   },
   "applications-read-before-barrier": {
     title: "answers a read when its barrier is answered, although the replica has not executed the barrier",
-    source: STATE_READS,
+    source: READS,
     file: "packages/core/src/replica/reads/state-reads.ts",
     find: "pending.after = barrier;",
     oracle: "S12 linearizability",
   },
   "applications-read-before-token": {
     title: "answers a local read one slot before the write that its token names",
-    source: STATE_READS,
+    source: READS,
     file: "packages/core/src/replica/reads/state-queries.ts",
     find: "position.seq <= this.#finishedSlot ||",
     replace: "position.seq <= this.#finishedSlot + 1 ||",

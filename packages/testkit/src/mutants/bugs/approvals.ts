@@ -8,7 +8,7 @@ const CHECK_GENESIS = "packages/node/src/genesis/check-genesis.ts";
 const SUBSYSTEMS = "packages/node/src/host/setup/subsystems.ts";
 const RULES = "packages/node/src/host/signer/signer-admission.test.ts";
 const INTRUDER = "packages/check/src/byzantine/intruder.test.ts";
-const source = "adr/external-signer.md";
+const source = "adr/signer.md";
 
 /** A bug in which the digest that administrators sign leaves out one field. */
 function leavesOut(field: string, find: string) {

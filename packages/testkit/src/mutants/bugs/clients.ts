@@ -58,7 +58,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "client-names-no-predecessor": {
     title: "names no predecessor, so a later request overtakes a lost one",
-    source: "docs/adr/call-order.md",
+    source: "docs/adr/client-sessions.md",
     file: "packages/client/src/session/sending/submissions.ts",
     find: "return newest === 0",
     replace: "return newest >= 0",

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const source = "docs/adr/collection-storage.md";
+const source = "docs/adr/state.md";
 const TREE = "packages/core/src/state-tree";
 const COLLECTIONS = "packages/core/src/service/collections";
 const QUOTA = "packages/core/src/replica/state/quota";

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const source = "docs/adr/ordered-reads.md";
+const source = "docs/adr/reads.md";
 const VERIFY = "packages/client/src/reads/unanimous/verify-vouches.ts";
 const READER = "packages/client/src/reads/unanimous/unanimous-reader.ts";
 const REPLICA = "packages/core/src/replica/reads";

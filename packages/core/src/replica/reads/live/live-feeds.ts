@@ -46,7 +46,7 @@ interface LiveFeedsOptions extends LiveRunsOptions, Callers {
 }
 
 /**
- * Tells clients when the outcomes of their live queries change (docs/adr/live-queries.md). A hint proves
+ * Tells clients when the outcomes of their live queries change (docs/adr/reads.md). A hint proves
  * nothing, and only makes the client read. Without feeds there is no timer, and the state has no observer.
  */
 export class LiveFeeds {

@@ -4,7 +4,7 @@ import { type ClientId, identityOf } from "../../../wire/client-id.ts";
 import { Control } from "../../../wire/control-operations.ts";
 import type { Request } from "../../../wire/request.ts";
 
-/** The organisations that certify keys (docs/adr/certified-users.md). */
+/** The organisations that certify keys (docs/adr/admission.md). */
 export interface Issuers {
   /** The issuing key that the administrators have approved for each name. */
   readonly keys: ReadonlyMap<string, Digest>;
@@ -18,7 +18,7 @@ export type ClientPolicy = {
   /** The names of keys. A removed key keeps its name for the commands that it has scheduled. */
   readonly names?: ReadonlyMap<Digest, string> | undefined;
   readonly issuers?: Issuers | undefined;
-  /** Absent if the history is open and has no auditors (docs/adr/history-readers.md). */
+  /** Absent if the history is open and has no auditors (docs/adr/readers.md). */
   readonly history?:
     | {
         readonly isClosed: boolean;

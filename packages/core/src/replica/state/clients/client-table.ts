@@ -37,7 +37,7 @@ const FLOOR_BYTES = 12;
  * (`wire/client-link`).
  *
  * Evicting a client raises the *floor* to that client's latest timestamp. No request or assignment at or
- * below the floor executes, so an evicted client's requests cannot be replayed (docs/adr/client-eviction.md).
+ * below the floor executes, so an evicted client's requests cannot be replayed (docs/adr/client-sessions.md).
  * An identity with too many sessions loses the oldest ones in the same way, under a floor of its own.
  */
 export class ClientTable implements PagedState {

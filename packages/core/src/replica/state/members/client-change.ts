@@ -4,7 +4,7 @@ import type { Digest } from "../../../kernel/ids.ts";
 export type ClientLoss = "admission" | "writes";
 
 /**
- * A change of epoch that alters only the clients or the access rules (docs/adr/client-changes.md). The core
+ * A change of epoch that alters only the clients or the access rules (docs/adr/admission.md). The core
  * cannot read a description, so the driver derives these facts. They affect results, and must follow from the
  * two epochs' descriptions alone.
  */

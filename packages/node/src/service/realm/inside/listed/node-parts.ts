@@ -1,4 +1,4 @@
-// The globals and modules of Node that a service has (docs/adr/listed-built-ins.md).
+// The globals and modules of Node that a service has (docs/adr/service-realm.md).
 // All are frozen objects of the realm. A change to these lists, or to what they count, needs new rules.
 import { shadowableAccessor } from "../../../built-ins/freeze-built-ins.ts";
 import { countSizeSteps } from "../../metering/meter.ts";
