@@ -1,6 +1,7 @@
 // Which way imports may point (ARCHITECTURE.md, "Layers"). Every rule says why, because a violation prints it.
 
 import {
+  clientPartMayImport,
   corePartMayImport,
   gatewayFolders,
   nodeFolderMayImport,
@@ -132,6 +133,7 @@ export default {
     },
     ...layersOf("replica", REPLICA, replicaPartMayImport, replicaSubfolders),
     ...layersOf("service", SERVICE, servicePartMayImport),
+    ...layersOf("client", "^packages/client/src/", clientPartMayImport),
     ...layersOf("session", "^packages/client/src/session/", sessionPartMayImport),
     ...layersOf("node", NODE, nodeFolderMayImport, nodeSubfolders),
     {

@@ -4,7 +4,7 @@ import { Client } from "@destiny/client/calls/client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { withEarlier } from "@destiny/client/epochs/vouching";
-import { toProof } from "@destiny/client/proofs/proof";
+import { toProof } from "@destiny/client/evidence/proof";
 import { Session } from "@destiny/client/session/session";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodeGet, encodePut } from "@destiny/core/key-value/key-value";

@@ -193,6 +193,17 @@ export const releasedServiceSeams = {
   ],
 };
 
+/** The client's folders and files, lowest first. Each imports only those before it. */
+const clientParts = [
+  ...["client-errors", "idempotency-key", "token-text", "cluster-description", "cluster-file", "store"],
+  ...["verify-certificate", "proof-verifier", "epochs", "keys", "users", "proofs"],
+  ...["verify-entry", "verify-reply", "evidence"],
+  ...["ranking", "session", "links", "reads", "events", "calls", "live", "released"],
+];
+export const clientPartMayImport = Object.fromEntries(
+  clientParts.map((part, index) => [part, clientParts.slice(0, index)]),
+);
+
 /** A part of client/session may import these parts and no other. A call passes them in this order. */
 export const sessionPartMayImport = {
   requests: [],

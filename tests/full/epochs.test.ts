@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
 import { CATALOGUE } from "@destiny/core/catalogue";
 import { planAddresses } from "@destiny/node/configuration/addresses";
 import { readEpochs } from "@destiny/node/configuration/chain-files";

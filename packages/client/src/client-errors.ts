@@ -172,3 +172,9 @@ const REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [RefusalCode.Expired, "the cluster no longer remembers whether this request has executed"],
   [RefusalCode.TooFarAhead, "the request's timestamp is too far ahead"],
 ]);
+
+/**
+ * The reason of a link whose replica does not admit the client. Clients recognise the refusal by this text,
+ * also those of earlier versions, because a gateway's relay passes on only the text.
+ */
+export const UNLISTED_REASON = "this client may not submit: its key is not in the genesis";

@@ -18,7 +18,7 @@ import { openScheme } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
-import { isValidCertificate } from "./epochs/chain-cryptography.ts";
+import { isValidCertificate } from "./verify-certificate.ts";
 
 /** Maximum number of cached proven statements, about 200 bytes each. The oldest is evicted first. */
 const PROVEN_STATEMENTS_MAX = 4096;

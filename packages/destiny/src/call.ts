@@ -1,4 +1,4 @@
-import type { Receipt } from "@destiny/client/proofs/receipt";
+import type { Receipt } from "@destiny/client/evidence/receipt";
 import type { Proof } from "./proof.ts";
 import { ReceiptOrder } from "./receipt.ts";
 

@@ -1,7 +1,8 @@
 // What `destiny` and `destiny/browser` both export.
+
+export type { Receipt, VerifiedReceipt } from "@destiny/client/evidence/receipt";
+export type { ReceiptOutcome } from "@destiny/client/evidence/receipt-contents";
 export type { SigningKey } from "@destiny/client/keys/signing-key";
-export type { Receipt, VerifiedReceipt } from "@destiny/client/proofs/receipt";
-export type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
 export { command, internal, query } from "@destiny/core/service/calling/checked-function";
 export type {
   CallingUser,

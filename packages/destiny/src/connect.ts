@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
+import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
+import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
-import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
-import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
 import { type ClusterSource, describeCluster } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";

@@ -1,8 +1,8 @@
-import { type Encoding, type Proof, toProof } from "@destiny/client/proofs/proof";
+import { type Encoding, type Proof, toProof } from "@destiny/client/evidence/proof";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { DestinyError } from "./errors.ts";
 
-export type { AnyProof, Encoding, Proof } from "@destiny/client/proofs/proof";
+export type { AnyProof, Encoding, Proof } from "@destiny/client/evidence/proof";
 
 /** The proof of one result of a reply. Throws a {@link DestinyError} if the reply has none. */
 export function proofOf(reply: VerifiedReply, position: number, encoding: Encoding): Proof {

@@ -5,7 +5,7 @@ import {
   type Receipt,
   toReceipt,
   type VerifiedReceipt,
-} from "@destiny/client/proofs/receipt";
+} from "@destiny/client/evidence/receipt";
 import type { VerifiedReply, VouchedRead } from "@destiny/client/proofs/verified-reply";
 import type { ReceiptOption } from "@destiny/client/session/requests/receipt-option";
 import { checkOptionNames } from "@destiny/core/kernel/options";

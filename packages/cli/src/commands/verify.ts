@@ -1,6 +1,6 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
-import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/proofs/receipt";
+import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
+import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/evidence/receipt";
 import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
 import { ExportError } from "@destiny/node/host/export/format";
 import { looksLikeExport, readExportFile } from "@destiny/node/operator/export/export-file";

@@ -1,7 +1,7 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import type { AnyProof } from "@destiny/client/proofs/proof";
-import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
-import type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
+import type { AnyProof } from "@destiny/client/evidence/proof";
+import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
+import type { ReceiptOutcome } from "@destiny/client/evidence/receipt-contents";
 import { toHex } from "@destiny/core/wire/hex";
 import { formatPairs } from "./print.ts";
 import { unicodeEscape } from "./user-text.ts";

@@ -3,10 +3,10 @@ import type { Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { GivenVerifiers } from "../epochs/epoch-proofs.ts";
 import type { OnEpoch } from "../epochs/on-epoch.ts";
-import type { ClientKey } from "../keys/client-key.ts";
 import type { LinkSource } from "../links/link-pool.ts";
 import type { OpenLocalLink } from "../links/local-links.ts";
 import type { CallQueue } from "../session/queue/call-queue.ts";
+import type { ClientKey } from "../users/client-key.ts";
 import type { FullOptions } from "./connect-options.ts";
 import type { Sources } from "./session-options.ts";
 

@@ -10,6 +10,7 @@ import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import { notifyEpoch } from "../epochs/on-epoch.ts";
 import { encodeLineage } from "../epochs/own-lineage.ts";
+import { expectedCallerOf } from "../links/client-identity.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/link-user.ts";
 import { SharedLinks } from "../links/shared-links.ts";
@@ -31,7 +32,7 @@ import { keepNearest, type Probe } from "./nearest.ts";
 import { Reachability } from "./reachability.ts";
 import { ReplyLineage } from "./reply-lineage.ts";
 import { SessionLinks } from "./session-links.ts";
-import { createSigner, expectedCallerOf, positionIn, sessionOptionsOf } from "./session-options.ts";
+import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
 import { SessionTimer } from "./session-timer.ts";
 
 const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };

@@ -1,16 +1,15 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { userRefusalIn } from "@destiny/core/wire/user-refusal";
-import { RefusedError, RemovedError } from "../client-errors.ts";
+import { RefusedError, RemovedError, UNLISTED_REASON } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import type { ClientKey } from "../keys/client-key.ts";
-import { UNLISTED_REASON } from "../links/connection-limits.ts";
+import { expectedCallerOf } from "../links/client-identity.ts";
 import type { Session } from "../session/session.ts";
 import type { CertifiedUser, UserListener } from "../users/certified-user.ts";
+import type { ClientKey } from "../users/client-key.ts";
 import { isUnlisted, UserRefusedError, userRefusalNamed } from "../users/user-errors.ts";
 import type { Calls } from "./calls.ts";
 import type { Reachability } from "./reachability.ts";
-import { expectedCallerOf } from "./session-options.ts";
 
 interface AdmissionParts {
   readonly user: CertifiedUser | undefined;

@@ -8,13 +8,13 @@ import type { Channel } from "@destiny/core/wire/signed-hello";
 import { openEd25519, SEED_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { andThen } from "@destiny/system/time/maybe-promise";
 import type { ClusterDescription } from "../cluster-description.ts";
-import type { ClientKey } from "../keys/client-key.ts";
-import { drawClientId } from "../links/draw-session.ts";
+import { drawClientId } from "../links/client-identity.ts";
 import { hellosOf } from "../links/hellos.ts";
 import { type Link, LinkPool } from "../links/link-pool.ts";
 import { SharedLinks } from "../links/shared-links.ts";
 import { BUSY_MILLIS, MILLIS } from "../ranking/durations.ts";
 import type { Ranking } from "../ranking/ranking.ts";
+import type { ClientKey } from "../users/client-key.ts";
 import { ProbeHellos } from "./probe-hellos.ts";
 
 /** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */

@@ -1,12 +1,12 @@
 import { runningMillis } from "@destiny/system/time/running-time";
-import { openKey } from "../keys/open-key.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { OpenLocalLink } from "../links/local-links.ts";
 import { openProofVerifier } from "../proof-verifier.ts";
-import { confirmCertificate, openUser, submitAsUser } from "../users/open-user.ts";
 import { Client } from "./client.ts";
 import { type ConnectOptions, withDefaults } from "./connect-options.ts";
 import { placeClient } from "./first-coordinator.ts";
+import { openKey } from "./open-key.ts";
+import { confirmCertificate, openUser, submitAsUser } from "./open-user.ts";
 
 /**
  * Connects to a cluster. Rejects with {@link ConnectError} if too few replicas answer in time, with

@@ -1,8 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Timing } from "@destiny/system/time/running-time";
-import { ConnectError, SigningError, UnlistedError } from "../client-errors.ts";
+import { ConnectError, SigningError, UNLISTED_REASON, UnlistedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { UNLISTED_REASON } from "../links/connection-limits.ts";
 
 /** Knows whether a client reaches its cluster, and why not. */
 export class Reachability {

@@ -4,15 +4,14 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { type ClientId, sessionOf } from "@destiny/core/wire/client-id";
-import type { ExpectedCaller } from "@destiny/core/wire/expected-caller";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { Ed25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { type ClientKey, callerOf, immediateKeyOf } from "../keys/client-key.ts";
-import { drawSession } from "../links/draw-session.ts";
+import { drawSession } from "../links/client-identity.ts";
 import { RequestSigner } from "../session/requests/request-signer.ts";
 import type { SessionOptions } from "../session/requests/session-port.ts";
 import { Timestamps } from "../session/requests/timestamps.ts";
+import { type ClientKey, immediateKeyOf } from "../users/client-key.ts";
 import type { FullOptions } from "./connect-options.ts";
 
 /**
@@ -43,12 +42,6 @@ export function sessionOptionsOf(
     retryMicros: options.retryMillis * 1000,
     retryMaxMicros: options.retryMaxMillis * 1000,
   };
-}
-
-/** What the key's calls state as their caller. Undefined if the epoch's replicas cannot decode that. */
-export function expectedCallerOf(cluster: ClusterDescription, key: ClientKey): ExpectedCaller | undefined {
-  if (!rulesOf(cluster).expectedCallers) return undefined;
-  return { caller: callerOf(key), issuedAt: key.user?.registration.certificate.issuedAt ?? 0 };
 }
 
 /** The wall clock in milliseconds, and the randomness, of a connection. A simulation has its own. */

@@ -3,13 +3,10 @@ import { statementOf } from "@destiny/core/wire/claim";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { approvalStatement, type Preamble } from "@destiny/core/wire/statement";
 import type { Verdicts } from "@destiny/core/wire/verdicts";
-import { CheckQueue } from "@destiny/crypto/bls/check-queue";
-import { openBls } from "@destiny/crypto/bls/open";
-import { openScheme, type SchemeKeys } from "@destiny/crypto/certificates/keys";
-import type { CertifiedStatement } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
+import { isValidCertificate } from "../verify-certificate.ts";
 
 /**
  * Returns the verdicts on a handover's certificate and approvals, under the keys of the epoch that has
@@ -39,16 +36,4 @@ function isValidApproval({ client, statement, signature }: ClientCheck, preamble
   if (statement.type !== "approval") return false;
   const message = approvalStatement(preamble, statement.change);
   return openEd25519().verify({ publicKey: fromDigest(client), message, signature });
-}
-
-/** Verifies one certificate with a temporary BLS backend. Throws `ConfigurationError` for invalid keys. */
-export async function isValidCertificate(keys: SchemeKeys, claim: CertifiedStatement): Promise<boolean> {
-  const backend = openBls(() => undefined);
-  try {
-    const scheme = await openScheme(backend, new CheckQueue(backend), keys);
-    const [holds] = await scheme.verify([claim]);
-    return holds === true;
-  } finally {
-    await backend.close();
-  }
 }

@@ -21,12 +21,12 @@ import type { Client } from "../calls/client.ts";
 import type { ConnectOptions } from "../calls/connect-options.ts";
 import { openClient } from "../calls/open-client.ts";
 import { RemovedError } from "../client-errors.ts";
+import { fetchEpochPage } from "../links/fetch-epochs.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
 import { verifyReply } from "../verify-reply.ts";
 import { EPOCH_PROTOCOL } from "./epoch-page.ts";
 import { OldEngineError, OtherCertificateError } from "./errors.ts";
-import { fetchEpochPage } from "./fetch-epochs.ts";
 
 const second = new EpochKeys("second");
 const OPERATION = Uint8Array.of(1, 2);

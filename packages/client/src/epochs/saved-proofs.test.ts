@@ -14,7 +14,7 @@ import {
   scriptedHandover,
 } from "@destiny/testkit/client/scripted-epochs";
 import { expect, test } from "vitest";
-import { checkReceipt, toReceipt } from "../proofs/receipt.ts";
+import { checkReceipt, toReceipt } from "../evidence/receipt.ts";
 import { toVerifiedReply, type VerifiedReply } from "../proofs/verified-reply.ts";
 import { verifyRead } from "../reads/certified-reader.ts";
 import { verifyReply } from "../verify-reply.ts";

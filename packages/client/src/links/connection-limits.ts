@@ -2,7 +2,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { type ClientId, identityOf } from "@destiny/core/wire/client-id";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { describeUserRefusal, userRefusalIn } from "@destiny/core/wire/user-refusal";
-import { describeRefusal } from "../client-errors.ts";
+import { describeRefusal, UNLISTED_REASON } from "../client-errors.ts";
 
 /** Maximum number of clients that share one connection. Every released replica accepts this many. */
 export const CLIENTS_PER_CONNECTION_MAX = 256;
@@ -24,12 +24,6 @@ export type ConnectionLimit = (typeof ConnectionLimit)[keyof typeof ConnectionLi
 export function refusalAtLimit(client: Digest, limit: ConnectionLimit, value: number): Refusal {
   return { type: "refusal", client, code: RefusalCode.Busy, timestamp: value, coordinator: limit };
 }
-
-/**
- * The reason of a link whose replica does not admit the client. Clients recognise the refusal by this text,
- * also those of earlier versions, because a gateway's relay passes on only the text.
- */
-export const UNLISTED_REASON = "this client may not submit: its key is not in the genesis";
 
 /** Stands in the place of the coordinator in the refusal of a hello that lacks a valid signature. */
 const UNSIGNED = 1;

@@ -4,7 +4,7 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { type Channel, encodeSignedHello, statementOfHello } from "@destiny/core/wire/signed-hello";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
-import type { ClientKey } from "../keys/client-key.ts";
+import type { ClientKey } from "../users/client-key.ts";
 import type { LinkUser } from "./link-user.ts";
 
 interface Hellos<Signed> extends Pick<LinkUser, "client" | "hello"> {

@@ -3,7 +3,7 @@ import type { ClusterDescription, ReplicaAddress } from "../cluster-description.
 import { EpochFollower, type PageSource } from "../epochs/epoch-follower.ts";
 import type { EpochNotice } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
-import { fetchEpochPage } from "../epochs/fetch-epochs.ts";
+import { fetchEpochPage } from "./fetch-epochs.ts";
 import type { LinkOptions } from "./link-options.ts";
 import type { LinkUser } from "./link-user.ts";
 import type { OpenSocket } from "./open-socket.ts";

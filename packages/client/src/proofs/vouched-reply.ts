@@ -13,9 +13,9 @@ import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { type ClientKey, immediateKeyOf } from "../keys/client-key.ts";
-import { verifyVouches } from "../reads/unanimous/verify-vouches.ts";
+import { type ClientKey, immediateKeyOf } from "../users/client-key.ts";
 import type { ReplyVouches, VerifiedReply, VouchedRead } from "./verified-reply.ts";
+import { verifyVouches } from "./verify-vouches.ts";
 
 interface Caller {
   readonly cluster: ClusterDescription;

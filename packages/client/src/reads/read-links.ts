@@ -5,11 +5,11 @@ import { subjectOf } from "@destiny/core/wire/read-messages";
 import { type Preamble, readRequestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
-import type { ClientKey } from "../keys/client-key.ts";
 import { hellosOf } from "../links/hellos.ts";
 import type { Link, LinkSource } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/link-user.ts";
 import { MILLIS } from "../ranking/durations.ts";
+import type { ClientKey } from "../users/client-key.ts";
 import { isUnlisted, userRefusalNamed } from "../users/user-errors.ts";
 
 const POLL_ID_MODULUS = 2 ** 32;

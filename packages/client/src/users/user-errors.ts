@@ -1,5 +1,5 @@
 import { describeUserRefusal, USER_REFUSALS, type UserRefusal } from "@destiny/core/wire/user-refusal";
-import { UNLISTED_REASON } from "../links/connection-limits.ts";
+import { UNLISTED_REASON } from "../client-errors.ts";
 
 /** The cluster's reasons, and two that only a client finds. */
 export type UserErrorReason = UserRefusal | "malformed" | "unsupported";

@@ -1,8 +1,8 @@
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
+import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
+import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
-import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
-import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
 import { mayLackHostKeys } from "@destiny/client/reads/unanimous/released/missing-host-keys";
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
 import type { CommonOptions } from "../common-options.ts";

@@ -1,6 +1,6 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
+import type { Receipt } from "@destiny/client/evidence/receipt";
 import type { Subscriptions } from "@destiny/client/live/subscriptions";
-import type { Receipt } from "@destiny/client/proofs/receipt";
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { OrderPosition } from "@destiny/core/replica/base/order-position";
 import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";

@@ -1,5 +1,5 @@
 import type { Client } from "@destiny/client/calls/client";
-import { toReceipt } from "@destiny/client/proofs/receipt";
+import { toReceipt } from "@destiny/client/evidence/receipt";
 import { present } from "@destiny/core/kernel/invariant";
 import { isKeyRefusal } from "@destiny/core/replica/execution/keyed-runner";
 import { decodeKeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";

@@ -1,5 +1,5 @@
 import type { Client } from "@destiny/client/calls/client";
-import { callerOf } from "@destiny/client/keys/client-key";
+import { callerOf } from "@destiny/client/users/client-key";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";

@@ -2,7 +2,7 @@ import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { DeadlineError, OverloadedError, RemovedError } from "@destiny/client/client-errors";
 import { digestOfKey, saltOf, saltOfCaller } from "@destiny/client/idempotency-key";
-import { callerOf } from "@destiny/client/keys/client-key";
+import { callerOf } from "@destiny/client/users/client-key";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";

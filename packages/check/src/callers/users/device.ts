@@ -1,6 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
+import { submitAsUser } from "@destiny/client/calls/open-user";
 import { CertifiedUser } from "@destiny/client/users/certified-user";
-import { submitAsUser } from "@destiny/client/users/open-user";
 import { pause } from "@destiny/system/time/waits";
 import type { Person, Scene } from "./scene.ts";
 

@@ -10,15 +10,15 @@ import { decodeBundleAnswer, encodeBundle, NONCE_BYTES } from "@destiny/core/wir
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
-import { expectedCallerOf } from "../../calls/session-options.ts";
 import type { ClusterDescription } from "../../cluster-description.ts";
-import type { ClientKey } from "../../keys/client-key.ts";
+import { expectedCallerOf } from "../../links/client-identity.ts";
 import type { LinkSource } from "../../links/link-pool.ts";
+import { type Members, reasonAt, type Vouched, verifyVouches } from "../../proofs/verify-vouches.ts";
 import type { Ranking } from "../../ranking/ranking.ts";
+import type { ClientKey } from "../../users/client-key.ts";
 import type { ReadLinks } from "../read-links.ts";
 import { ReadAccount } from "./read-account.ts";
 import { MissingHostKeys } from "./released/missing-host-keys.ts";
-import { type Members, reasonAt, type Vouched, verifyVouches } from "./verify-vouches.ts";
 
 /** A bundle without an answer is forgotten after this time. */
 export const BUNDLE_MILLIS_MAX = 2_000;

@@ -3,6 +3,7 @@ import { planRead, type ReadReason } from "@destiny/core/replica/base/read-plan"
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { Countdown, Timing } from "@destiny/system/time/running-time";
+import { follows, reasonAt, type Vouched, type VouchedStates } from "../../proofs/verify-vouches.ts";
 import { BundlePacer, returningBytesOf } from "../../session/queue/bundle-pacer.ts";
 import type { LaneName, OperationCall } from "../../session/queue/call.ts";
 import type { CallQueue } from "../../session/queue/call-queue.ts";
@@ -10,7 +11,6 @@ import { isQuery } from "../../session/queue/result-window.ts";
 import { PROCESS_READS } from "../process-reads.ts";
 import { BUNDLE_MILLIS_MAX, type BundleSender } from "./bundle-sender.ts";
 import { fitsBundle, type Read, type ReadBundle, takeBundle } from "./read-bundle.ts";
-import { follows, reasonAt, type Vouched, type VouchedStates } from "./verify-vouches.ts";
 
 /** Further reads go to the client's queue, which limits them. */
 const READS_MAX = 8_192;

@@ -1,6 +1,6 @@
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { extendFrom } from "@destiny/client/epochs/epoch-follower";
-import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
 import { readEpochs } from "../../configuration/chain-files.ts";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
 import { addressesInClientFile } from "./epoch-watch.ts";

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
-import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import type { GenesisReplica, HostPort } from "../../genesis/genesis.ts";

@@ -1,7 +1,7 @@
 import type { EpochChain, EpochEvidence } from "@destiny/client/epochs/epoch-chain";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { OldEngineError, OtherCertificateError } from "@destiny/client/epochs/errors";
-import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
 import { present } from "@destiny/core/kernel/invariant";
 import type { HostPort } from "../../genesis/genesis.ts";
 

@@ -4,7 +4,7 @@ import type { Client } from "@destiny/client/calls/client";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { extendFrom } from "@destiny/client/epochs/epoch-follower";
-import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
 import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";

@@ -4,7 +4,7 @@ import { extendFrom } from "@destiny/client/epochs/epoch-follower";
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { OtherCertificateError } from "@destiny/client/epochs/errors";
-import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeCluster } from "../../genesis/describe-cluster.ts";

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { connect } from "node:tls";
 import { decodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
+import { drawSession } from "@destiny/client/links/client-identity";
 import { SIGNING_PROTOCOL } from "@destiny/client/links/client-protocols";
-import { drawSession } from "@destiny/client/links/draw-session";
 import { bindingOf } from "@destiny/client/links/open-tls";
 import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
 import { EVICTED_SESSIONS } from "@destiny/core/wire/client-id";

@@ -24,7 +24,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "session-not-random": {
     ...OWN_ANSWER,
     title: "gives all connections of a key one session, so an old reply answers a repeated call",
-    file: "packages/client/src/links/draw-session.ts",
+    file: "packages/client/src/links/client-identity.ts",
     find: "Uint8Array.from(draw(SESSION_BYTES))",
     replace: "new Uint8Array(SESSION_BYTES).fill(1)",
   },

@@ -1,7 +1,7 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const source = "docs/adr/reads.md";
-const VERIFY = "packages/client/src/reads/unanimous/verify-vouches.ts";
+const VERIFY = "packages/client/src/proofs/verify-vouches.ts";
 const READER = "packages/client/src/reads/unanimous/unanimous-reader.ts";
 const REPLICA = "packages/core/src/replica/reads";
 const VOUCHER_TESTS = `${REPLICA}/unanimous/unanimous-reads.test.ts`;

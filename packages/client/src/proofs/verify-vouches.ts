@@ -16,8 +16,8 @@ import {
 } from "@destiny/core/wire/unanimous-reads";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519 } from "@destiny/crypto/signatures/ed25519";
-import type { ClusterDescription } from "../../cluster-description.ts";
-import type { BundleEvidence } from "../../proofs/verified-reply.ts";
+import type { ClusterDescription } from "../cluster-description.ts";
+import type { BundleEvidence } from "./verified-reply.ts";
 
 /** The members of an epoch, as a client verifies their vouches. */
 export interface Members {

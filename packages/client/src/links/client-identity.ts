@@ -8,9 +8,10 @@ import {
   SIGNING_PREFIX,
   USER_PREFIX,
 } from "@destiny/core/wire/client-id";
+import type { ExpectedCaller } from "@destiny/core/wire/expected-caller";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { ClusterDescription } from "../cluster-description.ts";
-import type { ClientKey } from "../keys/client-key.ts";
+import { type ClientKey, callerOf } from "../users/client-key.ts";
 
 /**
  * Draws the id of a client session. Two of its bytes select the session's first coordinator
@@ -43,4 +44,10 @@ export function drawClientId(
   return rulesOf(cluster).clientSessions
     ? clientIdOf(identity, drawSession(first ?? identity, randomBytes, user !== undefined))
     : identity;
+}
+
+/** What the key's calls state as their caller. Undefined if the epoch's replicas cannot decode that. */
+export function expectedCallerOf(cluster: ClusterDescription, key: ClientKey): ExpectedCaller | undefined {
+  if (!rulesOf(cluster).expectedCallers) return undefined;
+  return { caller: callerOf(key), issuedAt: key.user?.registration.certificate.issuedAt ?? 0 };
 }

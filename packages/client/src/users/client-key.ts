@@ -1,8 +1,8 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type Ed25519Key, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
-import type { CertifiedUser } from "../users/certified-user.ts";
-import type { ExternalKey } from "./external-key.ts";
+import type { ExternalKey } from "../keys/external-key.ts";
+import type { CertifiedUser } from "./certified-user.ts";
 
 /** The key of a client. One that was made from a seed signs at once, and never fails. */
 export type ClientKey = ((Ed25519Key & { readonly isExternal?: false }) | ExternalKey) & {

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { helloStatement } from "@destiny/core/wire/statement";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import type { ConnectOptions } from "../calls/connect-options.ts";
-import type { ClientKey } from "./client-key.ts";
-import { ExternalKey } from "./external-key.ts";
+import { ExternalKey } from "../keys/external-key.ts";
+import type { ClientKey } from "../users/client-key.ts";
+import type { ConnectOptions } from "./connect-options.ts";
 
 const SEED_BYTES = 32;
 

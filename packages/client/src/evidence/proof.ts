@@ -8,10 +8,10 @@ import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { followLineage, type Lineage, readLineage } from "../epochs/lineage.ts";
+import { replyFromJson, replyToJson } from "../proofs/reply-json.ts";
+import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { verifyEntry } from "../verify-entry.ts";
 import { verifyReply } from "../verify-reply.ts";
-import { replyFromJson, replyToJson } from "./reply-json.ts";
-import type { VerifiedReply } from "./verified-reply.ts";
 
 /**
  * How a result is encoded: `json` for a service that `defineService` made, and one of the other four for the

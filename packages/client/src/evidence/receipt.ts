@@ -5,10 +5,10 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import { userIdOf } from "@destiny/core/wire/user-id";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "../cluster-description.ts";
+import { replyFromJson, replyToJson } from "../proofs/reply-json.ts";
+import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { verifyReply } from "../verify-reply.ts";
 import { type DescribedCall, describeCall, withoutDetails } from "./receipt-contents.ts";
-import { replyFromJson, replyToJson } from "./reply-json.ts";
-import type { VerifiedReply } from "./verified-reply.ts";
 
 const FORMAT_VERSION = 1;
 /** Characters of an unknown field's name that an error shows. */

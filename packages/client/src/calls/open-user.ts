@@ -1,15 +1,15 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { encodeUserOperation, type UserOperation } from "@destiny/core/wire/user-operations";
-import type { Client } from "../calls/client.ts";
-import type { ConnectOptions, SubmitOptions } from "../calls/connect-options.ts";
-import { resultOf } from "../calls/operation-result.ts";
 import { ConnectError, DeadlineError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import type { ClientKey } from "../keys/client-key.ts";
 import type { LinkSource } from "../links/link-pool.ts";
-import { CertifiedUser } from "./certified-user.ts";
-import { fetchRegistration } from "./fetch-registration.ts";
-import { UserRefusedError } from "./user-errors.ts";
+import { CertifiedUser } from "../users/certified-user.ts";
+import type { ClientKey } from "../users/client-key.ts";
+import { fetchRegistration } from "../users/fetch-registration.ts";
+import { UserRefusedError } from "../users/user-errors.ts";
+import type { Client } from "./client.ts";
+import type { ConnectOptions, SubmitOptions } from "./connect-options.ts";
+import { resultOf } from "./operation-result.ts";
 
 const NEEDS_LEVEL =
   "user certificates need feature level 7, which neither client.json nor a reachable replica shows: run destiny upgrade";

@@ -3,17 +3,17 @@ import type { TLSSocket } from "node:tls";
 import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import { CLIENT_PROTOCOL } from "../links/client-protocols.ts";
-import type { Target } from "../links/open-socket.ts";
-import { clientContext, fingerprintOf, openTls, type TlsAttempt } from "../links/open-tls.ts";
 import {
   EPOCH_PROTOCOL,
   type EpochPage,
   PAGE_BYTES_MAX,
   QUESTION_BYTES,
   readEpochPage,
-} from "./epoch-page.ts";
-import { OldEngineError, OtherCertificateError } from "./errors.ts";
+} from "../epochs/epoch-page.ts";
+import { OldEngineError, OtherCertificateError } from "../epochs/errors.ts";
+import { CLIENT_PROTOCOL } from "./client-protocols.ts";
+import type { Target } from "./open-socket.ts";
+import { clientContext, fingerprintOf, openTls, type TlsAttempt } from "./open-tls.ts";
 
 /** Options of {@link fetchEpochPage}. */
 export interface FetchEpochsOptions extends TlsAttempt {
