@@ -1,4 +1,4 @@
-// The parts of docs/performance.md and the README that follow from the records in benchmarks/results.
+// The parts of docs/performance.md and two READMEs that follow from the records in benchmarks/results.
 
 import { existsSync, readFileSync } from "node:fs";
 import { present } from "@destiny/core/kernel/invariant";
@@ -25,6 +25,8 @@ export function renewedPages(): [URL, string][] {
       detailTables(record).flatMap(([caption, table]) => [caption, markdownOf(table)]),
     ),
     orders: partOf("orders", (record: OrdersRecord) => [record.conditions, markdownOf(ordersTable(record))]),
+  };
+  const counts = {
     counts: partOf("counts", countsPart),
     "pay-counts": partOf("pay-counts", ({ loads }: CountsRecord) => [markdownOf(stepsTable(loads))]),
   };
@@ -36,7 +38,11 @@ export function renewedPages(): [URL, string][] {
       recordOf<OrdersRecord>("orders")?.turns ?? [],
     ),
   );
-  return [renewed("docs/performance.md", parts), renewed("README.md", { speed })];
+  return [
+    renewed("docs/performance.md", parts),
+    renewed("benchmarks/results/README.md", counts),
+    renewed("README.md", { speed }),
+  ];
 }
 
 function renewed(path: string, parts: Readonly<Record<string, string>>): [URL, string] {

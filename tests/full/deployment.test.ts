@@ -40,6 +40,8 @@ withTools("systemd-analyze")("systemd accepts the units, and rates their confine
     "destiny-signer.service",
     "destiny-export.service",
     "destiny-export.timer",
+    "destiny-follow.service",
+    "destiny-mirror.service",
   ];
   for (const unit of units) {
     const text = readDeployed(`systemd/${unit}`);

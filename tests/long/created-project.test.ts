@@ -227,7 +227,7 @@ async function prepareManual(): Promise<(text: string) => Promise<void>> {
   onTestFinished(() => provider.close());
   provider.accounts.set(SUBJECT, ["purchasing"]).set("gus", ["purchasing", "sales"]).set("visitor", []);
   const local = (text: string): string =>
-    withTestPorts(text.replace("https://gateway.acme.example/users", "http://127.0.0.1:7090"))
+    withTestPorts(text.replace("https://replica-0.example.org/users", "http://127.0.0.1:7090"))
       .replace("https://login.acme.example", provider.url)
       .replace("https://tenders.acme.example", SITE)
       .replace('"tenders"', `"${CLIENT.id}"`)

@@ -38,7 +38,7 @@ function stepsOf(page: string): Step[] {
   );
 }
 
-/** Runs the commands of both pages in a shell, with the replacements that "What was tested" lists. */
+/** Runs the commands of both pages in a shell, with substitutes for ssh, sudo and systemd. */
 export class FoundingPage {
   readonly #hosts: Hosts;
   readonly #replicas = new Map<string, Program>();
@@ -48,21 +48,16 @@ export class FoundingPage {
     this.#hosts = hosts;
   }
 
-  /** Creates the project, and gives each machine a copy without packages. */
+  /** Creates and releases the project, and gives each machine a copy without packages. */
   async prepare(): Promise<void> {
     const author = this.#hosts.named("admin4");
     // The checkout's packages would hide those that an installation lacks.
     rmSync(join(dirname(author.folder), "node_modules"));
     chmodSync(dirname(author.folder), 0o755);
     await author.destiny("create", "tenders").end();
-    await run(
-      this.project("admin4"),
-      "npm",
-      "install",
-      "--package-lock-only",
-      "--prefer-offline",
-      "--no-audit",
-    );
+    await this.type("admin4", "npm install --package-lock-only && npm ci --omit=dev");
+    await run(this.project("admin4"), "sh", "-c", "node_modules/.bin/destiny build service/tenders.ts");
+    rmSync(join(this.project("admin4"), "node_modules"), { recursive: true });
     for (const machine of [...ORGANISATIONS.flatMap((i) => [`admin${i}`, `db${i}`]), "db4"])
       await this.renew(machine);
   }

@@ -3,7 +3,7 @@
 machines: [0, 1, 2, 3]
 
 image:
-  # No image is published. Build deploy/docker/Dockerfile, and push it to your own registry.
+  # No image is published. Build one as docs/deployment.md shows, and push it to your own registry.
   repository: destiny
   # The chart's appVersion if empty.
   tag: ""
