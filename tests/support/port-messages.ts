@@ -120,7 +120,7 @@ export const TLS_PROTOCOLS: Table = {
     ["destiny-export/1", "an administrator", "the connection for which the request is signed"],
     ["destiny-backfill/1", "a member", "the connection for which the request is signed"],
     [
-      "destiny/1 destiny/2 destiny/3",
+      "destiny/1 destiny/2 destiny/3 destiny/4",
       "a member or a guest",
       `${SAME}, for the hello, heartbeats and flow control`,
     ],

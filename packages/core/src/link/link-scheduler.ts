@@ -5,7 +5,6 @@ import type { BackgroundShare } from "./background-share.ts";
 import { count, LaneQueue, type QueuedMessage } from "./lane-queue.ts";
 import { LinkLoad } from "./link-load.ts";
 import { LinkWindow } from "./link-window.ts";
-import { RepeatFilter } from "./repeat-filter.ts";
 import { Lane, type Traffic } from "./traffic.ts";
 import type { WindowCeiling } from "./window-ceiling.ts";
 
@@ -81,7 +80,6 @@ export class LinkScheduler<Item> {
   readonly #lanes = [new LaneQueue<Item>(), new LaneQueue<Item>()] as const;
   readonly #window: LinkWindow;
   readonly #load: LinkLoad;
-  readonly #repeats = new RepeatFilter();
   readonly #sent: SentChunk[] = [];
   /** The names of the queued and the unacknowledged messages, with their numbers. */
   readonly #names = new Map<string, number>();
@@ -139,8 +137,7 @@ export class LinkScheduler<Item> {
 
   /** Queues or drops a message. Returns false if the driver must instead send it like an urgent one. */
   push(item: Item, bytes: number, traffic: Traffic): boolean {
-    if (traffic.urgent !== undefined)
-      return !this.#repeats.admits(traffic.urgent, this.#sent.length, this.#host.now());
+    if (traffic.kept !== undefined) return false;
     const queue = this.#lanes[traffic.lane];
     if (traffic.isSmall && !queue.instances.has(traffic.instance)) return false;
     if (traffic.duplicateOf !== null && this.#names.has(traffic.duplicateOf)) return true;
@@ -164,7 +161,6 @@ export class LinkScheduler<Item> {
   /** The next chunk to send; null if there is none for now. */
   next(): Chunk<Item> | null {
     this.isHeldBack = false;
-    if (this.#repeats.needsProbe) return this.probe();
     if (this.waitingBytes === 0 || this.#sent.length >= MESSAGES_MAX) return null;
     const now = this.#host.now();
     const window = this.#window;
@@ -186,8 +182,7 @@ export class LinkScheduler<Item> {
     const now = this.#host.now();
     this.#sent.push({ bytes: 0, sentAt: now, inFlightBytes, traffic: null, queuedAt: now, isLast: false });
     this.#announcedBytes = waitingBytes;
-    const asksForAck = this.#window.roundTrip === 0 || this.#repeats.needsProbe;
-    this.#repeats.needsProbe = false;
+    const asksForAck = this.#window.roundTrip === 0;
     return { item: null, lane: Lane.Bulk, offset: 0, bytes: 0, restBytes: 0, waitingBytes, asksForAck };
   }
 
@@ -197,7 +192,6 @@ export class LinkScheduler<Item> {
     if (newest === undefined) return false;
 
     const now = this.#host.now();
-    this.#repeats.onAck(ack.chunks, now);
     let ackedBytes = 0;
     let bulkQueuedAt = now;
     for (const { bytes, traffic, queuedAt, isLast } of this.#sent.splice(0, ack.chunks)) {

@@ -12,19 +12,21 @@ function prepare(bytes: number, view = 0): Proposal {
   return new Proposal({ ...header, certificate: NOTHING, share: NOTHING, value, evidence: [] });
 }
 
+test.for(["Commit", "Anchor"] as const)("a %s of any size is urgent", (name) => {
+  expect(trafficOf(0, { kind: MessageKind[name] }, 100_000, true)).toBeNull();
+});
+
 test.for([
-  "Commit",
-  "ViewChange",
-  "NewView",
-  "PbftViewChange",
-  "PbftViewChangeForward",
-  "PbftNewView",
-  "SbftViewChange",
-  "SbftViewChangeForward",
-  "Anchor",
-] as const)("a %s of any size is urgent", (name) => {
-  expect(trafficOf(0, { kind: MessageKind[name] }, 200, true)).toBeNull();
-  expect(trafficOf(0, { kind: MessageKind[name] }, 100_000, true)?.urgent).toBeDefined();
+  { kind: MessageKind.ViewChange },
+  { kind: MessageKind.NewView },
+  { kind: MessageKind.PbftViewChange },
+  { kind: MessageKind.PbftViewChangeForward, viewChange: { kind: MessageKind.PbftViewChange } },
+  { kind: MessageKind.PbftNewView },
+  { kind: MessageKind.SbftViewChange },
+  { kind: MessageKind.SbftViewChangeForward, viewChange: { kind: MessageKind.SbftViewChange } },
+])("a message of kind $kind is urgent, and kept unless it is short", (message) => {
+  expect(trafficOf(0, message, 200, true)).toBeNull();
+  expect(trafficOf(0, message, 100_000, true)?.kept?.subject).toBe(message.viewChange ?? message);
 });
 
 test("a broadcast proposal is bulk by the size of its value, not of its evidence", () => {

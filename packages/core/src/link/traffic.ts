@@ -15,14 +15,14 @@ const URGENT_ROLES: readonly MessageRole[] = ["vote", "proof", "view-change", "n
 export const Lane = { Bulk: 0, Background: 1 } as const;
 export type Lane = (typeof Lane)[keyof typeof Lane];
 
-/** A shorter urgent message fits a packet, and may be repeated like a vote. */
-const LONG_BYTES_MIN = 1_024;
+/** A shorter message of a view change, such as a complaint, costs no more than a vote, and is repeated like one. */
+const KEPT_BYTES_MIN = 256;
 
-/** A long urgent message, which passes the `RepeatFilter`. */
-export interface Repeatable {
-  /** The same object for all copies: the message, or the view change that it forwards. */
+/** What is equal in all copies of a message. */
+export interface MessageIdentity {
+  readonly kind: MessageKind;
+  /** The message, or the view change that it forwards. */
   readonly subject: object;
-  readonly isBroadcast: boolean;
 }
 
 /** How a link treats a message that it may queue or drop. */
@@ -42,13 +42,13 @@ export interface Traffic {
    * The message is dropped while one with this name is queued or unacknowledged; null if it is always sent.
    */
   readonly duplicateOf: string | null;
-  /** If present, the message is sent at once or not at all, and the other fields do not apply. */
-  readonly urgent?: Repeatable;
+  /** Present if the message is urgent and belongs in `KeptMessages`. The other fields then do not apply. */
+  readonly kept?: MessageIdentity;
 }
 
 const NO_NAMES: readonly string[] = [];
 
-/** Classifies a message whose frame has `bytes` bytes. Returns null if the message is urgent and short. */
+/** Classifies a message whose frame has `bytes` bytes. Returns null if the message is urgent and not kept. */
 export function trafficOf(
   instance: InstanceId,
   message: Message,
@@ -56,10 +56,12 @@ export function trafficOf(
   isBroadcast: boolean,
 ): Traffic | null {
   const traffic = laneTrafficOf(instance, message, bytes, isBroadcast);
-  if (traffic !== null || bytes < LONG_BYTES_MIN) return traffic;
+  if (traffic !== null || bytes < KEPT_BYTES_MIN) return traffic;
   const subject = (message as { readonly viewChange?: Message }).viewChange ?? message;
-  const urgent = { subject, isBroadcast };
-  return { lane: Lane.Bulk, instance, isSmall: false, names: NO_NAMES, duplicateOf: null, urgent };
+  const roles = MESSAGES[subject.kind]?.roles;
+  if (!roles?.includes("view-change") && !roles?.includes("new-view")) return null;
+  const kept = { kind: message.kind, subject };
+  return { lane: Lane.Bulk, instance, isSmall: false, names: NO_NAMES, duplicateOf: null, kept };
 }
 
 /** Returns null if the message is urgent. */

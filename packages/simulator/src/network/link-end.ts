@@ -1,12 +1,14 @@
 import type { Micros } from "@destiny/core/kernel/ids";
+import { KeptMessages } from "@destiny/core/link/kept-messages";
 import type { Ack, Chunk, ChunkHeader, LinkScheduler } from "@destiny/core/link/link-scheduler";
-import type { Traffic } from "@destiny/core/link/traffic";
+import type { MessageIdentity, Traffic } from "@destiny/core/link/traffic";
 import { type Engine, Occurrence } from "../engine/engine.ts";
 import type { Stream } from "./streams.ts";
 
 /** The sizes and times of the node's links. */
 const CHUNK_HEADER_BYTES = 24;
 const ACK_BYTES = 20;
+const KEEPING_BYTES = 20;
 const LINGER_MICROS: Micros = 20_000;
 const HEARTBEAT_MICROS: Micros = 2_000_000;
 /** The most bytes that a trickling end sends at once. */
@@ -33,6 +35,7 @@ export class LinkEnd extends Occurrence {
   readonly #engine: Engine;
   readonly #scheduler: LinkScheduler<Delivery>;
   readonly #stream: Stream;
+  readonly #kept = new KeptMessages<MessageIdentity & { readonly length: number }>();
   /** Null unless the connection is open. */
   #other: LinkEnd | null = null;
   #isLingering = false;
@@ -58,7 +61,8 @@ export class LinkEnd extends Occurrence {
 
   /** `traffic` is null for an urgent message. */
   send(delivery: Delivery, bytes: number, traffic: Traffic | null): void {
-    if (traffic !== null && this.#scheduler.push(delivery, bytes, traffic)) this.#sendChunks();
+    if (traffic?.kept !== undefined) this.#sendOnce(delivery, bytes, traffic.kept);
+    else if (traffic !== null && this.#scheduler.push(delivery, bytes, traffic)) this.#sendChunks();
     else this.#write(bytes, delivery);
   }
 
@@ -68,6 +72,12 @@ export class LinkEnd extends Occurrence {
     // All heartbeats fall together, so that the world can come to rest between them.
     const { now } = this.#engine;
     this.#engine.schedule(now - (now % HEARTBEAT_MICROS) + HEARTBEAT_MICROS, this);
+  }
+
+  #sendOnce(delivery: Delivery, length: number, { kind, subject }: MessageIdentity): void {
+    const isKept = this.#kept.items.some((each) => each.subject === subject && each.kind === kind);
+    if (!isKept) this.#kept.add({ kind, subject, length });
+    this.#write(KEEPING_BYTES + (isKept ? 0 : length), delivery);
   }
 
   #sendChunks(): void {

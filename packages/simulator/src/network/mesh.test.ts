@@ -1,4 +1,5 @@
 import { Random } from "@destiny/core/kernel/random";
+import { MessageKind } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
 import { Engine } from "../engine/engine.ts";
 import { constantLatency } from "./latency.ts";
@@ -60,4 +61,18 @@ test("a short message overtakes a long one; a crash loses the long one, and the 
   expect(arrivals.map(({ bytes }) => bytes)).toEqual([100]);
   expect(closed.map(String)).toEqual(["1,0", "2,0"]);
   expect(mesh.linksOf(1)?.of(0).isUp).toBe(false);
+});
+
+test("each copy of a view change arrives, and its bytes cross each connection once", () => {
+  const { engine, mesh } = setUp();
+  const sending = { instance: 0, content: { kind: MessageKind.ViewChange }, bytes: 50_000 };
+  const arrivals: number[] = [];
+  for (const connections of [1, 2]) {
+    for (const copy of [1, 2, 3]) mesh.send({ from: 0, to: 1 }, sending, "broadcast", () => arrivals.push(copy));
+    engine.run(connections * SECOND);
+    expect(arrivals.splice(0)).toEqual([1, 2, 3]);
+    expect(Math.round(mesh.interfaces.sentBytes(0) / sending.bytes)).toBe(connections);
+    mesh.crash(1);
+    mesh.start(1);
+  }
 });

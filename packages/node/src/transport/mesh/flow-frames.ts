@@ -10,7 +10,7 @@ export const FLOW_FRAME_BYTES = 16;
 /** No message begins with this byte, because messages begin with the protocol's version. */
 export const FLOW_FRAME_TAG = 0xff;
 
-const Flag = { Ack: 1, Busy: 2, HasBytes: 4, Background: 8, AsksForAck: 16 } as const;
+const Flag = { Ack: 1, Busy: 2, HasBytes: 4, Background: 8, AsksForAck: 16, Keep: 32, Repeat: 64 } as const;
 const NUMBER_MAX = 2 ** 32 - 1;
 
 /** A chunk's header as it is sent. If the chunk has bytes, they are the next frame. */
@@ -38,12 +38,23 @@ export function encodeAck({ chunks, arrivedAt, heldMicros, isBusy }: Ack): Uint8
   return encode(Flag.Ack | (isBusy ? Flag.Busy : 0), chunks, Math.round(heldMicros), Math.round(arrivedAt));
 }
 
+/** Has the receiver deliver a kept frame again or, if the index is -1, keep the next frame. */
+interface Keeping {
+  readonly keptIndex: number;
+}
+
+/** Encodes the frame that precedes a view change, or replaces its copy. */
+export function encodeKeeping({ keptIndex }: Keeping): Uint8Array {
+  return keptIndex < 0 ? encode(Flag.Keep, 0, 0) : encode(Flag.Repeat, keptIndex, 0);
+}
+
 /** Decodes any frame that has the length and the tag of flow control. */
-export function decodeFlowFrame(frame: Uint8Array): Ack | ChunkStart {
+export function decodeFlowFrame(frame: Uint8Array): Ack | ChunkStart | Keeping {
   const input = new Reader(frame);
   const [, flags, first, second] = [input.u8(), input.u8(), input.u32(), input.u32()];
   if ((flags & Flag.Ack) !== 0)
     return { chunks: first, heldMicros: second, arrivedAt: input.u48(), isBusy: (flags & Flag.Busy) !== 0 };
+  if (flags === Flag.Keep || flags === Flag.Repeat) return { keptIndex: flags === Flag.Keep ? -1 : first };
   return {
     lane: (flags & Flag.Background) === 0 ? Lane.Bulk : Lane.Background,
     hasBytes: (flags & Flag.HasBytes) !== 0,

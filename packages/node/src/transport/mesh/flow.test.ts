@@ -1,15 +1,18 @@
 import { randomBytes } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { Lane, type Traffic } from "@destiny/core/link/traffic";
+import { KEPT_LIMITS } from "@destiny/core/link/kept-messages";
+import { Lane, type Traffic, trafficOf } from "@destiny/core/link/traffic";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
+import { MessageKind } from "@destiny/core/wire/messages";
 import { certify, framed, helloFrame, TestBed, until } from "@destiny/testkit/node/mesh-test-bed";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { encodeAck, encodeChunkStart, FLOW_FRAME_BYTES } from "./flow-frames.ts";
+import { encodeAck, encodeChunkStart, encodeKeeping, FLOW_FRAME_BYTES } from "./flow-frames.ts";
 import { HELLO_BYTES } from "./hello.ts";
 import { processLinks } from "./process-links.ts";
 import { FLOW_PROTOCOL, HEARTBEAT_PROTOCOL } from "./tls.ts";
 
 const BULK: Traffic = { lane: Lane.Bulk, instance: 0, isSmall: false, names: [], duplicateOf: null };
+const VIEW_CHANGE = trafficOf(0, { kind: MessageKind.ViewChange }, 14_000, true);
 const certificates = await certify(2);
 let bed: TestBed;
 
@@ -78,7 +81,51 @@ test("an older peer gets whole frames in order, and no flow control", async () =
   expect(lengths).toEqual([HELLO_BYTES, 500_000, 3]);
 });
 
+/** Returns a function that sends view changes, expects them to arrive, and gives the bytes on the connection. */
+async function viewChangeSender(limits: Parameters<TestBed["open"]>[1] = {}) {
+  const [zero, one] = [await bed.open(0, limits), await bed.open(1)];
+  await until(() => zero.mesh.linked(1) && one.mesh.linked(0));
+  const bytesIn = (): number => one.mesh.statistics()[0]?.bytesIn ?? 0;
+  return async (frames: Buffer[], arriving = frames): Promise<number> => {
+    const before = bytesIn();
+    for (const frame of frames) zero.mesh.send(1, Buffer.from(frame), VIEW_CHANGE);
+    await until(() => one.frames.length >= arriving.length);
+    expect(one.frames.splice(0).every(({ frame }, at) => arriving[at]?.equals(frame))).toBe(true);
+    return bytesIn() - before;
+  };
+}
+
 test.each([
+  [KEPT_LIMITS.count, 1_000],
+  [4, KEPT_LIMITS.bytes / 4],
+])("the newest %i view changes of %i bytes are repeated without their bytes", async (count, bytes) => {
+  const send = await viewChangeSender();
+  const frames = Array.from({ length: count + 1 }, () => randomBytes(bytes));
+  await send(frames);
+  expect(await send([...frames.slice(1, 4), ...frames.slice(-2)])).toBeLessThan(500);
+  expect(await send(frames.slice(0, 1))).toBeGreaterThan(bytes);
+});
+
+test("a view change that a full queue has dropped is sent whole the next time", async () => {
+  const send = await viewChangeSender({ frameBytesMax: 100_000, backlogBytesMax: 150_000 });
+  const [first, second] = [randomBytes(90_000), randomBytes(90_000)];
+  await send([first, second], [first]);
+  expect(await send([second, first, second])).toBeLessThan(91_000);
+});
+
+test("a peer that keeps no view changes gets each copy whole", async () => {
+  const zero = await bed.open(0);
+  const lengths: number[] = [];
+  const parser = new FrameParser(1e6, (frame) => lengths.push(frame.length));
+  greet(FLOW_PROTOCOL).on("data", (bytes) => parser.push(bytes));
+  await until(() => lengths.includes(FLOW_FRAME_BYTES));
+  for (const bytes of [5_000, 5_000, 3]) zero.mesh.send(1, new Uint8Array(bytes), VIEW_CHANGE);
+  await until(() => lengths.includes(3));
+  expect(lengths.join()).toContain("5000,5000,3");
+});
+
+test.each([
+  ["an index of no kept frame", [encodeKeeping({ keptIndex: 0 })]],
   ["an acknowledgement of no chunk", [encodeAck({ chunks: 0, arrivedAt: 0, heldMicros: 0, isBusy: false })]],
   [
     "an acknowledgement of unsent chunks",

@@ -1,5 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { KeptMessages } from "@destiny/core/link/kept-messages";
 import type { Chunk, LinkScheduler } from "@destiny/core/link/link-scheduler";
 import type { Traffic } from "@destiny/core/link/traffic";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
@@ -11,6 +12,7 @@ import {
   decodeFlowFrame,
   encodeAck,
   encodeChunkStart,
+  encodeKeeping,
   FLOW_FRAME_BYTES,
   FLOW_FRAME_TAG,
 } from "./flow-frames.ts";
@@ -18,7 +20,7 @@ import { decodeHello, HELLO_BYTES } from "./hello.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 import type { Peer } from "./peer.ts";
 import { SendQueue } from "./send-queue.ts";
-import { FLOW_PROTOCOL, PROTOCOL } from "./tls.ts";
+import { FLOW_PROTOCOL, KEEPING_PROTOCOL, PROTOCOL } from "./tls.ts";
 
 /**
  * Maximum bytes per socket write: small enough that a slow peer completes writes before the stall timeout,
@@ -73,6 +75,10 @@ export class Link {
   readonly #assemblers: readonly [ChunkAssembler, ChunkAssembler];
   /** The chunk whose bytes are the next frame. */
   #chunkStart: ChunkStart | null = null;
+  /** Null with an older peer, which gets each copy whole. */
+  #keptByPeer: KeptMessages<Uint8Array> | null = null;
+  readonly #keptHere = new KeptMessages<Uint8Array>();
+  #keepsNextFrame = false;
   /** Whether the next write measures the round trip. */
   #isProbeDue = true;
   #opened = false;
@@ -122,7 +128,8 @@ export class Link {
     this.#deadline.stop();
     this.#opened = true;
     this.#parser.frameBytesMax = this.#limits.frameBytesMax;
-    if (this.#socket.alpnProtocol !== FLOW_PROTOCOL) return;
+    if (this.#socket.alpnProtocol === KEEPING_PROTOCOL) this.#keptByPeer = new KeptMessages();
+    else if (this.#socket.alpnProtocol !== FLOW_PROTOCOL) return;
     this.#scheduler = scheduler;
     this.#writing.schedule();
   }
@@ -142,7 +149,7 @@ export class Link {
       // Chunks are released at once, so frames keep their order as long as the window has room.
       this.#releaseChunks(scheduler);
       if (this.#queue.bytes > 0) this.#writing.schedule();
-    } else if (!this.#queue.push(frame)) this.peer.statistics.framesDropped += 1;
+    } else if (!this.#queueUrgent(frame, traffic)) this.peer.statistics.framesDropped += 1;
     else if (mayLinger) this.#writeSoon();
     else this.#writing.schedule();
   }
@@ -194,6 +201,21 @@ export class Link {
     this.#owner.onClosed(this, fault);
   }
 
+  /** Returns false if the queue is full. Neither end keeps a dropped frame. */
+  #queueUrgent(frame: Uint8Array, traffic: Traffic | null): boolean {
+    const kept = this.#keptByPeer;
+    if (traffic?.kept === undefined || kept === null) return this.#queue.push(frame);
+    const keptIndex = kept.items.findIndex(
+      (each) => each.length === frame.length && Buffer.compare(each, frame) === 0,
+    );
+    if (keptIndex >= 0) return this.#queue.push(encodeKeeping({ keptIndex }));
+    if (!this.#queue.hasRoomFor(frame)) return false;
+    this.#queue.pushAlways(encodeKeeping({ keptIndex }));
+    this.#queue.pushAlways(frame);
+    kept.add(frame);
+    return true;
+  }
+
   #read(chunk: Uint8Array): void {
     this.peer.statistics.bytesIn += chunk.length;
     this.#hasRead = true;
@@ -212,6 +234,9 @@ export class Link {
       if (frame.length === FLOW_FRAME_BYTES && frame[0] === FLOW_FRAME_TAG)
         return this.#onFlowFrame(scheduler, frame);
     }
+    // The frame may be a view into a larger buffer.
+    if (this.#keepsNextFrame) this.#keptHere.add(frame.slice());
+    this.#keepsNextFrame = false;
     const isHeartbeat =
       this.#usesHeartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
     if (!isHeartbeat) this.#owner.onFrame(this.peer.id, frame);
@@ -219,6 +244,7 @@ export class Link {
 
   #onFlowFrame(scheduler: LinkScheduler<Uint8Array>, frame: Uint8Array): void {
     const flow = decodeFlowFrame(frame);
+    if ("keptIndex" in flow) return this.#onKeeping(flow.keptIndex);
     if ("chunks" in flow) {
       if (!scheduler.onAck(flow)) this.close("flow");
       else if (scheduler.waitingBytes > 0) this.#writing.schedule();
@@ -227,6 +253,13 @@ export class Link {
       scheduler.onChunk({ ...flow, bytes: 0 });
       if (flow.asksForAck) this.#writing.schedule();
     }
+  }
+
+  #onKeeping(index: number): void {
+    const frame = this.#keptHere.items[index];
+    if (index < 0) this.#keepsNextFrame = true;
+    else if (frame === undefined) this.close("flow");
+    else this.#owner.onFrame(this.peer.id, frame);
   }
 
   #onChunkBytes(scheduler: LinkScheduler<Uint8Array>, start: ChunkStart, bytes: Uint8Array): void {

@@ -63,8 +63,8 @@ export const DEFAULT_LIMITS: MeshLimits = {
  * authenticate. `certificate`: not the pinned one. `resumed`: a session instead of a certificate.
  * `direction`: a lower id dialled us. `hello`: not a hello. `version`, `cluster`, `claim`: a hello of other
  * software, another cluster or another replica. `frame-length`: zero or above the limit. `stalled`: did not
- * read. `silent`: sent nothing, not even a heartbeat. `flow`: a chunk that does not fit its frame, or an
- * acknowledgement of chunks that were not sent.
+ * read. `silent`: sent nothing, not even a heartbeat. `flow`: a chunk that does not fit its frame, an
+ * acknowledgement of chunks that were not sent, or an index of no kept frame.
  */
 export type MeshFault =
   | "crowded"

@@ -41,12 +41,13 @@ export class SendQueue {
 
   /** Queues a frame. Returns false, and queues nothing, if the frame would take the queue above its limit. */
   push(frame: Uint8Array): boolean {
-    const bytes = HEADER_BYTES + frame.length;
-    const cost = this.#bytes + bytes + (this.length + 1) * FRAME_COST_BYTES;
-    if (cost > this.#bytesMax) return false;
-    this.#frames.push(frame);
-    this.#bytes += bytes;
+    if (!this.hasRoomFor(frame)) return false;
+    this.pushAlways(frame);
     return true;
+  }
+
+  hasRoomFor(frame: Uint8Array): boolean {
+    return this.#bytes + HEADER_BYTES + frame.length + (this.length + 1) * FRAME_COST_BYTES <= this.#bytesMax;
   }
 
   /** Queues a frame that must not be lost. The caller bounds the bytes of such frames. */

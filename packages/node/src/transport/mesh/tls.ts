@@ -15,8 +15,10 @@ export const PROTOCOL = "destiny/1";
 export const HEARTBEAT_PROTOCOL = "destiny/2";
 /** The ALPN name of the mesh protocol with heartbeats, and with bulk in acknowledged chunks. */
 export const FLOW_PROTOCOL = "destiny/3";
+/** Like {@link FLOW_PROTOCOL}, and a view change is repeated by its index in `KeptMessages`. */
+export const KEEPING_PROTOCOL = "destiny/4";
 /** The ALPN protocols that a replica offers and accepts, in order of preference. */
-export const PROTOCOLS: readonly string[] = [FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, PROTOCOL];
+export const PROTOCOLS: readonly string[] = [KEEPING_PROTOCOL, FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, PROTOCOL];
 
 /** TLS 1.3 alone, AES-128-GCM first, no tickets, and no authority. */
 function contextOptions(options: MeshOptions): SecureContextOptions {
