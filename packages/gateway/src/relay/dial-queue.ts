@@ -1,6 +1,6 @@
 import { performance } from "node:perf_hooks";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { SetMap } from "@destiny/core/kernel/set-map";
+import { Turns } from "@destiny/core/kernel/turns";
 
 /** The pause after each handshake while the event loop is always busy. It shrinks with the loop's load. */
 const PAUSE_MILLIS = 5;
@@ -67,8 +67,7 @@ export class DialQueue {
 
 /** The dials for one replica. */
 class Line {
-  /** The groups in the order of their turns, each with its dials by rank. */
-  readonly #groups = new Map<string, SetMap<number, Waiting>>();
+  readonly #turns = new Turns<Waiting>();
   readonly #failed = new Set<Waiting>();
   readonly #running = new Set<Waiting>();
   readonly #wake: () => void;
@@ -87,9 +86,7 @@ class Line {
 
   remove(dial: Waiting): void {
     this.#failed.delete(dial);
-    const ranks = this.#groups.get(dial.group);
-    ranks?.remove(dial.rank, dial);
-    if (ranks?.size === 0) this.#groups.delete(dial.group);
+    this.#turns.delete([dial.group, dial.rank, dial]);
     if (this.#running.delete(dial)) this.#wake();
   }
 
@@ -98,22 +95,16 @@ class Line {
   }
 
   take(): Waiting | undefined {
-    const [ranks] = this.#groups.values();
-    if (ranks === undefined || this.#running.size >= RUNNING_MAX) return undefined;
-    const next = [...ranks.values()]
-      .flatMap(([oldest]) => oldest ?? [])
-      .reduce((a, b) => (b.dueAt < a.dueAt ? b : a));
-    this.remove(next);
-    if (this.#groups.delete(next.group)) this.#groups.set(next.group, ranks);
+    if (this.#turns.size === 0 || this.#running.size >= RUNNING_MAX) return undefined;
+    const next = this.#turns.candidates.reduce((a, b) => (b.dueAt < a.dueAt ? b : a));
+    this.#turns.take(next.group, next.rank);
     this.#running.add(next);
     return next;
   }
 
   #enqueue(dial: Waiting): void {
     this.#failed.delete(dial);
-    const ranks = this.#groups.get(dial.group) ?? new SetMap<number, Waiting>();
-    this.#groups.set(dial.group, ranks);
-    ranks.add(dial.rank, dial);
+    this.#turns.add([dial.group, dial.rank, dial], dial);
     this.#wake();
   }
 

@@ -1,17 +1,8 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/request.ts";
-import { type Executor, lastOrdered } from "../execution/executor.ts";
-import type { AgreedTime } from "../execution/time/agreed-time.ts";
-import type { ClientTable } from "../state/clients/client-table.ts";
-import type { EpochState } from "../state/members/epoch-state.ts";
+import { lastOrdered } from "../execution/executor.ts";
+import type { RequestParts, RequestPolicy } from "./request-policy.ts";
 import type { RequestQueue } from "./request-queue.ts";
-
-interface PredecessorsOptions {
-  readonly clients: ClientTable;
-  readonly executor: Pick<Executor, "isAdmission">;
-  readonly time?: AgreedTime;
-  readonly epoch?: EpochState;
-}
 
 /**
  * A replica holds a request only if the request's predecessor is ordered or held too. Otherwise a client
@@ -19,11 +10,13 @@ interface PredecessorsOptions {
  * (docs/adr/client-sessions.md).
  */
 export class Predecessors {
-  readonly #options: PredecessorsOptions;
+  readonly #options: RequestParts;
+  readonly #policy: RequestPolicy;
   readonly #queue: RequestQueue;
 
-  constructor(options: PredecessorsOptions, queue: RequestQueue) {
+  constructor(options: RequestParts, policy: RequestPolicy, queue: RequestQueue) {
     this.#options = options;
+    this.#policy = policy;
     this.#queue = queue;
   }
 
@@ -31,20 +24,13 @@ export class Predecessors {
   isMissing({ client, predecessor }: Request): boolean {
     if (predecessor === 0) return false;
     const held = this.#queue.get(client, predecessor);
-    if (held !== undefined && !this.#isOfHost(held)) return false;
+    // A replica's own requests may never use up their timestamps, so they are no predecessors.
+    if (held !== undefined && !this.#policy.isOfHost(held)) return false;
     return predecessor > lastOrdered(client, this.#options.clients, this.#options.time);
   }
 
   /** Forgets the held requests of a client whose predecessors were dropped from the queue. */
   prune(client: Digest): void {
     this.#queue.prune(client, (request) => !this.isMissing(request));
-  }
-
-  /** A replica's own requests may never use up their timestamps, so they are no predecessors. */
-  #isOfHost(request: Request): boolean {
-    const { executor, time, epoch } = this.#options;
-    return (
-      time?.isReading(request) === true || epoch?.isReady(request) === true || executor.isAdmission(request)
-    );
   }
 }

@@ -58,8 +58,8 @@ export class RequestHandler {
       isPending: (request) => this.#queue.isOurs(request) || this.#policy.isDeferred(request),
       holdsRequestOf: (client) => this.#queue.of(client).length > 0,
     });
-    this.#predecessors = new Predecessors(options, this.#queue);
     this.#policy = new RequestPolicy(options);
+    this.#predecessors = new Predecessors(options, this.#policy, this.#queue);
     this.coordinatorOf = this.#policy.coordinatorOf;
     this.late = new LateClients({
       ...{ self: options.self, port: options.port, queue: this.#queue, gate: this.gate },

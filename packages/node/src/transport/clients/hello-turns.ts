@@ -1,4 +1,4 @@
-import { SetMap } from "@destiny/core/kernel/set-map";
+import { Turns } from "@destiny/core/kernel/turns";
 import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 import type { ClientConnection } from "./client-connection.ts";
 
@@ -8,12 +8,11 @@ export const HELLOS_PER_TURN = 32;
 type Greeter = Pick<ClientConnection, "account" | "source" | "pause" | "resume">;
 
 /**
- * Spreads the checks of hellos over the turns of the event loop. Accounts take turns, and then their
- * connections. A connection is not read while its hellos wait, which bounds their number.
+ * Spreads the checks of hellos over the turns of the event loop. Accounts take turns, then their addresses,
+ * then connections. A connection is not read while its hellos wait, which bounds their number.
  */
 export class HelloTurns {
-  /** The accounts and their connections, each in the order of their next turns. */
-  readonly #accounts = new SetMap<string, Greeter>();
+  readonly #turns = new Turns<Greeter>();
   readonly #checks = new Map<Greeter, (() => void)[]>();
   #checksThisTurn = 0;
 
@@ -24,7 +23,7 @@ export class HelloTurns {
       return check();
     }
     const checks = this.#checks.get(connection) ?? [];
-    if (checks.length === 0) this.#accounts.add(connection.account ?? connection.source, connection);
+    if (checks.length === 0) this.#turns.add([connection.account ?? connection.source, connection.source, connection], connection);
     this.#checks.set(connection, checks);
     connection.pause("hellos");
     return new Promise((resolve) => checks.push(() => resolve(check())));
@@ -41,26 +40,20 @@ export class HelloTurns {
 
   #nextTurn(): void {
     this.#checksThisTurn = 0;
-    // The loop reaches an account again that it has moved to the end.
-    for (const [account, connections] of this.#accounts) {
-      if (this.#checksThisTurn === HELLOS_PER_TURN) return;
-      const connection = connections.values().next().value as Greeter;
-      connections.delete(connection);
-      if (this.#checkNext(connection)) connections.add(connection);
-      this.#accounts.delete(account);
-      if (connections.size > 0) this.#accounts.set(account, connections);
+    while (this.#checksThisTurn < HELLOS_PER_TURN) {
+      const next = this.#turns.take();
+      if (next === undefined) return;
+      this.#checkNext(...next);
     }
   }
 
-  /** Returns whether further hellos of the connection wait. */
-  #checkNext(connection: Greeter): boolean {
+  #checkNext(account: string, connection: Greeter): void {
     const checks = this.#checks.get(connection);
-    if (checks === undefined) return false;
+    if (checks === undefined) return;
     this.#count();
     checks.shift()?.();
-    if (checks.length > 0) return true;
+    if (checks.length > 0) return this.#turns.add([account, connection.source, connection], connection);
     this.#checks.delete(connection);
     connection.resume("hellos");
-    return false;
   }
 }

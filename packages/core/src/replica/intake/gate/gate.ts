@@ -8,7 +8,7 @@ import type { Request } from "../../../wire/request.ts";
 import { accountOf } from "../../../wire/user-id.ts";
 import { GateRefusals, type GateReport } from "./gate-report.ts";
 import { type Place, Places } from "./places.ts";
-import { Turns } from "./turns.ts";
+import { Turns } from "../../../kernel/turns.ts";
 
 const USER_SESSIONS_MAX = 1_024;
 /** Further sessions are told to wait, but get no turn. */

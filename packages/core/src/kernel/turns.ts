@@ -1,4 +1,5 @@
-type Level<Item> = Map<string, Level<Item> | Item>;
+type Path = readonly [string, ...unknown[]] | readonly string[];
+type Level<Item> = Map<unknown, Level<Item> | Item>;
 
 /**
  * Items that wait under paths of equal length, such as organisation, user and session. At each level of the paths,
@@ -10,23 +11,31 @@ export class Turns<Item extends object> {
   size = 0;
 
   /** An item that waits under this path already keeps its turn. */
-  add(path: readonly string[], item: Item): void {
+  add(path: Path, item: Item): void {
     let level = this.#root;
     for (const name of path.slice(0, -1)) {
       if (!level.has(name)) level.set(name, new Map());
       level = level.get(name) as Level<Item>;
     }
     this.size -= level.size;
-    this.size += level.set(path.at(-1) as string, item).size;
+    this.size += level.set(path.at(-1), item).size;
   }
 
-  delete(path: readonly string[]): void {
+  delete(path: Path): void {
     this.#deleteIn(this.#root, path);
   }
 
-  /** Removes the item whose turn it is, and returns that item with the first name of its path. A `first` name has the turn. */
-  take(first?: string): readonly [string, Item] | undefined {
-    return this.size === 0 ? undefined : this.#takeFrom(this.#root, first);
+  /** Removes the item whose turn it is, and returns that item with the first name of its path. Given names have the turn. */
+  take(...names: [first?: string | undefined, second?: unknown]): readonly [string, Item] | undefined {
+    return this.size === 0 ? undefined : (this.#takeFrom(this.#root, names) as [string, Item]);
+  }
+
+  /** The next item of each second name, under the first name whose turn it is. */
+  get candidates(): Item[] {
+    const nextOf = (below: Level<Item> | Item): Item =>
+      below instanceof Map ? nextOf(below.values().next().value as Level<Item> | Item) : below;
+    const [level] = this.#root.values();
+    return level instanceof Map ? [...level.values()].map(nextOf) : [];
   }
 
   /** Whether an item waits under this first name. */
@@ -34,7 +43,7 @@ export class Turns<Item extends object> {
     return this.#root.has(first);
   }
 
-  #deleteIn(level: Level<Item>, [name = "", ...rest]: readonly string[]): void {
+  #deleteIn(level: Level<Item>, [name, ...rest]: readonly unknown[]): void {
     const below = level.get(name);
     if (below instanceof Map) {
       this.#deleteIn(below, rest);
@@ -42,14 +51,14 @@ export class Turns<Item extends object> {
     } else if (level.delete(name)) this.size -= 1;
   }
 
-  #takeFrom(level: Level<Item>, name = level.keys().next().value as string): readonly [string, Item] {
+  #takeFrom(level: Level<Item>, [name = level.keys().next().value, ...rest]: unknown[]): [unknown, Item] {
     const below = level.get(name) as Level<Item> | Item;
     level.delete(name);
     if (!(below instanceof Map)) {
       this.size -= 1;
       return [name, below];
     }
-    const [, item] = this.#takeFrom(below);
+    const [, item] = this.#takeFrom(below, rest);
     if (below.size > 0) level.set(name, below);
     return [name, item];
   }
