@@ -38,9 +38,10 @@ const RECEIVING_SWEEPS = 8;
 /**
  * Why a connection is not read from. `checks`: too many bytes of requests are being verified. `turn`: this
  * turn of the event loop has read enough. `frames`: too many bytes of incomplete frames are held. `replies`:
- * the client has too many unread replies. `hellos`: its hellos wait to be verified.
+ * the client has too many unread replies. `hellos`: its hellos wait to be verified. `account`: too many
+ * messages of its account are being verified.
  */
-export type PauseReason = "checks" | "turn" | "frames" | "replies" | "hellos";
+export type PauseReason = "checks" | "turn" | "frames" | "replies" | "hellos" | "account";
 
 /** The limits, counters and callbacks that a connection gets from its server. */
 export interface ConnectionOwner {

@@ -51,16 +51,27 @@ export class ClientHellos {
       return this.#inOrder(connection, hello, refusalOfUser(client, "not-registered"));
     const refusal = registration === undefined ? this.#refusalOf(client) : null;
     if (refusal !== null) return this.#inOrder(connection, hello, refusal);
-    // A connection's first hello costs less than its handshake, and shows whose turns the others use.
+    // A plain key's first hello has one signature, which costs less than the connection's handshake.
     const isFirst = connection.clients.size === 0 && !this.#held.has(connection);
+    const needsTurn = hello.signature !== undefined && (registration !== undefined || !isFirst);
     const verify = () => this.#verify(connection, hello);
-    const verdict = isFirst || hello.signature === undefined ? verify() : this.#turns.run(connection, verify);
+    const verdict = needsTurn ? this.#turns.run(this.#accountOf(connection, hello), connection, verify) : verify();
     if (verdict !== undefined) this.#inOrder(connection, hello, verdict);
   }
 
   /** Forgets a closed connection. */
   forget(connection: ClientConnection): void {
     this.#turns.forget(connection);
+  }
+
+  /**
+   * Whose turns a hello uses. Anybody can name an issuer, so such hellos have turns apart from the
+   * organisation's proven connections, and all that name no issuer in force share one turn.
+   */
+  #accountOf({ account }: ClientConnection, { registration }: Hello): string {
+    if (account !== undefined) return account;
+    const issuer = registration?.certificate.issuer;
+    return issuer && this.#parts.options.users?.refusalOfIssuer(issuer) === null ? `issuer ${issuer}` : "";
   }
 
   /** Checks a hello's signatures. Returns undefined if it has closed the connection. */

@@ -6,8 +6,8 @@ test("an organisation with many connections gets no more checks than another, an
   const turns = new HelloTurns();
   const checked: string[] = [];
   const greet = (account: string, name: string, count: number) => {
-    const connection = { account, source: "", pause: vi.fn(), resume: vi.fn() };
-    for (let left = count; left > 0; left -= 1) void turns.run(connection, () => checked.push(name));
+    const connection = { source: "", pause: vi.fn(), resume: vi.fn() };
+    for (let left = count; left > 0; left -= 1) void turns.run(account, connection, () => checked.push(name));
     return connection;
   };
   expect(greet("crowd", "a", HELLOS_PER_TURN).pause).not.toHaveBeenCalled();

@@ -5,7 +5,7 @@ import type { ClientConnection } from "./client-connection.ts";
 /** The hellos that are verified in one turn of the event loop. Each has up to three signatures. */
 export const HELLOS_PER_TURN = 32;
 
-type Greeter = Pick<ClientConnection, "account" | "source" | "pause" | "resume">;
+type Greeter = Pick<ClientConnection, "source" | "pause" | "resume">;
 
 /**
  * Spreads the checks of hellos over the turns of the event loop. Accounts take turns, then their addresses,
@@ -17,13 +17,13 @@ export class HelloTurns {
   #checksThisTurn = 0;
 
   /** Runs `check` now or in a later turn; never if the connection closes before. */
-  run<T>(connection: Greeter, check: () => MaybePromise<T>): MaybePromise<T> {
+  run<T>(account: string, connection: Greeter, check: () => MaybePromise<T>): MaybePromise<T> {
     if (this.#checksThisTurn < HELLOS_PER_TURN) {
       this.#count();
       return check();
     }
     const checks = this.#checks.get(connection) ?? [];
-    if (checks.length === 0) this.#turns.add([connection.account ?? connection.source, connection.source, connection], connection);
+    if (checks.length === 0) this.#turns.add([account, connection.source, connection], connection);
     this.#checks.set(connection, checks);
     connection.pause("hellos");
     return new Promise((resolve) => checks.push(() => resolve(check())));

@@ -49,9 +49,10 @@ export class InputBudgets {
   /** Counts a message against its connection's budget until the message is verified. */
   charge(connection: ClientConnection, bytes: number, done: Promise<void>): void {
     const { checks } = this.of(connection);
-    checks.charge(connection, bytes);
+    const account = connection.account ?? connection.source;
+    checks.charge(connection, account, bytes);
     // A rejection is a bug in the handler. It is left unhandled on purpose, so that it stops the process.
-    void done.finally(() => checks.refund(connection, bytes));
+    void done.finally(() => checks.refund(connection, account, bytes));
   }
 
   /** Forgets a closed connection. */

@@ -1,14 +1,21 @@
+import { Counts } from "@destiny/core/kernel/counts";
+import { SetMap } from "@destiny/core/kernel/set-map";
 import type { ClientConnection } from "./client-connection.ts";
+
+/** The messages of one account that may wait for verification. Other accounts wait behind these. */
+export const ACCOUNT_CHECKS_MAX = 1_024;
 
 /**
  * Bounds the bytes of requests that are being verified. A connection is paused when it exceeds its own limit,
- * or when it delivers a request while the total exceeds the global limit. The connection resumes when enough
- * verifications have finished.
+ * or when it delivers a request while the total exceeds the global limit or its account has too many messages
+ * under way. The connection resumes when enough verifications have finished.
  */
 export class ReadingBudget {
   readonly #bytesPerConnectionMax: number;
   readonly #totalBytesMax: number;
   readonly #pausedConnections = new Set<ClientConnection>();
+  readonly #checksByAccount = new Counts<string>();
+  readonly #pausedByAccount = new SetMap<string, ClientConnection>();
   #totalBytes = 0;
 
   constructor(eachMax: number, totalMax: number) {
@@ -22,7 +29,12 @@ export class ReadingBudget {
   }
 
   /** Counts the bytes of a request whose verification begins, and pauses the connection above a limit. */
-  charge(connection: ClientConnection, bytes: number): void {
+  charge(connection: ClientConnection, account: string, bytes: number): void {
+    this.#checksByAccount.add(account, 1);
+    if (this.#checksByAccount.of(account) > ACCOUNT_CHECKS_MAX) {
+      this.#pausedByAccount.add(account, connection);
+      connection.pause("account");
+    }
     connection.underWayBytes += bytes;
     this.#totalBytes += bytes;
     if (connection.underWayBytes <= this.#bytesPerConnectionMax && this.#totalBytes <= this.#totalBytesMax)
@@ -32,7 +44,12 @@ export class ReadingBudget {
     connection.pause("checks");
   }
 
-  refund(connection: ClientConnection, bytes: number): void {
+  refund(connection: ClientConnection, account: string, bytes: number): void {
+    this.#checksByAccount.add(account, -1);
+    if (this.#checksByAccount.of(account) === ACCOUNT_CHECKS_MAX / 2) {
+      for (const waiting of this.#pausedByAccount.get(account) ?? []) waiting.resume("account");
+      this.#pausedByAccount.delete(account);
+    }
     connection.underWayBytes -= bytes;
     this.#totalBytes -= bytes;
     if (this.#pausedConnections.size === 0 || this.#totalBytes > this.#totalBytesMax) return;
