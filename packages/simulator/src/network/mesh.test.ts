@@ -68,7 +68,8 @@ test("each copy of a view change arrives, and its bytes cross each connection on
   const sending = { instance: 0, content: { kind: MessageKind.ViewChange }, bytes: 50_000 };
   const arrivals: number[] = [];
   for (const connections of [1, 2]) {
-    for (const copy of [1, 2, 3]) mesh.send({ from: 0, to: 1 }, sending, "broadcast", () => arrivals.push(copy));
+    for (const copy of [1, 2, 3])
+      mesh.send({ from: 0, to: 1 }, sending, "broadcast", () => arrivals.push(copy));
     engine.run(connections * SECOND);
     expect(arrivals.splice(0)).toEqual([1, 2, 3]);
     expect(Math.round(mesh.interfaces.sentBytes(0) / sending.bytes)).toBe(connections);

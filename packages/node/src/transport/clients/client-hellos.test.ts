@@ -22,7 +22,12 @@ test("users' first hellos take turns by issuer and address, and invented issuers
   const checked: string[] = [];
   const greet = (issuer: string, source: string): void =>
     hellos.onHello(
-      { ...ignored, source, clients: new Set(), refuse: () => checked.push(source) } as unknown as ClientConnection,
+      {
+        ...ignored,
+        source,
+        clients: new Set(),
+        refuse: () => checked.push(source),
+      } as unknown as ClientConnection,
       { ...hello, registration: { certificate: { issuer } } } as Hello,
     );
   for (let index = 0; index < 50; index += 1) {

@@ -55,7 +55,9 @@ export class ClientHellos {
     const isFirst = connection.clients.size === 0 && !this.#held.has(connection);
     const needsTurn = hello.signature !== undefined && (registration !== undefined || !isFirst);
     const verify = () => this.#verify(connection, hello);
-    const verdict = needsTurn ? this.#turns.run(this.#accountOf(connection, hello), connection, verify) : verify();
+    const verdict = needsTurn
+      ? this.#turns.run(this.#accountOf(connection, hello), connection, verify)
+      : verify();
     if (verdict !== undefined) this.#inOrder(connection, hello, verdict);
   }
 

@@ -15,7 +15,11 @@ test("an organisation with too many unverified requests is not read until they a
   };
   const within = Array.from({ length: ACCOUNT_CHECKS_MAX }, () => submit("crowd"));
   const [above, modest] = [submit("crowd"), submit("modest")];
-  expect([within.at(-1), above, modest].map((each) => each?.pause.mock.calls)).toEqual([[], [["account"]], []]);
+  expect([within.at(-1), above, modest].map((each) => each?.pause.mock.calls)).toEqual([
+    [],
+    [["account"]],
+    [],
+  ]);
   await verified;
   expect(above.resume).toHaveBeenCalledWith("account");
 });

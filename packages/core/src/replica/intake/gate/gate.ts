@@ -1,6 +1,7 @@
 import { Counts } from "../../../kernel/counts.ts";
 import { LOST_MICROS, REPORT_MICROS, SESSIONS_MAX, STALE_MICROS } from "../../../kernel/flow.ts";
 import type { Digest, Micros } from "../../../kernel/ids.ts";
+import { Turns } from "../../../kernel/turns.ts";
 import type { Callers } from "../../../wire/accounts.ts";
 import type { ClientId } from "../../../wire/client-id.ts";
 import { ClientPlaces } from "../../../wire/client-places.ts";
@@ -8,7 +9,6 @@ import type { Request } from "../../../wire/request.ts";
 import { accountOf } from "../../../wire/user-id.ts";
 import { GateRefusals, type GateReport } from "./gate-report.ts";
 import { type Place, Places } from "./places.ts";
-import { Turns } from "../../../kernel/turns.ts";
 
 const USER_SESSIONS_MAX = 1_024;
 /** Further sessions are told to wait, but get no turn. */
