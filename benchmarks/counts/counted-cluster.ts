@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { StatusReport } from "@destiny/node/observability/status-report";
 import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
 import type { Clients } from "../cluster/clients.ts";
 import { type InputOutput, inputOutputOf } from "../cluster/processes.ts";
@@ -21,6 +22,10 @@ export interface Counts {
   readonly seconds: number;
   /** The slots that replica 0 has executed. */
   readonly slots: number;
+  /** The decisions of all instances at replica 0: those on batches, and those on their order. */
+  readonly decisions: number;
+  /** Whether replica 0 has worked on a checkpoint. */
+  readonly hasCheckpoint: boolean;
   /** The work for one command. */
   readonly all: Work;
   /** The same without the work that an idle cluster does in the same time. It depends little on the machine's speed. */
@@ -69,6 +74,8 @@ const WARMUP_SHARE = 1 / 4;
 
 /** The offsets at which the lines of each built script begin. */
 const lineStarts = new Map<string, readonly number[]>();
+/** The results of {@link fileAt}. */
+const files = new Map<string, string>();
 
 /** A cluster whose replicas count every call of a JavaScript function. Counting makes them several times slower. Linux only. */
 export class CountedCluster {
@@ -91,13 +98,15 @@ export class CountedCluster {
       const idle = await this.idleWork();
       const before = await this.#cluster.status();
       const { seconds, work, replicas } = await this.#during(() => send(clients, rounds));
-      const slots = (await this.#cluster.status()).executed - before.executed;
+      const after = await this.#cluster.status();
+      const [slots, decisions] = [after.executed - before.executed, decisionsOf(after) - decisionsOf(before)];
       const commands = clients.senders.length * rounds * load.bundle;
       const [coordinator = [], backup = []] = [replicas[0], replicas[this.#cluster.replicaPids.length - 1]];
       const gateway = replicas[this.#cluster.replicaPids.length] ?? [];
       const perCommand = (each: FunctionCalls): FunctionCalls => ({ ...each, calls: each.calls / commands });
       return {
-        ...{ commands, seconds, slots },
+        ...{ commands, seconds, slots, decisions },
+        hasCheckpoint: after.checkpoint.seq > before.stable,
         all: workOf((count) => work[count] / commands),
         withoutIdle: workOf((count) => (work[count] - idle[count] * seconds) / commands),
         coordinator: coordinator.map(perCommand),
@@ -136,21 +145,22 @@ export class CountedCluster {
     const [start, before] = [performance.now(), inputOutputOf(serverPids)];
     await action();
     const [seconds, after] = [(performance.now() - start) / 1_000, inputOutputOf(serverPids)];
-    const replicas = await takeCalls();
+    // The replicas count all the time, so the slow search for source files comes only after the period.
+    const replicas = (await takeCalls()).map(parseCalls);
     const calls = sumOf(replicas.flat().map((each) => each.calls));
     const work = workOf((count) => (count === "calls" ? calls : after[count] - before[count]));
     return { seconds, work, replicas };
   }
 
-  /** Returns a replica's calls since the last time, without those of the probe. */
-  async #takeCalls(pid: number): Promise<FunctionCalls[]> {
+  /** Returns a replica's calls since the last time, as JSON. */
+  async #takeCalls(pid: number): Promise<string> {
     const path = join(this.#cluster.folder, `calls-${pid}`);
     process.kill(pid, "SIGUSR2");
     for (const end = performance.now() + PROBE_MILLIS_MAX; !existsSync(path); await sleep(5))
       if (performance.now() > end) throw new Error(`the replica with process id ${pid} wrote no counts`);
-    const scripts = JSON.parse(readFileSync(path, "utf8")) as Profiler.ScriptCoverage[];
+    const text = readFileSync(path, "utf8");
     rmSync(path);
-    return scripts.filter(({ url }) => url !== PROBE && url !== "node:inspector").flatMap(callsIn);
+    return text;
   }
 }
 
@@ -163,6 +173,16 @@ async function send({ senders }: Clients, rounds: number): Promise<void> {
   await sleep(SETTLE_MILLIS);
 }
 
+function decisionsOf({ instances }: StatusReport): number {
+  return sumOf(instances.map(({ decided }) => decided));
+}
+
+/** Leaves out the calls of the probe. */
+function parseCalls(text: string): FunctionCalls[] {
+  const scripts = JSON.parse(text) as Profiler.ScriptCoverage[];
+  return scripts.filter(({ url }) => url !== PROBE && url !== "node:inspector").flatMap(callsIn);
+}
+
 function callsIn({ url, functions }: Profiler.ScriptCoverage): FunctionCalls[] {
   return functions.flatMap(({ functionName: name, ranges: [range] }) =>
     range?.count ? [{ file: fileAt(url, range.startOffset), name, calls: range.count }] : [],
@@ -171,6 +191,13 @@ function callsIn({ url, functions }: Profiler.ScriptCoverage): FunctionCalls[] {
 
 /** The source file of a place in a script. The build merges many source files into one script. */
 function fileAt(url: string, offset: number): string {
+  const place = `${offset} ${url}`;
+  const file = files.get(place) ?? findFile(url, offset);
+  files.set(place, file);
+  return file;
+}
+
+function findFile(url: string, offset: number): string {
   if (!url.startsWith("file:") || url.includes("/node_modules/"))
     return url.replace(/.*\/node_modules\//, "");
   const starts =

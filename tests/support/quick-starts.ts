@@ -1,5 +1,5 @@
 // Vitest runs this before each test file. It makes the start of a process cheaper for all that inherit the
-// environment. The test of the budgets keeps the real settings, as do the tests in tests/full.
+// environment. The test of the budgets keeps the real options of Node, as do the tests in tests/full.
 import { chmodSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,5 +18,5 @@ if (!expect.getState().testPath?.endsWith("/budgets.test.ts")) {
   writeFileSync(file, PRELOAD);
   chmodSync(file, 0o644);
   vi.stubEnv("NODE_OPTIONS", `${process.env["NODE_OPTIONS"] ?? ""} --require=${JSON.stringify(file)}`);
-  vi.stubEnv("DESTINY_CODE_CACHE", join(tmpdir(), "code-cache"));
 }
+vi.stubEnv("DESTINY_CODE_CACHE", join(tmpdir(), "code-cache"));
