@@ -1,9 +1,12 @@
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { type Browser, chromium } from "playwright-core";
 
 /** Names under which systems install Chromium, and the browsers made of it. */
 const NAMES = ["chromium", "chromium-browser", "google-chrome-stable", "google-chrome", "microsoft-edge"];
+/** Chromium without its user interface takes a fifth of the processor time to start and to open pages. */
+const SHELL = "chromium-headless-shell";
 
 /**
  * Starts headless Chromium: the one that DESTINY_CHROMIUM names, or the first one on the PATH. The caller closes it. Rejects
@@ -22,7 +25,8 @@ export function openBrowser(): Promise<Browser> {
 function findChromium(): string {
   const { DESTINY_CHROMIUM: given, PATH = "" } = process.env;
   if (given !== undefined && given !== "") return given;
-  const candidates = PATH.split(delimiter).flatMap((folder) => NAMES.map((name) => join(folder, name)));
+  const names = IS_FULL_RUN ? [...NAMES, SHELL] : [SHELL, ...NAMES];
+  const candidates = PATH.split(delimiter).flatMap((folder) => names.map((name) => join(folder, name)));
   const found = candidates.find(isExecutable);
   if (found !== undefined) return found;
   throw new Error(

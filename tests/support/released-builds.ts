@@ -8,10 +8,13 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { homedir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { run } from "./shell.ts";
+import { until } from "./until.ts";
+
+const BUILD_MILLIS_MAX = 900_000;
 
 /** This checkout. */
 export const CURRENT: string = fileURLToPath(new URL("../..", import.meta.url));
@@ -42,16 +45,22 @@ export async function releasedBuild(commit: string): Promise<string> {
   const complete = join(checkout, ".built");
   if (existsSync(complete)) return checkout;
   mkdirSync(dirname(checkout), { recursive: true });
-  // Another test may build the same commit at the same time.
+  // The files of one run share their temporary folder, and wait for each other. Another run may build at the same time.
+  const lock = join(tmpdir(), `building-${commit}`);
+  await until(
+    `another test has built ${commit}`,
+    () => mkdirSync(lock, { recursive: true }) !== undefined,
+    BUILD_MILLIS_MAX,
+  );
   const draft = mkdtempSync(`${checkout}-`);
   try {
-    await build(commit, draft);
+    if (!existsSync(complete)) await build(commit, draft);
     if (existsSync(complete)) return checkout;
     rmSync(checkout, { recursive: true, force: true });
     renameSync(draft, checkout);
     return checkout;
   } finally {
-    rmSync(draft, { recursive: true, force: true });
+    for (const folder of [lock, draft]) rmSync(folder, { recursive: true, force: true });
   }
 }
 
