@@ -45,6 +45,7 @@ const OF_UNITS = {
 /** Tests of real processes use the built packages, as those processes do. */
 const OF_PROCESSES = {
   ...ONE_FILE_AT_A_TIME,
+  expect: { poll: { timeout: 60_000 } },
   setupFiles: ["tests/support/port-range.ts"],
   server: { deps: { external: [/\/dist\//] } },
 };

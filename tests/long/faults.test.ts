@@ -2,7 +2,7 @@ import type { Protocol } from "@destiny/core/catalogue";
 import { IS_FULL_RUN, isSampled, MAIN_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { afterEach, describe, test } from "vitest";
 import { FaultScene } from "../support/fault-scene.ts";
-import { whileUndisseminated } from "../support/undisseminated.ts";
+import { killWhileUndisseminated } from "../support/undisseminated.ts";
 
 /** These protocols run with f = 2, and the other protocols with f = 1. */
 const LARGER = IS_FULL_RUN ? ["destiny", "single-linear-hybster"] : isSampled(2) ? ["destiny"] : [];
@@ -78,24 +78,21 @@ describe.each(DISSEMINATING)("$protocol, $replicas replicas", ({ protocol, repli
     "SIGKILL of a coordinator with commands ordered but not disseminated, and its restart",
     async () => {
       const it = await start(protocol, replicas, { parameters: USUAL });
-      const { primary } = await it.order();
-      const coordinator = (primary + replicas - 1) % replicas;
-      await it.strike(`${protocol}: a coordinator is killed, undisseminated`, () =>
-        whileUndisseminated(it.cluster, { primary, coordinator }, () => it.kill(coordinator)),
+      const killed = await it.strike(`${protocol}: a coordinator is killed, undisseminated`, () =>
+        killWhileUndisseminated(it, "coordinator"),
       );
-      await it.strike(`${protocol}: it is back`, () => it.restart(coordinator));
+      await it.strike(`${protocol}: it is back`, () => it.restart(...killed));
       await it.settle();
     },
   );
 
   test.runIf(f > 1)("SIGKILL of both at once, and their restart", async () => {
     const it = await start(protocol, replicas, { parameters: USUAL });
-    const { primary } = await it.order();
-    const coordinator = (primary + replicas - 1) % replicas;
-    await it.strike(`${protocol}: the primary and a coordinator are killed, undisseminated`, () =>
-      whileUndisseminated(it.cluster, { primary, coordinator }, () => it.kill(primary, coordinator)),
+    const killed = await it.strike(
+      `${protocol}: the primary and a coordinator are killed, undisseminated`,
+      () => killWhileUndisseminated(it, "primary", "coordinator"),
     );
-    await it.strike(`${protocol}: they are back`, () => it.restart(primary, coordinator));
+    await it.strike(`${protocol}: they are back`, () => it.restart(...killed));
     await it.settle();
   });
 });

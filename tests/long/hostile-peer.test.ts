@@ -142,7 +142,7 @@ test("a stream that ends in the middle of a frame, wherever, is forgotten", asyn
 });
 
 test("frames of every kind with hostile fields for every instance do no harm, and are counted", async () => {
-  const { executed } = await cluster.local.status(0);
+  const { executed } = await cluster.status(0);
   mesh = await openMesh(cluster, BYZANTINE);
   await until("all links", () => HONEST.every((id) => mesh?.linked(id)));
   for (const place of places(executed)) {

@@ -78,7 +78,7 @@ test("a replica that was away fetches large values with the state, and has them 
   for (let i = 0; i < 100; i += 1) await client.put(Buffer.of(0xff, 0x80)).value(Buffer.alloc(2_000));
   await local.startReplica(2);
   await cluster.converged();
-  expect((await local.status(2)).commands).toBeLessThan((await local.status(0)).commands);
+  expect((await cluster.status(2)).commands).toBeLessThan((await cluster.status(0)).commands);
   await client.put("a").value(VALUE);
   await Promise.all([0, 1, 2].map((id) => local.kill(id)));
   await Promise.all([1, 2].map((id) => local.startReplica(id)));

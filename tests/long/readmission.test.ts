@@ -44,9 +44,9 @@ test.each(CLUSTERS.filter(([protocol]) => isTested(protocol)))(
     const [before] = (await scene.cluster.statuses()).slice(-1);
     await scene.strike("a replica is killed", () => scene.kill(n - 1));
     loseSigner(n - 1);
-    await scene.strike("it comes back with a new signer", () => scene.restart(n - 1));
+    await scene.strike("it comes back with a new signer", () => scene.cluster.local.startReplica(n - 1));
     await configured(1);
-    const after = await scene.cluster.local.status(n - 1);
+    const after = await scene.cluster.status(n - 1);
     expect(after).toMatchObject({ configuration: 1, admittedWith: 1 });
     expect(after.bootEpoch).not.toBe(before?.bootEpoch);
     const f = (n - 1) / 2;

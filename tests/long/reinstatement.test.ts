@@ -27,7 +27,7 @@ async function atHome(id: number, least = 0): Promise<void> {
 
 /** A new client of this coordinator is served by it. On a busy machine it may be suspected again for a while. */
 async function serves(id: number): Promise<void> {
-  const viewOf = async () => (await scene.cluster.local.status(id)).instances[id]?.view;
+  const viewOf = async () => (await scene.cluster.status(id)).instances[id]?.view;
   for (let number = 77; ; number += 1) {
     const view = await viewOf();
     await atHome(id);
@@ -43,7 +43,7 @@ test("a coordinator that is stopped for longer than it may be silent loses its r
   await scene.strike("a coordinator is suspended", async () => scene.cluster.suspend(COORDINATOR));
   let view = 0;
   await until("another replica has its role", async () => {
-    const instance = (await scene.cluster.local.status(1)).instances[COORDINATOR];
+    const instance = (await scene.cluster.status(1)).instances[COORDINATOR];
     view = instance?.view ?? 0;
     return instance?.active === true && instance.primary !== COORDINATOR;
   });
@@ -73,7 +73,7 @@ test.runIf(IS_FULL_RUN)(
     await pause(SUSPENDED_MILLIS);
     await scene.strike("it goes on", async () => scene.cluster.resume(primary));
     await until("it follows in the view that replaced it", async () => {
-      const { instances } = await scene.cluster.local.status(primary);
+      const { instances } = await scene.cluster.status(primary);
       return (instances.at(-1)?.view ?? 0) > view;
     });
     await atHome(primary);

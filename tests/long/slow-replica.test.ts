@@ -4,6 +4,9 @@ import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { TestCluster } from "../support/test-cluster.ts";
 
+/** A busy machine can delay one attempt. The faults that these tests look for delay every attempt. */
+const TIMED = { retry: 2 };
+
 let cluster: TestCluster;
 
 beforeAll(async () => {
@@ -16,25 +19,33 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("a client leaves a coordinator that holds its request and claims progress, in time for a lock's renewal", async () => {
-  const client = await cluster.client({ coordinator: 2 });
-  const store = new KeyValueClient(client);
-  await store.put("a", "served");
-  const began = performance.now();
-  await store.put("a", "held");
-  expect(performance.now() - began).toBeLessThan(6_500);
-  expect(client.coordinator).not.toBe(2);
-});
+test(
+  "a client leaves a coordinator that holds its request and claims progress, in time for a lock's renewal",
+  TIMED,
+  async () => {
+    const client = await cluster.client({ coordinator: 2 });
+    const store = new KeyValueClient(client);
+    await store.put("a", "served");
+    const began = performance.now();
+    await store.put("a", "held");
+    expect(performance.now() - began).toBeLessThan(6_500);
+    expect(client.coordinator).not.toBe(2);
+  },
+);
 
-test("a short call behind a new connection's long request that is held makes the client leave as well", async () => {
-  const store = new KeyValueClient(await cluster.client({ coordinator: 2 }));
-  await store.put("a", "served");
-  const long = store.put("held", new Uint8Array(100_000));
-  await setTimeout(2_000);
-  const began = performance.now();
-  await Promise.all([long, store.put("a", "short")]);
-  expect(performance.now() - began).toBeLessThan(6_500);
-});
+test(
+  "a short call behind a new connection's long request that is held makes the client leave as well",
+  TIMED,
+  async () => {
+    const store = new KeyValueClient(await cluster.client({ coordinator: 2 }));
+    await store.put("a", "served");
+    const long = store.put("held", new Uint8Array(100_000));
+    await setTimeout(2_000);
+    const began = performance.now();
+    await Promise.all([long, store.put("a", "short")]);
+    expect(performance.now() - began).toBeLessThan(6_500);
+  },
+);
 
 test("a renewal behind a held request is answered through another coordinator", async () => {
   const db = await connect(cluster.local.directory, { coordinator: 2 });

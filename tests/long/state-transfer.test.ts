@@ -29,20 +29,20 @@ afterEach(() => cluster.close());
 async function leaveBehind(load: Load): Promise<void> {
   await load.more(100);
   await cluster.local.kill(LATE);
-  const before = await cluster.local.status(0);
-  await load.more(1_000);
-  const after = await cluster.local.status(0);
+  const before = await cluster.status(0);
+  await load.more(1_000, 120_000);
+  const after = await cluster.status(0);
   expect(after.stable - before.stable).toBeGreaterThan(4 * 16);
 }
 
 /** It comes back under load, and is soon where the others are, with the same digest. */
 async function expectRejoined(load: Load): Promise<void> {
-  const { executed } = await cluster.local.status(0);
-  await cluster.local.startReplica(LATE);
+  const { executed } = await cluster.status(0);
+  await load.pace.easeDuring(cluster.local.startReplica(LATE));
   await until(
     "the late replica has caught up",
     async () => {
-      const status = await cluster.local.status(LATE);
+      const status = await cluster.status(LATE);
       if (status.executed >= executed && status.transfer === null) return true;
       throw new Error(JSON.stringify({ executed: status.executed, of: executed, transfer: status.transfer }));
     },
@@ -61,7 +61,7 @@ test("a replica whose data directory was deleted fetches the state from its peer
   rmSync(join(cluster.local.replicaDirectory(LATE), "data"), { recursive: true });
   await expectRejoined(load);
   // It executed what came after the state, and not what the state holds.
-  const [late, other] = await Promise.all([LATE, 0].map((id) => cluster.local.status(id)));
+  const [late, other] = await Promise.all([LATE, 0].map((id) => cluster.status(id)));
   expect(late?.commands).toBeLessThan((other?.commands ?? 0) - 500);
   expect(await cluster.refusals(LATE)).not.toHaveProperty("wrong-state");
 });
@@ -70,7 +70,7 @@ test("a replica that was away for longer than the histories reach fetches the st
   const load = await Load.start(cluster, { homes: OTHERS, valueBytes: 400 });
   await leaveBehind(load);
   await expectRejoined(load);
-  const { checkpoint } = await cluster.local.status(LATE);
+  const { checkpoint } = await cluster.status(LATE);
   await cluster.local.kill(LATE);
   await cluster.local.startReplica(LATE);
   const { checkpoint: again } = await cluster.converged();

@@ -55,8 +55,8 @@ export class FaultScene {
   }
 
   /** Does harm, and expects the commands of all clients to flow again. Says how long it took. */
-  async strike(what: string, harm: () => Promise<unknown>): Promise<void> {
-    await harm();
+  async strike<T>(what: string, harm: () => Promise<T>): Promise<T> {
+    const result = await harm();
     const since = now();
     const seconds = await this.load.flows(since, HANG_MILLIS).catch(async (error: Error) => {
       throw new Error(`${what}: ${error.message}\n${await this.describe()}`, { cause: error.cause });
@@ -65,6 +65,7 @@ export class FaultScene {
     process.stdout.write(
       `${what}: all clients served after ${seconds.toFixed(2)} s, silent for ${silence} ms\n`,
     );
+    return result;
   }
 
   /**
@@ -86,7 +87,7 @@ export class FaultScene {
 
   /** Starts these again. */
   restart(...ids: readonly ReplicaId[]): Promise<unknown> {
-    return Promise.all(ids.map((id) => this.cluster.local.startReplica(id)));
+    return this.load.pace.easeDuring(Promise.all(ids.map((id) => this.cluster.local.startReplica(id))));
   }
 
   /**

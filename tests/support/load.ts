@@ -4,6 +4,7 @@ import { verifyReply } from "@destiny/client/verify-reply";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeValue, encodeGet } from "@destiny/core/key-value/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { Pace } from "./pace.ts";
 import type { TestCluster } from "./test-cluster.ts";
 import { until } from "./until.ts";
 
@@ -25,6 +26,7 @@ export class Load {
   readonly acknowledged: Map<string, string> = new Map();
   /** Puts that ended without an acknowledgement: they may have executed or not. */
   readonly failures: Error[] = [];
+  readonly pace: Pace = new Pace();
   readonly #cluster: TestCluster;
   readonly #running: Promise<void>[] = [];
   #next = 0;
@@ -115,6 +117,7 @@ export class Load {
         this.failures.push(error as Error);
         if (this.failures.length > 1_000) return;
       }
+      await this.pace.next();
     }
   }
 }

@@ -5,14 +5,22 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { Program } from "./shell.ts";
-import { until } from "./until.ts";
+import { pause, until } from "./until.ts";
 
 /** How long one step of an upgrade may take. */
 export const STEP_MILLIS = 120_000;
 /** Writes that each client must complete at every step. */
 const WRITES_PER_STEP = 20;
-/** Outside a full run, writers leave processor time to the replicas that start, and to the other test file. */
-const PAUSE = IS_FULL_RUN ? "" : "await new Promise((resolve) => setTimeout(resolve, 100));";
+/** This file exists from the start of a replica until the next step. */
+const STARTING = "starting";
+const PAUSE_MILLIS = 100;
+/** A writer's statement after each write. Outside a full run it leaves processor time to others, above all to a replica that starts. */
+export const PAUSE: string = IS_FULL_RUN
+  ? ""
+  : `for (let pauses = 0; pauses < 20; pauses++) {
+  await new Promise((resolve) => setTimeout(resolve, ${PAUSE_MILLIS} - (Date.now() % ${PAUSE_MILLIS})));
+  if (!process.getBuiltinModule("node:fs").existsSync("${STARTING}")) break;
+}`;
 
 /** The source of a program that can import the built modules of a checkout. */
 function programOf(checkout: string, body: string): string {
@@ -82,10 +90,12 @@ export class MixedCluster {
     const main = join(checkout, "packages/cli/dist/main.js");
     const node = [process.execPath, ...this.nodeOptions];
     const command = [...node, main, "start", "--config", `cluster/replica-${id}`, ...options];
+    writeFileSync(join(this.folder, STARTING), "");
     this.#replicas.set(id, new Program(this.folder, command));
   }
 
   async stopReplica(id: number, signal?: NodeJS.Signals): Promise<void> {
+    await this.#resumeWriters();
     const replica = this.#replicas.get(id);
     this.#replicas.delete(id);
     if (replica !== undefined) await stop(replica, signal);
@@ -116,6 +126,7 @@ export class MixedCluster {
   }
 
   async expectService(when: string): Promise<void> {
+    await this.#resumeWriters();
     const wanted = this.#writers.map((writer) => ({
       writer,
       count: keysOf(writer).length + WRITES_PER_STEP,
@@ -135,6 +146,11 @@ export class MixedCluster {
   async close(): Promise<void> {
     await Promise.all([...this.#writers, ...this.#replicas.values()].map((each) => stop(each)));
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+
+  async #resumeWriters(): Promise<void> {
+    rmSync(join(this.folder, STARTING), { force: true });
+    if (this.#writers.length > 0) await pause(PAUSE_MILLIS);
   }
 }
 

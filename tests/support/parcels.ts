@@ -2,9 +2,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
-
-/** Outside a full run, writers leave processor time to the replicas that start, and to the other test file. */
-const PAUSE = IS_FULL_RUN ? "" : "await new Promise((resolve) => setTimeout(resolve, 250));";
+import { PAUSE } from "./mixed-cluster.ts";
 
 /** Each step of a route adds a parcel, moves an earlier one in the index, and may delete one. */
 const SERVICE = `import { collection, defineService } from "destiny";

@@ -2,6 +2,7 @@ import type { Action, Answer } from "@destiny/check/linearizability/history";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { Random } from "@destiny/core/kernel/random";
 import { History, now } from "./history.ts";
+import { Pace } from "./pace.ts";
 import type { TestCluster } from "./test-cluster.ts";
 import { pause, until } from "./until.ts";
 
@@ -11,13 +12,15 @@ const KEYS = 8;
 const LANES = 2;
 /** Between two operations of a lane: the machine is small, and it is faults that are tested, not throughput. */
 const THINK_MILLIS = 8;
-const DEADLINE_MILLIS = 60_000;
+/** A call that waits at a gate is refused after half of this time, which must exceed the scene's limit for a hang. */
+const DEADLINE_MILLIS = 120_000;
 
 /** Clients that put, get and delete a few keys that all of them use, and record what they see, until told to stop. */
 export class RecordedLoad {
   readonly history: History = new History();
   /** Operations that ended without an answer. */
   readonly failures: Error[] = [];
+  readonly pace: Pace = new Pace();
   readonly #running: Promise<void>[] = [];
   /** When each lane last began an operation that was answered. */
   readonly #served: number[] = [];
@@ -86,6 +89,7 @@ export class RecordedLoad {
         if (this.failures.length > 100) return;
       }
       await pause(random.below(2 * THINK_MILLIS));
+      await this.pace.next();
     }
   }
 }

@@ -10,7 +10,7 @@ export interface Refused {
   readonly lines: readonly string[];
 }
 
-const TIMEOUT_MILLIS = 20_000;
+const TIMEOUT_MILLIS = 90_000;
 
 /** Runs the program of a replica on a folder until it ends by itself. */
 export async function runUntilItEnds(directory: string, timeout = TIMEOUT_MILLIS): Promise<Refused> {

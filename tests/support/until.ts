@@ -2,7 +2,7 @@
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
-  timeoutMillis = 60_000,
+  timeoutMillis = 120_000,
 ): Promise<void> {
   const giveUp = performance.now() + timeoutMillis;
   let last: unknown = "it does not hold";

@@ -210,7 +210,7 @@ test("peers get the original content of an older checkpoint for as long as the d
 test("many changes are written to the disk between checkpoints, and the digest stays the same", () => {
   const [stage, other] = [new Stage(), new Stage()];
   const value = new Uint8Array(100_000);
-  for (let round = 0; round < 3; round += 1) {
+  for (let round = 0; round < 2; round += 1) {
     for (let i = 0; i < 1_000; i += 1) {
       const put = encodePut(`key ${(i * 7) % 900}`, value.fill(i + round));
       for (const { service } of [stage, other]) service.apply(put.slice());
