@@ -56,6 +56,10 @@ export function isPath(node: Node): boolean {
   return node.type === "Identifier" || node.type === "ThisExpression";
 }
 
+export function endsWithRest(parts: readonly (Node | null)[]): boolean {
+  return parts.at(-1)?.type === "RestElement";
+}
+
 export function isSpread(node: Node | null): node is Acorn.SpreadElement {
   return node?.type === "SpreadElement";
 }

@@ -8,6 +8,7 @@ import { MarkedMembers } from "./marked-members.ts";
 import { stepsOf } from "./node-steps.ts";
 import type { Planner } from "./planner.ts";
 import { PricedExpressions } from "./priced-expressions.ts";
+import { PricedParameters } from "./priced-parameters.ts";
 import { CountedExpressions } from "./released/counted-expressions.ts";
 import { parseScript } from "./syntax.ts";
 import { Wraps } from "./wraps.ts";
@@ -37,7 +38,7 @@ export interface Instrumentation {
 /** A script that the parser refuses stays as it is, and V8 reports its error. */
 export function instrument(source: string, kind: Instrumentation): string {
   try {
-    return new Instrumenter(kind).instrument(source);
+    return new Instrumenter(source, kind).instrument();
   } catch (error) {
     if (error instanceof SyntaxError) return source;
     throw error;
@@ -49,30 +50,34 @@ class Instrumenter {
   readonly #insertions = new Insertions();
   readonly #wraps = new Wraps(this.#insertions);
   readonly #expressions: Planner;
+  readonly #source: string;
+  readonly #parameters: PricedParameters | undefined;
   readonly #marks: MarkedMembers | undefined;
   readonly #omittedSemicolons = new Set<number>();
   #frame: FunctionFrame | undefined;
 
-  constructor({ countsSizes, markedMembers }: Instrumentation) {
+  constructor(source: string, { countsSizes, markedMembers }: Instrumentation) {
+this.#source = source;
+this.#parameters = countsSizes ? new PricedParameters(source, this.#insertions) : undefined;
     this.#expressions = new (countsSizes ? PricedExpressions : CountedExpressions)(this.#wraps);
     this.#marks = markedMembers ? new MarkedMembers(this.#wraps) : undefined;
   }
 
-  instrument(source: string): string {
+  instrument(): string {
     this.#visit(
       parseScript(
-        source,
-        (node) => this.#expressions.note?.(node),
+this.#source,
+        (node) => {this.#expressions.note?.(node);this.#parameters?.note(node);},
         (at) => this.#omittedSemicolons.add(at),
       ),
     );
-    return this.#insertions.applyTo(source);
+    return this.#insertions.applyTo(this.#source);
   }
 
   #visit(node: Node): number {
     const { type } = node;
     // Half of all nodes are of these types.
-    if (type === "Identifier" || type === "Literal") {
+    if (type === "Identifier" || (type === "Literal" && node.regex === undefined)) {
       this.#wraps.open(node)?.();
       return 0;
     }
@@ -148,7 +153,9 @@ class Instrumenter {
     this.#frame = frame;
     const body = node.body.type === "BlockStatement" ? node.body.body : node.body;
     const sizes = this.#expressions.beginBlock?.(node.params);
-    const parameterSteps = this.#visitAll(node.params);
+    const closeParameters = this.#parameters?.open(node);
+const parameterSteps = this.#visitAll(node.params);
+closeParameters?.();
     const declarations = this.#expressions.beginBody?.();
     const steps = Math.ceil(FUNCTION_STEPS + parameterSteps + this.#visitValue(body));
     frame.close(steps, (declarations?.() ?? "") + (sizes?.() ?? ""));

@@ -54,7 +54,7 @@ export function sizeStepsOf(node: AnyNode): number {
       // Each generator function gets a prototype with a hidden class of its own.
       return node.generator ? 800 : 24;
     case "Literal":
-      return node.regex ? 100 : 0;
+      return node.regex ? 30 : 0;
     case "TaggedTemplateExpression":
       return 120;
     case "ClassBody":

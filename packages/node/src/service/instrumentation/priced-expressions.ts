@@ -1,10 +1,11 @@
 import type * as Acorn from "acorn";
-import { clonedSpreadOf, conversionDefinedBy, isPath, isSmall, isSpread } from "./expression-kinds.ts";
-import { RUNTIME } from "./insertions.ts";
+import { clonedSpreadOf, conversionDefinedBy, endsWithRest, isPath, isSmall, isSpread } from "./expression-kinds.ts";
+import { labelledCall, RUNTIME } from "./insertions.ts";
 import { entrySizeStepsOf, nameOf, sizeStepsOf } from "./node-steps.ts";
 import type { Planner } from "./planner.ts";
 import { PricedCalls } from "./priced-calls.ts";
 import { PricedOperators, TEXT } from "./priced-operators.ts";
+import { restPriceOf } from "./priced-parameters.ts";
 import { Temporaries } from "./temporaries.ts";
 import type { Wraps } from "./wraps.ts";
 
@@ -99,7 +100,7 @@ export class PricedExpressions implements Planner {
       case "ForInStatement":
         return this.#wraps.add(node.right, `${RUNTIME}.enumerated((`, "))");
       case "ForOfStatement":
-        return this.#wraps.pass(node.right, "iterated");
+        return this.#planLoop(node);
       case "SwitchCase":
         return node.test && !isSmall(node.test)
           ? this.#wraps.add(node.test, `${RUNTIME}.compared((`, "))")
@@ -109,6 +110,11 @@ export class PricedExpressions implements Planner {
       default:
         return this.#planLiteral(node);
     }
+  }
+
+  #planLoop(node: Acorn.ForOfStatement): void {
+    const price = node.await ? undefined : restPriceOf(node.left);
+    this.#wraps.add(node.right, labelledCall("iterated", node.right), price ? `,${RUNTIME}.${price})` : ")");
   }
 
   #planLiteral(node: Node): void {
@@ -169,10 +175,6 @@ export class PricedExpressions implements Planner {
     if (node.type === "VariableDeclarator") this.#wraps.add(node, "", `,{}=${RUNTIME}.rests(0,${rests})`);
     else this.#wraps.add(node, `${RUNTIME}.rests(`, `,${rests})`);
   }
-}
-
-function endsWithRest(parts: readonly (Node | null)[]): boolean {
-  return parts.at(-1)?.type === "RestElement";
 }
 
 /** The variables that get the rest of a list or of an object. */

@@ -46,6 +46,12 @@ export function parseScript(
   return parseWith(text, { ...options, onInsertedSemicolon }, onNode);
 }
 
+/** The tokens in a part of a script that has been parsed. */
+export function tokensOf(text: string, from: number, to: number): { label: string; start: number }[] {
+  const tokens = (acorn as typeof Acorn).tokenizer(text.slice(from, to), { ecmaVersion: "latest" });
+  return Array.from(tokens, ({ type, start }) => ({ label: type.label, start: from + start }));
+}
+
 /** Calls `onNode` from Acorn's interface for plugins, which saves a walk over the tree. */
 function parseWith(
   text: string,

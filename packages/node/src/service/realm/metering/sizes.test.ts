@@ -85,6 +85,18 @@ class C extends Map { #n = 0; get size() { return this.#n } set(a, b) { return s
 for (const a of new Proxy(new Set([1]), { get: (all, key) => all[key].bind(all) })) return a
 const Bound = Map.bind(null); return new Bound() instanceof Bound
 const a = 1; return a + a + a + "b" + (a + a + a) + a
+const f = (a, [b, ...c] = [a, 2], d = () => b + 1, /* ) */) => [c, d(), d.name]; return [f(1), f(1, "xy", undefined, 4), f.length, String(f)]
+return (([a, ...b]) => 1)()
+return (([a, ...b], { c }) => 1)([])
+const o = { set a([b, ...c]) { this.c = c }, f: ([a, ...b], ...c) => [b, c] }; o.a = "xy"; return [o.c, o.f("xy", 1)]
+const o = { f() {} }; for (const [a, ...b] of o.f());
+for (const [a, ...b] of [1]);
+let closed; function* g() { try { yield "ab" } finally { closed = 1 } } for (var [a, ...b] of g()) break; return [b, closed]
+return [function* (a,) { var a; yield a }, { *g(/* ) */) { yield 1 } }.g, function* ([a, ...b]) { yield b }].map((g) => [...g("xy", 1), g.length, String(g)])
+return [function* (a) { a = 3; yield arguments[0] }, function* (a, a) { yield a }, function* (a) { "use strict"; yield a }].map((g) => [...g(1, 2)])
+const k = "a"; return [({ a, ...b }) => 1, ({ a = 1, ...b }) => 1, ({ "a-b": a, ...b } = { c: 1 }) => b, ({ ...b }) => 1, ({ 0: a, ...b }) => 1, ({ [k]: a, ...b }) => 1, ({ a: { c }, ...b }) => 1].flatMap((f) => [null, undefined, "x"].map((a) => { try { return f(a) } catch (error) { return error.message } }))
+for (const { a, ...b } of [null]);
+const a = new Proxy([NaN, 0, , "a"], {}); return [NaN, -0, undefined, "a", 1].map((each) => a.includes(each))
 with ({ a: 1, f() { return this.a } }) return f(1)
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
 const [plain, sized] = [runnerOf(ORDINARY, PLAIN), runnerOf(ORDINARY, LEVEL_8)];
@@ -155,6 +167,9 @@ a = 2e3, A = class extends Array {} | new A(a)
 a = 1n << 5000n | Date.parse(a)
 a = new Proxy(list(1e3), {}) | a.lastIndexOf(-1)
 a = new Proxy([], {}) | for (let j = 0; j < 10; j++) a.push(j)
+a = function* () {} | for (let j = 0; j < 40; j++) a()
+a | for (let j = 0; j < 60; j++) a = [/a/, /b/]
+a = text(1e5), e = new Error() | e.hasOwnProperty(a)
 a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
 const [earlier, present] = [runnerOf(COSTLY, LEVEL_7, 10_000), runnerOf(COSTLY, LEVEL_8, 10_000)];
@@ -163,6 +178,14 @@ test.each(COSTLY)("only level 8 counts the size in: %s", (body) => {
   expect(earlier(body)).toBeNull();
   expect(() => present(body)).toThrow("limit of 10000 units of work");
 });
+
+test.each(["(([, ...rest]) => 1)(a)", "for (const [, ...rest] of [a]);", "(({ ...rest }) => 1)(a)", "for (const { ...rest } of [a]);"])(
+  "the rest of a list counts before it is copied: %s",
+  (use) => {
+    const body = `const a = Object.defineProperty(Array(9e6), 1, { enumerable: true, get() { throw new Error("read") } }); ${use}`;
+    expect(() => runnerOf([body], LEVEL_8)(body)).toThrow("units of work");
+  },
+);
 
 const CHEAP = lines(`
 let csv = ""; for (let i = 0; i < 5e4; i++) csv += i + ",a;"; csv.trim()
@@ -179,6 +202,7 @@ const a = text(2e4, "12,"); for (let i = 0; i < a.length; i += 3) parseInt(a.sli
 const keys = list(2e3).map((i) => String(i).padEnd(64)); for (let i = 0; i < 1e4; i++) keys.indexOf(keys[i % 9])
 const a = list(1e4); for (const each of a) Object.isFrozen(a)
 let out = ""; for (let i = 0; i < 6e3; i++) if (!out.endsWith("x")) out = out + "line " + i
+const a = new Proxy(list(1e4), {}); for (let i = 0; i < 500; i++) a.includes(i), a.lastIndexOf(9999 - i)
 let n = 4.9e6; while (n--); Number(text(1e6))
 `);
 const cheap = runnerOf(CHEAP, LEVEL_8);
@@ -208,7 +232,7 @@ test("the prices stay as they are, because they decide results", () => {
   const steps = bodies.map((body) => run(body) ?? Math.round(100 * work.units));
   expect(steps.join(" ")).toBe(
     "164282 164282 164282 29273 29526 29437 29317 29283 29352 39485 29439 24324 24429 24429 84382 " +
-      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34719 39569 31858 135989 10195 2585",
+      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34779 39569 31858 136109 10195 12737 12493 172380 2585",
   );
 });
 

@@ -57,7 +57,7 @@ function cipher(name: string, methods: string): unknown {
       refuseUnlisted(`the cipher ${textOf(algorithm)}`);
     // Without a length, only some versions of Node take a short tag.
     const options = { authTagLength: 16, ...optionsForNode(given, "authTagLength") };
-    countSizeSteps(KEPT_STEPS.nativeObject);
+    countSizeSteps(2 * KEPT_STEPS.nativeObject);
     const inner = callCrypto(name, 0, algorithm, forNode(key), forNode(vector), options);
     return withMethods(inner, `update final setAAD setAutoPadding ${methods}`);
   };

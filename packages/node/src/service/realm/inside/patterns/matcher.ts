@@ -255,7 +255,7 @@ export class Matcher {
     const direction = run.isBackward ? 1 : -1;
     do {
       this.#at += this.#splitsCharacter(this.#at + direction) ? 2 * direction : direction;
-      this.#steps += 2;
+      this.#steps += 4;
     } while (this.#at !== shortest && this.#failsAtOnce(run.next));
     if (this.#at !== shortest) this.#push(run.id, this.#at);
   }

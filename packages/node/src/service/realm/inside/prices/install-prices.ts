@@ -120,6 +120,11 @@ export function installPrices(globals: readonly string[]): void {
     ...ofPatterns.map(([each, price]) => [each, reading(calling(1, fixed(STEPS.entry, price)))] as const),
     ...always,
   ]);
+  // An error inherits these methods from the process, and not from the realm.
+  for (const name of Object.getOwnPropertyNames(Object.prototype)) {
+    const inherited = Reflect.get(Error.prototype, name);
+    if (!prices.has(inherited)) prices.set(inherited, prices.get(Reflect.get({}, name)) ?? null);
+  }
   for (const [builtIn, price] of prices)
     if (typeof builtIn === "function" && price !== null)
       setPrice(builtIn as BuiltIn, price, always.has(builtIn));

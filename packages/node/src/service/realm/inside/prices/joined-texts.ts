@@ -71,7 +71,7 @@ function chargeCopy(text: string): void {
   const kept = Math.min(reused[slot] as number, length);
   unread[slot] = (unread[slot] as number) - 1;
   reused[slot] = length;
-  chargeSize(STEPS.character * (length - kept) + kept / (length < LARGE_TEXT ? 32 : 4));
+  chargeSize(STEPS.character * (length - kept) + kept / (length < LARGE_TEXT ? 20 : 4));
 }
 
 /** Notes a part of a text. V8 does not copy a part of 13 characters or more, which therefore keeps the whole in memory. */

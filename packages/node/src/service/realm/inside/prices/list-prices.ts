@@ -89,14 +89,28 @@ const searching: Price = (builtIn, self, args) => {
   const [length, steps] = [itemsIn(self), typeof args[0] === "string" ? 1 : 0.25];
   const from = positionAt(args, 1, length, 0);
   chargeComparisons(self, args[0], length, builtIn.name === "lastIndexOf" ? length : from);
-  if (builtIn.name !== "indexOf" || (length > 0x10_0000 && !isView(self))) {
+  if (builtIn === Array.prototype.includes && isProxy(self) && args.length === 1)
+    return includesThroughProxy(self as unknown[], args[0], length);
+  if (builtIn.name === "includes" || (length > 0x10_0000 && !isView(self))) {
     chargeSize(passSteps(self, steps, length));
     return apply(builtIn, self, args);
   }
   const at = apply(builtIn, self, args) as number;
-  chargeSize(passSteps(self, steps, (at < 0 ? length : at) - from));
+  const end = args.length > 1 ? from : length;
+  const passed = builtIn.name === "indexOf" ? (at < 0 ? length : at) - from : end - at;
+  chargeSize(passSteps(self, steps, passed));
   return at;
 };
+
+/** A list of the state is too costly to charge for the items behind a match. */
+function includesThroughProxy(list: unknown[], sought: unknown, length: number): boolean {
+  for (let at = 0; at < length; at += 1) {
+    chargeSize(3 * STEPS.slowItem);
+    const item = list[at];
+    if (item === sought || Object.is(item, sought)) return true;
+  }
+  return false;
+}
 
 const sorting: Price = (builtIn, self, args) => {
   const length = itemsIn(self);

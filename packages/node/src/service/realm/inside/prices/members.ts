@@ -30,7 +30,7 @@ export function name<Key>(key: Key): Key {
     chargeTextKey(key);
     // V8 enters a new text in its table of names, and a pattern's `flags` calls eight getters.
     if (takeLastJoined(key) || key === "flags") chargeSize(MEMBER_STEPS);
-  } else if (typeof key !== "number") printed(key);
+  } else if (typeof key !== "number" || (key | 0) !== key) printed(key);
   return key;
 }
 

@@ -1,20 +1,23 @@
 import { skippingSteps } from "./hash-keys.ts";
-import { chargeListing, listed, passed, rests } from "./iteration.ts";
+import { chargeListing, isIterable, listed, passed, rests, watched } from "./iteration.ts";
 import { appended, joined, read } from "./joined-texts.ts";
 import { copied, defined, enumerated, indexed, name, resized, store } from "./members.ts";
 import { equality, numeric, OPERATORS, printed } from "./operators.ts";
 import { constructed, method, priced } from "./priced-functions.ts";
-import { chargeSize } from "./sizes.ts";
+import { chargeSize, STEPS } from "./sizes.ts";
 
 /** What `instrumentation/priced-expressions.ts` calls. A function that takes one value returns the value to use. */
 export const PRICES_RUNTIME: object = {
   ...OPERATORS,
   ...{ size: chargeSize, priced, method, constructed, numeric, printed, joined, appended, read },
   ...{ name, defined, store, resized, indexed, enumerated, copied, listed, passed, rests },
-  iterated(source: unknown): unknown {
+  /** `onItem` is given if the loop's head has a rest. */
+  iterated(source: unknown, onItem?: (item: unknown) => void): unknown {
     if (typeof source === "string") read(source);
     else if (!Array.isArray(source)) chargeSize(skippingSteps(source));
-    return source;
+    if (onItem === undefined || !isIterable(source)) return source;
+    chargeSize(STEPS.entry);
+    return watched(source, onItem);
   },
   /** The source of a list's pattern with a rest. */
   exhausted(source: unknown): unknown {
