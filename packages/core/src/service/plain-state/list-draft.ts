@@ -160,7 +160,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const removed = Math.min(count, rest);
     const stepsToMove = this.#isSparse ? 2 * SIZE_STEPS.item : SIZE_STEPS.movedItem;
     const moved = removed === inserted.length ? 0 : rest - removed;
-    countSize(2 * SIZE_STEPS.item * (removed + inserted.length) + stepsToMove * moved);
+    countSize(2 * SIZE_STEPS.item * (2 * removed + inserted.length) + stepsToMove * moved);
     for (const item of inserted) this.countStored(item);
   }
 

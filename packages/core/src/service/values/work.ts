@@ -101,5 +101,5 @@ export const SIZE_STEPS = {
   refusal: 4_000,
   definition: 2_000,
   /** Passing an error on through one level of a value. */
-  rethrow: 400,
+  rethrow: 600,
 } as const;

@@ -61,6 +61,9 @@ export function sizeStepsOf(node: AnyNode): number {
       return 1_000;
     case "YieldExpression":
       return node.delegate ? 600 : 10;
+    case "BinaryExpression":
+    case "AssignmentExpression":
+      return node.operator.startsWith("**") && node.right.type !== "Literal" ? 16 : 0;
     case "UnaryExpression":
       return node.operator === "delete" ? 20 : 0;
     default:

@@ -81,7 +81,7 @@ export class PricedCalls {
     if (nameOf(called) === "eval") {
       // Any other callee would make the evaluation an indirect one.
       if (given[0] && !isSpread(given[0])) this.#wraps.add(given[0], `${RUNTIME}.source(eval,`, ")");
-    } else if (called.type !== "Identifier" || (given.length > 0 && this.withDepth === 0))
+    } else if (called.type !== "Identifier" || this.withDepth === 0)
       this.#wraps.pass(callee, "priced");
   }
 

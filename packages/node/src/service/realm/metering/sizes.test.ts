@@ -97,6 +97,9 @@ return [function* (a) { a = 3; yield arguments[0] }, function* (a, a) { yield a 
 const k = "a"; return [({ a, ...b }) => 1, ({ a = 1, ...b }) => 1, ({ "a-b": a, ...b } = { c: 1 }) => b, ({ ...b }) => 1, ({ 0: a, ...b }) => 1, ({ [k]: a, ...b }) => 1, ({ a: { c }, ...b }) => 1].flatMap((f) => [null, undefined, "x"].map((a) => { try { return f(a) } catch (error) { return error.message } }))
 for (const { a, ...b } of [null]);
 const a = new Proxy([NaN, 0, , "a"], {}); return [NaN, -0, undefined, "a", 1].map((each) => a.includes(each))
+let f; return f()
+const f = () => {}; const [a] = f();
+const f = () => {}; const { a } = f();
 with ({ a: 1, f() { return this.a } }) return f(1)
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
 const [plain, sized] = [runnerOf(ORDINARY, PLAIN), runnerOf(ORDINARY, LEVEL_8)];
@@ -170,6 +173,8 @@ a = new Proxy([], {}) | for (let j = 0; j < 10; j++) a.push(j)
 a = function* () {} | for (let j = 0; j < 40; j++) a()
 a | for (let j = 0; j < 60; j++) a = [/a/, /b/]
 a = text(1e5), e = new Error() | e.hasOwnProperty(a)
+a = []; a[1e6] = 1 | for (let j = 0; j < 50; j++) a.pop()
+a = Error | a(), a(), a()
 a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
 const [earlier, present] = [runnerOf(COSTLY, LEVEL_7, 10_000), runnerOf(COSTLY, LEVEL_8, 10_000)];
@@ -179,8 +184,8 @@ test.each(COSTLY)("only level 8 counts the size in: %s", (body) => {
   expect(() => present(body)).toThrow("limit of 10000 units of work");
 });
 
-test.each(["(([, ...rest]) => 1)(a)", "for (const [, ...rest] of [a]);", "(({ ...rest }) => 1)(a)", "for (const { ...rest } of [a]);"])(
-  "the rest of a list counts before it is copied: %s",
+test.each(["(([, ...rest]) => 1)(a)", "for (const [, ...rest] of [a]);", "new (class extends Set {})(a)", "(({ ...rest }) => 1)(a)", "for (const { ...rest } of [a]);"])(
+  "a list counts before it is copied: %s",
   (use) => {
     const body = `const a = Object.defineProperty(Array(9e6), 1, { enumerable: true, get() { throw new Error("read") } }); ${use}`;
     expect(() => runnerOf([body], LEVEL_8)(body)).toThrow("units of work");

@@ -56,7 +56,7 @@ function from(value: unknown, second?: unknown, length?: number): Bytes {
 function countItems(items: ArrayLike<unknown>): void {
   const length = items.length >>> 0;
   countSteps(2 * length);
-  countSizeSteps(4 * length);
+  countSizeSteps(10 * length);
 }
 
 function concat(parts: readonly Uint8Array[], length?: number): Bytes {

@@ -108,5 +108,7 @@ function printableObject(value: object, copyOf: (each: unknown) => unknown, oute
   const memberAt = (key: string): unknown =>
     Object.getOwnPropertyDescriptor(value, key)?.get ? "[Getter]" : copyOf(Reflect.get(value, key));
   countSizeSteps(VALUE_STEPS * sizeOf(value));
-  return outer.Object.fromEntries(Object.keys(value).map((key) => [countText(key), memberAt(key)]));
+  const keys = Object.keys(value);
+  countSizeSteps(VALUE_STEPS * keys.length);
+  return outer.Object.fromEntries(keys.map((key) => [countText(key), memberAt(key)]));
 }

@@ -19,6 +19,12 @@ const FRAME_STEPS = 100;
 /** Whether the optional chain that is being evaluated has met null or undefined. */
 let isChainCut = false;
 
+function errorSteps(error: unknown): number {
+  // For the message of a TypeError, V8 parses the failing function again. For invalid JSON, V8 makes a script.
+  if (error instanceof TypeError) return 16 * THROW_STEPS;
+  return (error instanceof SyntaxError ? 4 : 2) * THROW_STEPS;
+}
+
 /** What instrumented code calls. A function that takes the value of an expression returns that value. */
 export const METERING_RUNTIME: object = {
   ...{ step, enter, leave, levelsOf },
@@ -34,8 +40,7 @@ export const METERING_RUNTIME: object = {
   caught(steps: number, error: unknown): void {
     noteThrown(error);
     step(THROW_STEPS + steps);
-    // For the message of a TypeError, V8 parses the failing function again.
-    if (meter.countsSizes) countSizeSteps((error instanceof TypeError ? 16 : 2) * THROW_STEPS);
+    if (meter.countsSizes) countSizeSteps(errorSteps(error));
   },
   link(value: unknown): unknown {
     isChainCut = value === null || value === undefined;

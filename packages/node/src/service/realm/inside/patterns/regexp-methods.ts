@@ -128,7 +128,7 @@ function withCopy(regExp: RegExp, addedFlag: string): { lastIndex?: number } {
     flags,
     false,
   );
-  countSizeSteps(8 * CONSTRUCTION_STEPS + 2 * source.length);
+  countSizeSteps(12 * CONSTRUCTION_STEPS + 2 * source.length);
   const standIn = new StandIn(new Species(regExp, flags), flags);
   function species(): StandIn {
     return standIn;

@@ -36,7 +36,7 @@ const operandSteps = (value: unknown): number =>
 /** The price of each built-in that no list names. */
 const bySizes: Price = before(
   (self, args) =>
-    args.reduce<number>((sum, each) => sum + operandSteps(each), STEPS.entry + operandSteps(self)),
+    args.reduce<number>((sum, each) => sum + operandSteps(each), 3 * STEPS.entry + operandSteps(self)),
   after(memorySteps),
 );
 
@@ -136,6 +136,7 @@ function countImplicitJoins(): void {
     apply(native, self) {
       const join = meter.countsSizes && meter.call !== undefined ? self?.join : undefined;
       if (typeof join !== "function") return apply(native, self, []);
+      chargeSize(2 * STEPS.entry);
       // The inner lists of a join add only their own levels.
       return join === Array.prototype.join
         ? joinPrice(join, self, [])

@@ -8,6 +8,8 @@ const JOIN_STEPS = 24;
 const SLOTS = 0x1_0000;
 /** V8 asks the system for the memory of each longer text. */
 const LARGE_TEXT = 65_536;
+/** A longer text may be a chain of so many parts that the collector is slow to follow it. */
+const CHAINED_TEXT = 0x20_0000;
 
 /** By length: how many joined texts have not been read. */
 const unread = new Uint32Array(SLOTS);
@@ -33,6 +35,7 @@ export function joined<Value>(text: Value, reusedLength = 0): Value {
   beginCall();
   lastLength = typeof text === "string" ? text.length : -1;
   if (typeof text !== "string" || text.length < SHORT_TEXT || meter.call === undefined) return text;
+  if (text.length > CHAINED_TEXT) chargeSize(2 * JOIN_STEPS);
   const slot = slotOf(text);
   slotsUsed = Math.max(slotsUsed, slot + 1);
   unread[slot] = (unread[slot] as number) + 1;

@@ -231,7 +231,7 @@ const OF_ALL_LISTS = {
   at: withNumbers,
   "keys values entries": fixed(2 * STEPS.object),
   "forEach reduce reduceRight": eachItem(2),
-  "map filter": eachItem(3, after(memorySteps)),
+  "map filter": eachItem(3, after(memorySteps, fixed(2 * STEPS.entry))),
   "some every find findIndex findLast findLastIndex": nested(calling(0, untilFound)),
   "includes indexOf lastIndexOf": searching,
   "sort toSorted": nested(calling(0, sorting)),
@@ -244,7 +244,7 @@ const copying = before((self, args) => STEPS.object + passSteps(self, STEPS.item
 
 /** Lists, typed arrays and their buffers. */
 export const LIST_PRICES: PriceList = {
-  Array: { isArray: null, of: after(memorySteps), from: nested(calling(1, from)) },
+  Array: { isArray: null, of: after(memorySteps, fixed(2 * STEPS.entry)), from: nested(calling(1, from)) },
   "Array.prototype": {
     ...OF_ALL_LISTS,
     pop: null,

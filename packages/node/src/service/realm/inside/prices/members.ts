@@ -91,9 +91,12 @@ export function newListSteps(length: number): number {
 
 /** The receiver of `push` or `pop`. Through a proxy, V8 defines each item and the length on its slowest path. */
 export function resized<List>(list: List): List {
-  if (list === lastOwner || !Array.isArray(list)) return list;
-  if (isProxy(list)) chargeSize(5 * MEMBER_STEPS);
-  else lastOwner = list;
+  if (!Array.isArray(list)) return list;
+  if (list !== lastOwner && isProxy(list)) chargeSize(5 * MEMBER_STEPS);
+  else {
+    lastOwner = list;
+    if (list.length > GAP_MAX && SPARSE_LISTS.has(list)) chargeSize(MEMBER_STEPS);
+  }
   return list;
 }
 

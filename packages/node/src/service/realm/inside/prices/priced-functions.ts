@@ -7,13 +7,12 @@ import { chargeKeys } from "./hash-keys.ts";
 import { read } from "./joined-texts.ts";
 import { newListSteps } from "./members.ts";
 import { printed } from "./operators.ts";
-import { after, type BuiltIn, before, chargeSize, lengthOf, memorySteps, type Price } from "./sizes.ts";
+import { after, type BuiltIn, before, chargeSize, lengthOf, memorySteps, type Price, STEPS } from "./sizes.ts";
 
 const meter = sharedMeter;
 const CALL_STEPS = 24;
 const { apply, construct } = Reflect;
 const { call } = Function.prototype;
-const CONTAINERS = [Map, Set, Object.getPrototypeOf(Int8Array)];
 /** V8 makes the error for calling this value's `call`. */
 const NO_FUNCTION = Object.freeze({ call: 0 });
 
@@ -61,11 +60,14 @@ function withOwnCall(given: BuiltIn): object {
 
 const pricedClasses = new WeakMap<object, BuiltIn>();
 const bySource = before((_, [source]) => 300 + 100 * lengthOf(source));
-const byResult = after((made, _, [source]) => {
+const byResult = after((made) => {
   if (!isSet(made) && !isMap(made)) return 100 + 2 * memorySteps(made);
   chargeKeys((isSet(made) ? Set : Map).prototype.keys.call(made), made);
-  return 100 + memorySteps(made) + 20 * lengthOf(source);
+  return 100 + memorySteps(made);
 });
+const ofTable = before((_, [source]) => 20 * lengthOf(source), byResult);
+/** V8 copies from another typed array in one piece. */
+const ofTypedArray = before((_, [source]) => (ArrayBuffer.isView(source) ? 0 : STEPS.item * lengthOf(source)), byResult);
 /** V8 allocates the room for a length at once. */
 const byLength = before((_, [length]) => (typeof length === "number" ? newListSteps(length) : 0), byResult);
 const ofError = before((_, args) => {
@@ -87,7 +89,8 @@ function pricedClass(given: BuiltIn): BuiltIn {
   if (extendsClass(RegExp)) return pricedVersion(given, bySource);
   if (extendsClass(Error)) return pricedVersion(given, ofError);
   if (extendsClass(Array)) return pricedVersion(given, byLength);
-  return CONTAINERS.some(extendsClass) ? pricedVersion(given, byResult) : given;
+  if (extendsClass(Map) || extendsClass(Set)) return pricedVersion(given, ofTable);
+  return extendsClass(Object.getPrototypeOf(Int8Array)) ? pricedVersion(given, ofTypedArray) : given;
 }
 
 /** For a built-in that calls its argument at this place, as in `texts.map(Number)`. */
