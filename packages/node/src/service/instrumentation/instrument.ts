@@ -57,8 +57,8 @@ class Instrumenter {
   #frame: FunctionFrame | undefined;
 
   constructor(source: string, { countsSizes, markedMembers }: Instrumentation) {
-this.#source = source;
-this.#parameters = countsSizes ? new PricedParameters(source, this.#insertions) : undefined;
+    this.#source = source;
+    this.#parameters = countsSizes ? new PricedParameters(source, this.#insertions) : undefined;
     this.#expressions = new (countsSizes ? PricedExpressions : CountedExpressions)(this.#wraps);
     this.#marks = markedMembers ? new MarkedMembers(this.#wraps) : undefined;
   }
@@ -66,8 +66,11 @@ this.#parameters = countsSizes ? new PricedParameters(source, this.#insertions) 
   instrument(): string {
     this.#visit(
       parseScript(
-this.#source,
-        (node) => {this.#expressions.note?.(node);this.#parameters?.note(node);},
+        this.#source,
+        (node) => {
+          this.#expressions.note?.(node);
+          this.#parameters?.note(node);
+        },
         (at) => this.#omittedSemicolons.add(at),
       ),
     );
@@ -154,8 +157,8 @@ this.#source,
     const body = node.body.type === "BlockStatement" ? node.body.body : node.body;
     const sizes = this.#expressions.beginBlock?.(node.params);
     const closeParameters = this.#parameters?.open(node);
-const parameterSteps = this.#visitAll(node.params);
-closeParameters?.();
+    const parameterSteps = this.#visitAll(node.params);
+    closeParameters?.();
     const declarations = this.#expressions.beginBody?.();
     const steps = Math.ceil(FUNCTION_STEPS + parameterSteps + this.#visitValue(body));
     frame.close(steps, (declarations?.() ?? "") + (sizes?.() ?? ""));

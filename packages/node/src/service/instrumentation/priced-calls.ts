@@ -81,8 +81,7 @@ export class PricedCalls {
     if (nameOf(called) === "eval") {
       // Any other callee would make the evaluation an indirect one.
       if (given[0] && !isSpread(given[0])) this.#wraps.add(given[0], `${RUNTIME}.source(eval,`, ")");
-    } else if (called.type !== "Identifier" || this.withDepth === 0)
-      this.#wraps.pass(callee, "priced");
+    } else if (called.type !== "Identifier" || this.withDepth === 0) this.#wraps.pass(callee, "priced");
   }
 
   /** `a.b(c)` becomes `method((receiver = a).b).call(receiver, c)`. */

@@ -1,5 +1,12 @@
 import type * as Acorn from "acorn";
-import { clonedSpreadOf, conversionDefinedBy, endsWithRest, isPath, isSmall, isSpread } from "./expression-kinds.ts";
+import {
+  clonedSpreadOf,
+  conversionDefinedBy,
+  endsWithRest,
+  isPath,
+  isSmall,
+  isSpread,
+} from "./expression-kinds.ts";
 import { labelledCall, RUNTIME } from "./insertions.ts";
 import { entrySizeStepsOf, nameOf, sizeStepsOf } from "./node-steps.ts";
 import type { Planner } from "./planner.ts";

@@ -50,9 +50,7 @@ export class PricedParameters {
     const nameAt = (at: number): string => `${RUNTIME}Given${at}`;
     // The function's `length` ends at the first default value.
     const names = params.map((each, at) => nameAt(at) + (each === patternOf(each) ? "" : "=void 0"));
-    const values = params.map((each, at) =>
-      sourceOf(each, nameAt(at)),
-    );
+    const values = params.map((each, at) => sourceOf(each, nameAt(at)));
     this.#insertions.add(params[0]?.start as number, `${names},...{${RUNTIME}:[`);
     return `]=[${values}],`;
   }

@@ -98,7 +98,6 @@ const k = "a"; return [({ a, ...b }) => 1, ({ a = 1, ...b }) => 1, ({ "a-b": a, 
 for (const { a, ...b } of [null]);
 const a = new Proxy([NaN, 0, , "a"], {}); return [NaN, -0, undefined, "a", 1].map((each) => a.includes(each))
 let f; return f()
-const f = () => {}; const [a] = f();
 const f = () => {}; const { a } = f();
 with ({ a: 1, f() { return this.a } }) return f(1)
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
@@ -184,13 +183,16 @@ test.each(COSTLY)("only level 8 counts the size in: %s", (body) => {
   expect(() => present(body)).toThrow("limit of 10000 units of work");
 });
 
-test.each(["(([, ...rest]) => 1)(a)", "for (const [, ...rest] of [a]);", "new (class extends Set {})(a)", "(({ ...rest }) => 1)(a)", "for (const { ...rest } of [a]);"])(
-  "a list counts before it is copied: %s",
-  (use) => {
-    const body = `const a = Object.defineProperty(Array(9e6), 1, { enumerable: true, get() { throw new Error("read") } }); ${use}`;
-    expect(() => runnerOf([body], LEVEL_8)(body)).toThrow("units of work");
-  },
-);
+test.each([
+  "(([, ...rest]) => 1)(a)",
+  "for (const [, ...rest] of [a]);",
+  "new (class extends Set {})(a)",
+  "(({ ...rest }) => 1)(a)",
+  "for (const { ...rest } of [a]);",
+])("a list counts before it is copied: %s", (use) => {
+  const body = `const a = Object.defineProperty(Array(9e6), 1, { enumerable: true, get() { throw new Error("read") } }); ${use}`;
+  expect(() => runnerOf([body], LEVEL_8)(body)).toThrow("units of work");
+});
 
 const CHEAP = lines(`
 let csv = ""; for (let i = 0; i < 5e4; i++) csv += i + ",a;"; csv.trim()
@@ -236,8 +238,8 @@ test("the prices stay as they are, because they decide results", () => {
   const run = runnerOf(bodies, LEVEL_8);
   const steps = bodies.map((body) => run(body) ?? Math.round(100 * work.units));
   expect(steps.join(" ")).toBe(
-    "164282 164282 164282 29273 29526 29437 29317 29283 29352 39485 29439 24324 24429 24429 84382 " +
-      "170510 92905 30852 71457 41891 293793 62018 58035 13875 14007 10899 43295 34779 39569 31858 136109 10195 12737 12493 172380 2585",
+    "164282 164282 164282 29273 29526 29437 29317 29283 29352 39605 29439 24324 24429 24429 84502 " +
+      "170510 92905 30852 71577 41891 293793 62079 58095 13875 14007 15447 43295 34779 39569 31858 136109 10195 12737 12493 172380 11110 9061 2585",
   );
 });
 

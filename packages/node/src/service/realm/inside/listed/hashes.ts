@@ -94,8 +94,9 @@ export const HASH_FUNCTIONS: Members = {
   createHash: (hash: unknown) =>
     withMethods(callCrypto("createHash", 0, listedHash(hash)), "update digest copy"),
   createHmac: (hash: unknown, key: unknown) => {
-countSizeSteps(KEPT_STEPS.nativeObject);
-return withMethods(callCrypto("createHmac", 0, listedHash(hash), forNode(key)), "update digest");},
+    countSizeSteps(KEPT_STEPS.nativeObject);
+    return withMethods(callCrypto("createHmac", 0, listedHash(hash), forNode(key)), "update digest");
+  },
   hash: (hash: unknown, data: unknown, encoding: unknown) =>
     fromNode(callCrypto("hash", 0, listedHash(hash), forNode(data), forNode(encoding))),
   timingSafeEqual: (...args: unknown[]) => callMethod(nodeCrypto, "timingSafeEqual", args),

@@ -7,7 +7,16 @@ import { chargeKeys } from "./hash-keys.ts";
 import { read } from "./joined-texts.ts";
 import { newListSteps } from "./members.ts";
 import { printed } from "./operators.ts";
-import { after, type BuiltIn, before, chargeSize, lengthOf, memorySteps, type Price, STEPS } from "./sizes.ts";
+import {
+  after,
+  type BuiltIn,
+  before,
+  chargeSize,
+  lengthOf,
+  memorySteps,
+  type Price,
+  STEPS,
+} from "./sizes.ts";
 
 const meter = sharedMeter;
 const CALL_STEPS = 24;
@@ -67,7 +76,10 @@ const byResult = after((made) => {
 });
 const ofTable = before((_, [source]) => 20 * lengthOf(source), byResult);
 /** V8 copies from another typed array in one piece. */
-const ofTypedArray = before((_, [source]) => (ArrayBuffer.isView(source) ? 0 : STEPS.item * lengthOf(source)), byResult);
+const ofTypedArray = before(
+  (_, [source]) => (ArrayBuffer.isView(source) ? 0 : STEPS.item * lengthOf(source)),
+  byResult,
+);
 /** V8 allocates the room for a length at once. */
 const byLength = before((_, [length]) => (typeof length === "number" ? newListSteps(length) : 0), byResult);
 const ofError = before((_, args) => {
