@@ -2,6 +2,8 @@ import { countSize } from "../values/function-guard.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 import { Draft, isIndex } from "./draft.ts";
 
+/** V8 keeps the items of a longer list outside its young generation, where moving them is slower. */
+const LARGE_LIST = 16_384;
 /**
  * The maximum number of items that are spread into one call of `splice`, to stay within the engine's stack.
  */
@@ -161,6 +163,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const stepsToMove = this.#isSparse ? 2 * SIZE_STEPS.item : SIZE_STEPS.movedItem;
     const moved = removed === inserted.length ? 0 : rest - removed;
     countSize(2 * SIZE_STEPS.item * (2 * removed + inserted.length) + stepsToMove * moved);
+    if (inserted.length > removed && moved > LARGE_LIST) countSize(SIZE_STEPS.displacedItem * moved);
     for (const item of inserted) this.countStored(item);
   }
 

@@ -82,6 +82,8 @@ export const SIZE_STEPS = {
   /** An item of a plain state's list that is visited, and one that is only moved. */
   item: 8,
   movedItem: 0.0625,
+  /** In addition for an item of a long list that an insertion moves. */
+  displacedItem: 0.5,
   /** Any operation on an object or list of a plain state, and a change. */
   access: 70,
   change: 400,

@@ -2,6 +2,7 @@
 import { types } from "node:util";
 import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
 import { equality } from "../prices/operators.ts";
+import { lengthOf } from "../prices/sizes.ts";
 import { converted } from "./conversions.ts";
 import { KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { refuseUnlisted } from "./unlisted.ts";
@@ -44,6 +45,8 @@ export function isDeepEqual(first: unknown, second: unknown, isStrict: boolean):
 /** Returns false if the objects have different keys. */
 function addParts(one: object, other: object, pairs: Pair[]): boolean {
   countSteps(10 * sizeOf(one, other));
+  // Each index becomes a text.
+  if (meter.countsSizes && Array.isArray(one)) countSizeSteps(80 * (lengthOf(one) + lengthOf(other)));
   const [keys, otherKeys] = [Object.keys(one), Object.keys(other)];
   countSteps(10 * (keys.length + otherKeys.length));
   countSizeSteps(30 * (keys.length + otherKeys.length));

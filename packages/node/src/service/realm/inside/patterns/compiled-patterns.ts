@@ -15,7 +15,7 @@ const FREE_STEPS = 5_000_000;
 /** If the kept patterns have cost more, the next call begins without them. */
 const KEPT_STEPS_MAX = 10_000_000;
 const LOOKUP_STEPS = 16;
-const ERROR_STEPS = 1_000;
+const ERROR_STEPS = 2_500;
 
 const getter = <Value>(name: string) =>
   Reflect.getOwnPropertyDescriptor(RegExp.prototype, name)?.get as (this: unknown) => Value;

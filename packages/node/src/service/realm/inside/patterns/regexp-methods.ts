@@ -197,6 +197,7 @@ export function split(regExp: RegExp, given: unknown, limit: unknown): unknown[]
   const pattern = plainPattern(regExp);
   if (pattern === undefined || regExp.sticky)
     return apply(prototype[Symbol.split], withCopy(regExp, "y"), [text, limit]);
+  countSizeSteps(3 * MATCH_STEPS);
   const countMax = limitOf(limit);
   if (text === "") return countMax > 0 && pattern.find(text, 0) === null ? [text] : [];
   if (!pattern.mayBeEmpty) return piecesOf(pattern, text, countMax).pieces;

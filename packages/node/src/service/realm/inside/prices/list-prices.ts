@@ -85,22 +85,24 @@ function chargeComparisons(list: unknown, sought: unknown, length: number, from:
   }
 }
 
-const searching: Price = (builtIn, self, args) => {
-  const [length, steps] = [itemsIn(self), typeof args[0] === "string" ? 1 : 0.25];
-  const from = positionAt(args, 1, length, 0);
-  chargeComparisons(self, args[0], length, builtIn.name === "lastIndexOf" ? length : from);
-  if (builtIn === Array.prototype.includes && isProxy(self) && args.length === 1)
-    return includesThroughProxy(self as unknown[], args[0], length);
-  if (builtIn.name === "includes" || (length > 0x10_0000 && !isView(self))) {
-    chargeSize(passSteps(self, steps, length));
-    return apply(builtIn, self, args);
-  }
-  const at = apply(builtIn, self, args) as number;
-  const end = args.length > 1 ? from : length;
-  const passed = builtIn.name === "indexOf" ? (at < 0 ? length : at) - from : end - at;
-  chargeSize(passSteps(self, steps, passed));
-  return at;
-};
+const searching =
+  (method: "includes" | "indexOf" | "lastIndexOf"): Price =>
+  (builtIn, self, args) => {
+    const [length, steps] = [itemsIn(self), typeof args[0] === "string" ? 1 : 0.25];
+    const from = positionAt(args, 1, length, 0);
+    chargeComparisons(self, args[0], length, method === "lastIndexOf" ? length : from);
+    if (builtIn === Array.prototype.includes && isProxy(self) && args.length === 1)
+      return includesThroughProxy(self as unknown[], args[0], length);
+    if (method === "includes" || (length > 0x10_0000 && !isView(self))) {
+      chargeSize(passSteps(self, steps, length));
+      return apply(builtIn, self, args);
+    }
+    const at = apply(builtIn, self, args) as number;
+    const end = args.length > 1 ? from : length;
+    const passed = method === "indexOf" ? (at < 0 ? length : at) - from : end - at;
+    chargeSize(passSteps(self, steps, passed) + (isProxy(self) ? 5 * STEPS.entry : 0));
+    return at;
+  };
 
 /** A list of the state is too costly to charge for the items behind a match. */
 function includesThroughProxy(list: unknown[], sought: unknown, length: number): boolean {
@@ -185,7 +187,7 @@ function concatSteps(self: unknown, args: unknown[]): number {
     Array.isArray(self) &&
     !isProxy(self) &&
     !Array.isArray(Object.getPrototypeOf(Object(Object.getPrototypeOf(self))));
-  let steps = isPlain ? STEPS.entry : 200;
+  let steps = isPlain ? STEPS.entry : 400;
   for (const each of [self, ...args])
     steps += 6 + (Array.isArray(each) ? passSteps(each, isPlain ? STEPS.item : 20) : 0);
   return steps;
@@ -233,7 +235,9 @@ const OF_ALL_LISTS = {
   "forEach reduce reduceRight": eachItem(2),
   "map filter": eachItem(3, after(memorySteps, fixed(2 * STEPS.entry))),
   "some every find findIndex findLast findLastIndex": nested(calling(0, untilFound)),
-  "includes indexOf lastIndexOf": searching,
+  includes: searching("includes"),
+  indexOf: searching("indexOf"),
+  lastIndexOf: searching("lastIndexOf"),
   "sort toSorted": nested(calling(0, sorting)),
   reverse: before((self) => passSteps(self, 0.5)),
   join: nested(joinPrice),
@@ -263,6 +267,7 @@ export const LIST_PRICES: PriceList = {
     copyWithin: before((self) => 2 * STEPS.slowItem * itemsIn(self), withNumbers),
     concat: before(concatSteps),
     flat: nested((builtIn, self, args) => {
+      chargeSize(3 * STEPS.entry);
       chargeFlat(self, numberAt(args, 0, 1));
       return apply(builtIn, self, args);
     }),
