@@ -83,7 +83,7 @@ export const SIZE_STEPS = {
   item: 8,
   movedItem: 0.0625,
   /** In addition for an item of a long list that an insertion moves. */
-  displacedItem: 0.5,
+  displacedItem: 1.5,
   /** Any operation on an object or list of a plain state, and a change. */
   access: 70,
   change: 400,

@@ -85,24 +85,25 @@ function chargeComparisons(list: unknown, sought: unknown, length: number, from:
   }
 }
 
-const searching =
-  (method: "includes" | "indexOf" | "lastIndexOf"): Price =>
-  (builtIn, self, args) => {
-    const [length, steps] = [itemsIn(self), typeof args[0] === "string" ? 1 : 0.25];
-    const from = positionAt(args, 1, length, 0);
-    chargeComparisons(self, args[0], length, method === "lastIndexOf" ? length : from);
-    if (builtIn === Array.prototype.includes && isProxy(self) && args.length === 1)
-      return includesThroughProxy(self as unknown[], args[0], length);
-    if (method === "includes" || (length > 0x10_0000 && !isView(self))) {
-      chargeSize(passSteps(self, steps, length));
-      return apply(builtIn, self, args);
-    }
-    const at = apply(builtIn, self, args) as number;
-    const end = args.length > 1 ? from : length;
-    const passed = method === "indexOf" ? (at < 0 ? length : at) - from : end - at;
-    chargeSize(passSteps(self, steps, passed) + (isProxy(self) ? 5 * STEPS.entry : 0));
-    return at;
-  };
+function search(method: string, builtIn: BuiltIn, self: unknown, args: unknown[]): unknown {
+  const [length, steps] = [itemsIn(self), typeof args[0] === "string" ? 1 : 0.25];
+  const from = positionAt(args, 1, length, method === "lastIndexOf" ? length : 0);
+  chargeComparisons(self, args[0], length, method === "lastIndexOf" ? length : from);
+  if (builtIn === Array.prototype.includes && isProxy(self) && args.length === 1)
+    return includesThroughProxy(self as unknown[], args[0], length);
+  if (method === "includes" || (length > 0x10_0000 && !isView(self))) {
+    chargeSize(passSteps(self, steps, length));
+    return apply(builtIn, self, args);
+  }
+  const at = apply(builtIn, self, args) as number;
+  const end = at < 0 && method === "indexOf" ? length : at;
+  chargeSize(passSteps(self, steps, Math.abs(end - from)) + (isProxy(self) ? 5 * STEPS.entry : 0));
+  return at;
+}
+
+function searching(method: "includes" | "indexOf" | "lastIndexOf"): Price {
+  return (builtIn, self, args) => search(method, builtIn, self, args);
+}
 
 /** A list of the state is too costly to charge for the items behind a match. */
 function includesThroughProxy(list: unknown[], sought: unknown, length: number): boolean {

@@ -118,7 +118,7 @@ function chargeRoom(owner: object, index: number): void {
   else if (index - Math.max(room, length) < GAP_MAX && length <= DENSE_LENGTH_MAX) {
     rooms().set(owner, 1.5 * index + FIRST_ROOM);
     // The earlier room stays in memory while V8 copies its items.
-    chargeSize(1.5 * STEPS.item * (1.5 * index + FIRST_ROOM - Math.max(room, length)));
+    chargeSize(2 * STEPS.item * (1.5 * index + FIRST_ROOM - Math.max(room, length)));
   } else {
     // Queries of one replica share frozen lists with the commands.
     if (Array.isArray(owner) && Object.isExtensible(owner)) noteSparseItem(owner, index);
