@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { FaultModel } from "../kernel/fault-model.ts";
 import { UNMEASURED_LINKS } from "../kernel/peer-links.ts";
 import { Transit } from "../kernel/transit.ts";
-import { BatchPacer } from "./batch-pacer.ts";
+import { BatchPacer, type Waiting } from "./batch-pacer.ts";
 import type { Effect } from "./effects.ts";
 import { Port } from "./port.ts";
 
@@ -67,3 +67,29 @@ test.each([
     expect(pacer.ready({ count: 1, ...busy })).toBe(isReady);
   },
 );
+
+/** The number of proposals in two seconds, on links of 20 ms, if an item arrives every 10 ms. */
+function countProposals(latency: number, waiting: Partial<Waiting> = {}): number {
+  let now = 0;
+  const links = { ...UNMEASURED_LINKS, now: () => now };
+  const { pacer } = made({ links, idleRoundTrip: 20_000 } as Transit);
+  const times: number[] = [];
+  for (; now < 2_000_000; now += 10_000) {
+    if (times.includes(now - latency)) pacer.onCompleted();
+    pacer.onTimer();
+    if (!pacer.ready({ count: 1, ...busy, ...waiting })) continue;
+    pacer.proposed(1);
+    times.push(now);
+  }
+  return times.length;
+}
+
+test("while proposals queue, further ones become rare unless they are full", () => {
+  expect(countProposals(100_000)).toBe(200);
+  expect(countProposals(1_000_000)).toBeLessThan(25);
+  expect(countProposals(1_000_000, { full: true })).toBe(200);
+});
+
+test("a crowd's requests are collected for 0.2 s", () => {
+  expect(countProposals(10_000, { isCrowd: true })).toBe(9);
+});

@@ -1,8 +1,14 @@
+import { QUEUE_MICROS } from "../kernel/flow.ts";
 import type { Micros, TimerId } from "../kernel/ids.ts";
 import type { Transit } from "../kernel/transit.ts";
 import type { Port } from "./port.ts";
 
-type Distance = Pick<Transit, "isLimitedByDistance" | "links">;
+type Distance = Pick<Transit, "isLimitedByDistance" | "links" | "idleRoundTrip">;
+
+/** Without queues, a proposal completes within this many round trips. */
+const ROUND_TRIPS = 4;
+/** Proposals that are not full are apart by this share of the time that the oldest one in flight has queued. */
+const SPACING = 0.75;
 
 /** The state of a proposer's queue, as passed to {@link BatchPacer.ready}. */
 export interface Waiting {
@@ -17,6 +23,8 @@ export interface Waiting {
    * restarting.
    */
   readonly held?: boolean;
+  /** Whether many clients wait for permits. Their requests arrive one by one, so they are collected for longer. */
+  readonly isCrowd?: boolean;
 }
 
 /**
@@ -29,7 +37,8 @@ export interface Waiting {
  * time, share one proposal, which saves signatures.
  *
  * On long links, a proposal in flight does not mean that the replicas are busy. While they are not, an item
- * does not wait for such a proposal if that is older than the delay.
+ * does not wait for such a proposal if that is older than the delay. While proposals wait in queues,
+ * further small ones would only add votes to these queues, so they become rarer.
  */
 export class BatchPacer {
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
@@ -38,6 +47,8 @@ export class BatchPacer {
   readonly #delay: Micros;
   readonly #transit: Distance | undefined;
   #proposedAt: Micros = 0;
+  /** When the proposals in flight were made, oldest first. */
+  readonly #times: Micros[] = [];
   /** Number of items proposed since the proposer was last idle. */
   #inFlight = 0;
   /** The queue length at which an idle proposer proposes without waiting for the delay. */
@@ -60,18 +71,32 @@ export class BatchPacer {
     if (waiting.idle && this.#inFlight > 0) {
       this.#targetLength = this.#inFlight + waiting.count;
       this.#inFlight = 0;
+      this.#times.length = 0;
     }
     if (waiting.count === 0) return false;
     const isTime =
       waiting.full ||
       this.#hasDelayPassed ||
       (waiting.idle ? waiting.count >= this.#targetLength : this.#maySkipDelay);
-    if (isTime && waiting.held !== true) return true;
+    if (isTime && waiting.held !== true && !this.#isTooSoon(waiting)) return true;
     if (!this.#isTimerSet) {
       this.#isTimerSet = true;
       this.#port.setTimer(this.#timer, this.#delay);
     }
     return false;
+  }
+
+  #isTooSoon({ full, isCrowd }: Waiting): boolean {
+    const [transit, oldest] = [this.#transit, this.#times[0]];
+    if (full || !transit?.idleRoundTrip || (oldest === undefined && !isCrowd)) return false;
+    const now = transit.links.now();
+    const queued = now - (oldest ?? now) - ROUND_TRIPS * transit.idleRoundTrip - QUEUE_MICROS.link;
+    return now - this.#proposedAt < Math.max(SPACING * queued, isCrowd ? QUEUE_MICROS.coordinator : 0);
+  }
+
+  /** Records that the oldest proposal has completed, or all except the newest `left`. */
+  onCompleted(left: number = this.#times.length - 1): void {
+    while (this.#times.length > Math.max(0, left)) this.#times.shift();
   }
 
   get #maySkipDelay(): boolean {
@@ -83,6 +108,7 @@ export class BatchPacer {
   proposed(count: number): void {
     this.#inFlight += count;
     this.#proposedAt = this.#transit?.links.now() ?? 0;
+    if (count > 0) this.#times.push(this.#proposedAt);
     this.#targetLength = Math.max(1, count);
     this.#hasDelayPassed = false;
     if (this.#isTimerSet) this.#port.cancelTimer(this.#timer);

@@ -87,6 +87,8 @@ export class Transit {
   readonly missedBytes: Map<InstanceId, number> = new Map();
   /** The round trip of urgent messages, with the delays of busy processors. */
   roundTrip: Micros = 0;
+  /** The round trip without load; 0 if unknown. */
+  idleRoundTrip: Micros = 0;
   /** The part of the round trip that is due to load. A peak fades over about a second. */
   loadDelay: Micros = 0;
   /** The least time after which a vote or a question is repeated. */
@@ -172,6 +174,7 @@ export class Transit {
     // Votes overtake a backlog. But a view change is long, and its early repeats would fill a thin link.
     const queueDelay = Math.min(this.batchSeconds * BACKLOG_MICROS, this.#confirmed(queueDelays));
     this.roundTrip = Math.min(timeout, this.#confirmed(roundTrips));
+    this.idleRoundTrip = this.#confirmed(connected.map((link) => link.roundTrip - (link.loadDelay ?? 0)));
     this.retryDelay = 2 * this.roundTrip + queueDelay;
     this.isQueueing = queueDelay > QUEUE_MICROS.link || this.links.areSaturated;
     if (queueDelay > QUEUE_MICROS.link || this.#senderCount >= this.#faults.quorum)

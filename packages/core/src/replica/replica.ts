@@ -358,9 +358,9 @@ export class Replica {
   #listParts(): SuperiorParts & TimedParts {
     return {
       ...{ options: this.#options, state: this.#state, orderer: this.#orderer, history: this.#history },
-      ...{ handler: this.#handler, window: this.#batches.window, proofs: this.#proofs, pump: this.#pump },
+      ...{ handler: this.#handler, batches: this.#batches, proofs: this.#proofs, pump: this.#pump },
       ...{ checkpointer: this.#checkpointer, work: this.#work, reads: this.reads, queries: this.queries },
-      ...{ notices: this.notices, balancer: this.#balancer, timed: this.#batches.timed },
+      ...{ notices: this.notices, balancer: this.#balancer },
       ...{ clock: this.#clock, batches: this.#batches },
     };
   }

@@ -75,6 +75,7 @@ export class OrderPrimary {
     // (dqbft.md 6).
     if (log.accepted < lastProposed) return null;
     const idle = order.decided >= lastProposed;
+    this.#pacer.onCompleted(lastProposed - order.decided);
     const available = this.#queue.available();
     // A slot for each move of a crowd would fill a thin link with votes. Moves go with the next reference instead.
     const hasFewMoves = assignments.waiting > 0 && assignments.waiting < context.parameters.assignmentsMax;

@@ -53,6 +53,11 @@ export class BatchSource implements Batches {
     this.#mayPassDisk = true;
   }
 
+  /** Called when an own batch has executed or was dropped. */
+  onCompleted(): void {
+    this.#pacer.onCompleted();
+  }
+
   get waiting(): boolean {
     return (
       this.#options.handler.queuedRequests + this.timed.waiting.length > 0 && !this.#options.epoch.hasEnded
@@ -78,7 +83,8 @@ export class BatchSource implements Batches {
       const { queuedRequests: count, hasFullBatch, queuedBytes } = handler;
       const batchBytes = this.window?.batchBytes ?? parameters.batchBytes;
       const held = count > 0 && (checkpointer.holds(queuedBytes) || !this.#hasRoom(queuedBytes, idle));
-      if (!this.#pacer.ready({ count, full: hasFullBatch || queuedBytes >= batchBytes, idle, held }))
+      const full = hasFullBatch || queuedBytes >= batchBytes;
+      if (!this.#pacer.ready({ count, full, idle, held, isCrowd: handler.gate.isContended }))
         return this.#mayPassDisk ? this.#lightBatch() : null;
       const requests = handler.takeBatch(batchBytes);
       this.#pacer.proposed(requests.length);

@@ -11,10 +11,9 @@ import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import { fromGenesis } from "../epochs/slot-offset.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { WORK_LIMITS } from "../execution/time/work-limits.ts";
+import type { BatchSource } from "../intake/batch-source.ts";
 import type { ClientNotices } from "../intake/client-notices.ts";
-import type { ProposalWindow } from "../intake/proposal-window.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
-import type { TimedBatches } from "../intake/timed-batches.ts";
 import type { ClientBalancer } from "../peers/client-balancer.ts";
 import type { CertifiedReads } from "../reads/certified-reads.ts";
 import type { StateQueries } from "../reads/state-queries.ts";
@@ -29,8 +28,7 @@ export interface SuperiorParts {
   readonly orderer: Orderer;
   readonly history: HistoryObserver | undefined;
   readonly handler: RequestHandler;
-  readonly window: ProposalWindow | undefined;
-  readonly timed: TimedBatches;
+  readonly batches: BatchSource;
   readonly proofs: ExecutionProofs;
   readonly notices: ClientNotices;
   readonly balancer: ClientBalancer | undefined;
@@ -77,15 +75,16 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
     },
     hasBacklog: () => partsOf().state.executor.rounds.hasBacklog,
     forward: (client) => !partsOf().notices.leavesToClient(client) && partsOf().handler.forward(client),
-    disseminated: (value) => partsOf().window?.onTaken(value),
+    disseminated: (value) => partsOf().batches.window?.onTaken(value),
     dropped: (value) => {
-      const { window, handler, options } = partsOf();
-      window?.remove(value);
+      const { batches, handler, options } = partsOf();
+      batches.window?.remove(value);
+      batches.onCompleted();
       handler.onDropped(requestsOf(value, options.hash));
     },
-    readClock: (subject, then) => partsOf().timed.witness.sign(subject, then),
+    readClock: (subject, then) => partsOf().batches.timed.witness.sign(subject, then),
     moved: () => {
-      partsOf().timed.onMoved();
+      partsOf().batches.timed.onMoved();
       partsOf().handler.onMoved();
     },
   };
@@ -116,7 +115,7 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   const { executor, members: epoch } = state;
   if (epoch.hasEnded) return;
   parts.pump.onExecuted();
-  parts.window?.onTaken(ordered.value);
+  parts.batches.window?.onTaken(ordered.value);
   const whole = withReading(ordered, options.hash);
   const delivery = fromGenesis(whole, epoch);
   const { commands, steps, chargedWork, checkpointRequests } = executor;
@@ -145,7 +144,8 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
     parts.balancer?.onExecuted(delivery.coordinator, requestsOf(delivery.value, options.hash));
   if (delivery.coordinator !== options.self) return;
   const requests = requestsOf(delivery.value, options.hash);
-  parts.timed.onDelivered(requestsOf(ordered.value, options.hash), requests);
+  parts.batches.timed.onDelivered(requestsOf(ordered.value, options.hash), requests);
+  parts.batches.onCompleted();
   handler.onDelivered(requests);
   parts.notices.onDelivered(requests);
 }
