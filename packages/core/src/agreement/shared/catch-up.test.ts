@@ -94,6 +94,19 @@ class Stage implements InstanceRules<TestSlot> {
   }
 }
 
+test("on connections, no vote is repeated while earlier slots are being decided", () => {
+  const stage = new Stage(1, new Transit(2, FaultModel.hybrid(N), UNMEASURED_LINKS, 1_000));
+  stage.known = 4;
+  stage.catchUp.arm();
+  for (const decided of [1, 2, 3, 3]) {
+    stage.decide(decided);
+    stage.expire();
+  }
+  expect(stage.helped).toEqual([]);
+  stage.expire();
+  expect(stage.helped).toEqual(["4 at 1"]);
+});
+
 test("a slot is helped from the second tick on, until it is delivered, and then the timer rests", () => {
   const stage = new Stage(1);
   stage.known = 2;

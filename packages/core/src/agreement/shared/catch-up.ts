@@ -99,6 +99,7 @@ export class CatchUp<Slot extends WaitingSlot> {
   /** The value of `#claimedSlot` when the timer started. Later slots may still be in transit. */
   #claimedAtTimerStart: SequenceNumber = 0;
   #knownAtTimerStart: SequenceNumber = 0;
+  #decidedAtTimerStart: SequenceNumber = 0;
   #stall: Stall | null = null;
   /** The slots up to this one were proposed before the wait for the leader's bytes began. */
   #overdueUpTo: SequenceNumber = 0;
@@ -143,6 +144,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     this.#isTimerSet = true;
     this.#claimedAtTimerStart = this.#claimedSlot;
     this.#knownAtTimerStart = this.#progress.known;
+    this.#decidedAtTimerStart = this.#progress.decided;
     const pause = pullPause(this.#context, this.#ticksWithoutProgress);
     this.#context.port.setTimer(PULL_TIMER, Math.max(pause, this.#rules.retryDelay ?? 0));
   }
@@ -288,7 +290,9 @@ export class CatchUp<Slot extends WaitingSlot> {
       this.#overdueUpTo = Math.max(this.#overdueUpTo, stall.seq);
       this.#askAgain(stall);
     }
-    this.#retryStalledSlots();
+    // An open connection loses nothing, so the votes for later slots queue behind those that have just arrived.
+    if (this.#progress.decided === this.#decidedAtTimerStart || this.#context.transit === undefined)
+      this.#retryStalledSlots();
   }
 
   /** After a failed Pull, every other attempt asks by digest: a replica drops the proposals of a configuration that it does not know yet. */

@@ -108,8 +108,15 @@ test("a slot that is decided and not ordered for a whole period is named, with a
   expect([unordered, around.effects]).toEqual([[1], []]);
 });
 
+test("while most instances wait for the order, a replica relays only its own header", () => {
+  for (let instance = 0; instance < N; instance += 1) accept(instance, 1);
+  relays.onTimer();
+  relays.onTimer();
+  expect(new Set(around.sent().map(([, relay]) => (relay as HeaderRelay).instance))).toEqual(new Set([SELF]));
+});
+
 test("a tick passes on a bounded number of headers", () => {
-  for (let instance = 0; instance < N; instance += 1) {
+  for (let instance = 0; instance < SELF; instance += 1) {
     for (let seq = 1; seq <= 30; seq += 1) accept(instance, seq);
   }
   relays.onTimer();

@@ -148,12 +148,13 @@ export class Relays {
     this.#relayCounts.clear();
     let budget = RELAYS_PER_TICK;
     let any = false;
+    const areManyLate = this.#areManyLate;
     for (let instance = 0; instance < this.#options.n; instance += 1) {
       const unorderedBefore = this.#unorderedSlots[instance];
       any = this.#lookForUnordered(instance) || any;
       const late = this.#lateHeaders(instance);
       any ||= late.length > 0;
-      for (const header of this.#unexplained(instance, late, unorderedBefore)) {
+      for (const header of this.#unexplained(instance, late, areManyLate, unorderedBefore)) {
         if (header.seq > (this.#knownAtLastTick[instance] ?? 0) || budget <= 0) continue;
         budget -= 1;
         this.#relay(instance, header);
@@ -163,6 +164,12 @@ export class Relays {
     if (any) this.#startTimer();
   }
 
+  /** Whether most D-instances have late slots. Their coordinators are then not the cause, and relays would add load. */
+  get #areManyLate(): boolean {
+    const late = this.#knownAtLastTick.filter((known, instance) => known >= this.#options.log.next(instance));
+    return 2 * late.length > this.#options.n;
+  }
+
   /**
    * The late headers, unless this replica's lag or bytes in transit explain them. Bytes do not explain why a
    * decided slot stays unordered.
@@ -170,6 +177,7 @@ export class Relays {
   #unexplained(
     instance: ReplicaId,
     late: readonly Proposal[],
+    areManyLate: boolean,
     unorderedBefore: SequenceNumber = 0,
   ): readonly Proposal[] {
     const { transit, instances, isBehind, delay } = this.#options;
@@ -179,7 +187,9 @@ export class Relays {
     const before = this.#oldestSlots.get(instance);
     const ticks = before?.seq === seq ? before.ticks + 1 : 1;
     this.#oldestSlots.set(instance, { seq, ticks });
-    if (transit === undefined || isPassedOver || ticks * delay > transit.credit) return late;
+    if (transit === undefined) return late;
+    if (areManyLate && instance !== this.#options.self) return [];
+    if (isPassedOver || ticks * delay > transit.credit) return late;
     const isBusy =
       transit.isCrowded || transit.isQueueing || transit.mayBeSending(instances.of(instance).primary);
     return isBusy ? [] : late;
