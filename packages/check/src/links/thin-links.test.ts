@@ -29,7 +29,8 @@ test(
 test.each(["idle", "busy"])(
   "19 replicas with %s processors on 1 Mbit/s spread their clients and serve them, without a view change",
   async (processors) => {
-    const load = { clients: 38, calls: 12, bytes: 4_096, warmup: 15, seconds: 12 };
+    // Replies come in waves that are 7 s apart, so the measurement covers two whole periods.
+    const load = { clients: 38, calls: 12, bytes: 4_096, warmup: 13, seconds: 14 };
     const cluster = { replicas: 19, mbit: 1, seemsBusy: processors === "busy" };
     const { viewChanges, ofLimit } = await simulateLinks({ ...OVERLOAD, ...load, ...cluster });
     expect(viewChanges).toBe(0);

@@ -42,6 +42,14 @@ test.each(["silence", "Busy"])(
   },
 );
 
+test("in a crowd, a client returns its standing permit once, and sends no early inquiry", () => {
+  const stage = new Stage();
+  stage.put();
+  for (let notices = 0; notices < 2; notices += 1) stage.tell(0, { queue: { ...IDLE, isContended: true } });
+  stage.pass(2_000);
+  expect(stage.sent).toMatchObject([{ to: 0, message: { inquiry: { requests: [], uploadBytes: 0 } } }]);
+});
+
 test("claims of progress do not delay a request that needs a second replica's reply", () => {
   const stage = new Stage();
   stage.reply(0, stage.cluster.plain(stage.put()));

@@ -109,8 +109,12 @@ export class Permits {
     return Math.min(this.#checkAt, ...[...this.#asks.values()].map(({ until }) => until));
   }
 
-  onNotice(from: ReplicaId, { uploadWait }: Notice, now: Micros): void {
+  onNotice(from: ReplicaId, { uploadWait, queue }: Notice, now: Micros): void {
+    const { coordination, submissions } = this.#parts;
     const ask = this.#asks.get(from);
+    // Returning the standing permit spares this client the reports that libraries up to version 0.7.0 need.
+    const isWithdrawn = queue?.isContended && !this.#isContended && from === coordination.coordinator;
+    if (isWithdrawn && ask === undefined && submissions.underWay) this.#send(from, 0, false);
     if (ask === undefined || uploadWait === undefined || ask.wait === 0) return;
     ask.wait = uploadWait;
     ask.until = now + (uploadWait === 0 ? REPORT_MICROS / 2 : STALE_MICROS - REPORT_MICROS);

@@ -1,3 +1,4 @@
+import { REPORT_MICROS } from "@destiny/core/kernel/flow";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeClientMessage, INQUIRED_MAX } from "@destiny/core/wire/client-protocol";
@@ -41,9 +42,12 @@ export class RequestSender {
     this.#interval = parts.options.retryMicros;
   }
 
-  /** When {@link remind} is due. */
+  /** When {@link remind} is due. The inquiries of a crowd would delay its replies. */
   get at(): Micros {
-    return this.#sinceReminder.reaches(this.#interval);
+    const { links, coordination } = this.#parts;
+    const isInCrowd =
+      links.report(coordination.coordinator ?? -1)?.isContended && !this.asksAll && !this.isPaused;
+    return this.#sinceReminder.reaches(Math.max(this.#interval, isInCrowd ? REPORT_MICROS : 0));
   }
 
   /** Sends the reminder if its time has come. */

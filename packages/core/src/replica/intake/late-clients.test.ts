@@ -5,7 +5,11 @@ import { CROWD_MIN, LateClients } from "./late-clients.ts";
 function stageOf(clientCount: number) {
   const held = Array.from({ length: clientCount }, (_, number) => ({ client: String(number) }));
   const state = { hasTimer: false, isAway: false };
-  const gate = { isContended: false, isWaiting: (client: string) => client === "1" };
+  const gate = {
+    isContended: false,
+    isWaiting: (client: string) => client === "1",
+    hasAsked: (_client: string) => false,
+  };
   const told: string[] = [];
   const late = new LateClients({
     ...{ self: 0, gate, queue: { clientCount, held: () => held } },
@@ -35,6 +39,13 @@ test("a coordinator tells its late clients to wait, unless it is away", () => {
   expect(tick()).toHaveLength(CROWD_MIN - 1);
   state.isAway = true;
   expect(tick()).toEqual([]);
+});
+
+test("clients that ask at the gate need no reports", () => {
+  const { tick, gate } = stageOf(CROWD_MIN);
+  gate.hasAsked = (client) => client !== "2";
+  tick();
+  expect(tick()).toEqual(["2"]);
 });
 
 test("a client without a place at a contended gate is told before it is late", () => {

@@ -5,6 +5,7 @@ import type { ClientId } from "../../wire/client-id.ts";
 import type { AssignRequest } from "../../wire/messages.ts";
 import type { Request } from "../../wire/request.ts";
 import { LATE_TIMER } from "../base/root-timers.ts";
+import type { Gate } from "./gate/gate.ts";
 
 /** Fewer clients cannot fill a link with copies, and their retries find a faulty replica sooner. */
 export const CROWD_MIN = 16;
@@ -20,7 +21,7 @@ interface LateParts {
   readonly self: ReplicaId;
   readonly port: Pick<Port, "setTimer">;
   readonly queue: { readonly clientCount: number; held(): Iterable<Held> };
-  readonly gate: { readonly isContended: boolean; isWaiting(client: ClientId): boolean };
+  readonly gate: Pick<Gate, "isContended" | "isWaiting" | "hasAsked">;
   coordinatorOf(client: ClientId): ReplicaId;
   /** Whether this replica may not propose at present. */
   isAway(): boolean;
@@ -86,7 +87,7 @@ export class LateClients {
     this.#setTimer();
     for (const client of waiting) {
       const mayRepeat = late.has(client) || gate.isWaiting(client) || this.#moves.has(client);
-      if (mayRepeat && this.shouldWait(client)) tell(client);
+      if (mayRepeat && !gate.hasAsked(client) && this.shouldWait(client)) tell(client);
     }
   }
 

@@ -56,6 +56,7 @@ export class RequestHandler {
       ...{ callerOf, now: links && (() => links.now()), tell: options.tell ?? (() => undefined) },
       release: (request) => this.#queue.release(request),
       isPending: (request) => this.#queue.isOurs(request) || this.#policy.isDeferred(request),
+      coordinates: (client) => this.#policy.coordinates(client),
       holdsRequestOf: (client) => this.#queue.of(client).length > 0,
     });
     this.#policy = new RequestPolicy(options);

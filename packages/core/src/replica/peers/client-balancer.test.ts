@@ -170,3 +170,11 @@ test("where a batch takes 5 s, a replica keeps its clients until it is two batch
   expect(stage.run(10)).toEqual([2, 2, 2]);
   expect(stage.run(1)).toEqual([0, 3, 3]);
 });
+
+test("many sessions with few bytes each get no advice, because the gates spread them", () => {
+  const stage = new Stage([40, 0, 0, 0]);
+  for (let client = 0; client < 40; client += 1) stage.light.add(`c${client}`);
+  expect(stage.run(3)).toEqual([40, 0, 0, 0]);
+  stage.light.clear();
+  expect(stage.run(10)).toEqual([10, 10, 10, 10]);
+});

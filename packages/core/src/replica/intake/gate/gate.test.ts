@@ -32,6 +32,7 @@ class Stage {
       return this.isPending;
     },
     isPending: () => this.isPending,
+    coordinates: (client) => !client.startsWith("moving"),
     holdsRequestOf: () => this.holdsRequest,
     tell: (client, wait) => {
       this.gate.onNotice(client);
@@ -51,8 +52,8 @@ class Stage {
 
   /** Ends a client's permit and requests, without a latency from which the gate could learn. */
   free(client: string): void {
-    this.gate.onExecuted([{ client, timestamp: 1_000 }]);
     this.gate.withdraw(client);
+    this.gate.onExecuted([{ client, timestamp: 1_000 }]);
   }
 
   /** Frees one place after the other, and returns who has got them. */
@@ -276,4 +277,28 @@ test("a quick request that has overtaken the others adds no places", () => {
   for (const name of names(places)) stage.enter(name, 1, 100);
   stage.gate.onExecuted([{ client: `${places - 1}`, timestamp: 1 }]);
   expect(stage.gate.report().places).toBe(places);
+});
+
+test("while nothing executes, only one client at a time may move here, and its reply lets the others in", () => {
+  const stage = new Stage();
+  stage.enter("late", 1, 10);
+  stage.pass(REPORT_MICROS);
+  expect(stage.ask([...names(3, "moving"), "own"], 10).served).toEqual(["moving0", "own"]);
+  stage.enter("moving0", 1, 10);
+  stage.gate.onExecuted([{ client: "moving0", timestamp: 1 }]);
+  expect(stage.served.slice(2)).toEqual(["moving1", "moving2"]);
+});
+
+test("clients that give up together do not all get a permit", () => {
+  const stage = new Stage().ask(names(50));
+  for (const client of names(49)) stage.gate.withdraw(client, true);
+  stage.pass(1);
+  expect(stage.served).toEqual(["0", "1", "49"]);
+});
+
+test("the gate knows which clients ask for permits or return them", () => {
+  const stage = new Stage();
+  for (const client of names(3)) stage.enter(client);
+  stage.ask(["1"]).gate.withdraw("2");
+  expect(names(3).map((client) => stage.gate.hasAsked(client))).toEqual([false, true, true]);
 });

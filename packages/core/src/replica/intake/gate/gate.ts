@@ -34,6 +34,7 @@ export interface GateParts extends Callers {
   release(request: Request): boolean;
   /** Whether this replica has yet to propose or to execute the request. */
   isPending(request: Request): boolean;
+  coordinates(client: ClientId): boolean;
   holdsRequestOf(client: ClientId): boolean;
   /** Sends a client its notice. A `wait` of 0 is the permit. */
   tell(client: ClientId, wait?: Micros): void;
@@ -46,6 +47,7 @@ interface Session {
   ask: { readonly line: Line; readonly bytes: number; readonly at: Micros } | null;
   permit: Place | null;
   isMoving?: boolean;
+  hasAsked?: boolean;
   /** The signed requests without a place, in the order of their timestamps. */
   waiting: Request[];
   readonly placed: Map<Request, Place>;
@@ -89,6 +91,7 @@ export class Gate {
     const session = this.#sessionOf(client);
     const line = isUrgent ? "urgent" : "asked";
     if (session.ask?.line !== line) this.#endAsk(session);
+    session.hasAsked = true;
     session.ask = { line, bytes, at: this.#now() };
     if (session.permit !== null || this.#hasRoom(session, bytes)) return this.#grant(session);
     this.#wait(line, session);
@@ -98,15 +101,19 @@ export class Gate {
     );
   }
 
-  /** Ends a client's wait, and takes back its permit. `isRefused` if the client has failed its calls. */
+  /**
+   * Ends a client's wait, and takes back its permit. `isRefused` if the client has failed its calls. The place stays
+   * free until the next execution or status period: clients that give up together would otherwise all get a
+   * permit for that place, and take it as the answer to their next question.
+   */
   withdraw(client: ClientId, isRefused = false): void {
     const session = this.#sessions.get(client);
     if (session === undefined) return;
+    session.hasAsked = true;
     if (isRefused && session.ask !== null) this.#refusals.add(session.account);
     this.#endAsk(session);
     this.#endPermit(session, 0);
     this.#dropIfIdle(session);
-    this.#open();
   }
 
   /** Returns whether the request has a place. Otherwise the gate releases the request when its turn comes. */
@@ -159,6 +166,11 @@ export class Gate {
     return (this.#sessions.get(client)?.waiting.length ?? 0) > 0;
   }
 
+  /** Whether the client has asked for a permit or returned one, since it last had nothing here. */
+  hasAsked(client: ClientId): boolean {
+    return this.#sessions.get(client)?.hasAsked === true;
+  }
+
   /** The requests that clients have asked to sign. */
   *asks(): Iterable<{ readonly client: ClientId; readonly bytes: { readonly length: number } }> {
     for (const { client, ask } of this.#sessions.values())
@@ -208,8 +220,10 @@ export class Gate {
     else if (isMoving) this.#places.onPending(permit, now);
   }
 
-  #hasRoom({ account }: Session, bytes: number): boolean {
+  #hasRoom({ client, account }: Session, bytes: number): boolean {
     if (this.#turns.size === 0 && !this.#places.isFull) return true;
+    // A move costs the ordering primary more than a call, and cannot help while nothing executes.
+    if (this.#places.isStalled && !this.#parts.coordinates(client)) return false;
     return this.#places.isModest(account, bytes, this.#accounts.size);
   }
 

@@ -32,6 +32,8 @@ export class Places {
   /** The mean number of calls in a recent request. */
   #callsEach = 1;
   #executed = 0;
+  /** Infinite unless a request is late and none has executed since. */
+  #stalledMax = Number.POSITIVE_INFINITY;
   #resizedAt: Micros = 0;
   /** The mean time for which a request has recently held its place. */
   latency: Micros = 0;
@@ -46,9 +48,13 @@ export class Places {
   }
 
   get isFull(): boolean {
-    return (
-      this.count >= UNDER_WAY_MIN && (this.count >= this.countMax || this.#bytes.total >= this.#bytesMax)
-    );
+    if (this.count < UNDER_WAY_MIN) return false;
+    return this.isStalled || this.count >= this.countMax || this.#bytes.total >= this.#bytesMax;
+  }
+
+  /** Whether further requests would only wait behind late ones. */
+  get isStalled(): boolean {
+    return this.count >= this.#stalledMax;
   }
 
   /** Whether the account, with a further request, would have at most half of an equal share among so many. */
@@ -81,6 +87,7 @@ export class Places {
   onExecuted({ since, countThen, bytesThen, executedThen }: Place, now: Micros, calls = 1): void {
     this.#callsEach += (calls - this.#callsEach) / PLACES_MIN;
     const latency = Math.max(1, now - since);
+    this.#stalledMax = Number.POSITIVE_INFINITY;
     this.#resizedAt = now;
     this.latency += (latency - this.latency) / PLACES_MIN;
     this.#leastLatency = Math.min(this.#leastLatency, latency);
@@ -95,9 +102,13 @@ export class Places {
     this.#bytesMax = Math.max(BATCH_BYTES_MIN, choose(this.#bytesMax, scale * bytesThen));
   }
 
-  /** Halves the limits if a request is late while none executes, so that clients do not move to a gate that stands. */
+  /**
+   * Halves the limits if a request is late while none executes. One further place is then free, whose request shows
+   * whether the cluster is late or only an account in debt.
+   */
   onPending({ since }: Place, now: Micros): void {
     if (now - Math.max(since, this.#resizedAt) < this.#target) return;
+    this.#stalledMax = this.count + 1;
     this.#resizedAt = now;
     this.countMax = Math.max(this.#countMin, Math.min(this.countMax, this.count) / 2);
     this.#bytesMax = Math.max(BATCH_BYTES_MIN, Math.min(this.#bytesMax, this.#bytes.total) / 2);
