@@ -78,7 +78,7 @@ export function drawCrowdPlan(seed: number, given: Partial<CrowdPlan> = {}): Cro
     spike: draw("spike", [1.5, 2, 3, 5]),
     seconds: draw("seconds", [5, 10]),
     fault: draw("fault", mayHaveFault ? FAULTS.slice(1) : ["none"]),
-    old: draw("old", [0, 0, 0.1, 0.5, 1]),
+    old: draw("old", [0, 0, 0.1, 0.5, mayHaveFault ? 0.5 : 1]),
   };
 }
 

@@ -76,7 +76,9 @@ export async function runCrowd(
   const [calmed, prompt] = [crowd.now, PROMPT_SECONDS.usual + PROMPT_SECONDS.move * faulty.length];
   const during =
     countOutcomes(ledger.calls, ({ ended }) => ended > calmed - seconds).answered / seconds / capacity;
-  const recovery = new Recovery(ledger.calls, { calmed, prompt, spare: (1 - base) * capacity });
+  // The released library waits long for a lying coordinator even in an idle cluster.
+  const excusesOld = faulty.length > 0 && plan.old < 1;
+  const recovery = new Recovery(ledger.calls, { calmed, prompt, excusesOld, spare: (1 - base) * capacity });
   const hasTime = (): boolean =>
     crowd.now < calmed + recovery.allowed + prompt + (plan.overtime ?? SECONDS.overtime);
   while (recovery.took(crowd.now) === null && hasTime()) await run(1, base);
