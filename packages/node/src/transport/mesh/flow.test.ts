@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { encodeAck, encodeChunkStart, encodeKeeping, FLOW_FRAME_BYTES } from "./flow-frames.ts";
 import { HELLO_BYTES } from "./hello.ts";
 import { processLinks } from "./process-links.ts";
-import { FLOW_PROTOCOL, HEARTBEAT_PROTOCOL } from "./tls.ts";
+import { FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, KEEPING_PROTOCOL } from "./tls.ts";
 
 const BULK: Traffic = { lane: Lane.Bulk, instance: 0, isSmall: false, names: [], duplicateOf: null };
 const VIEW_CHANGE = trafficOf(0, { kind: MessageKind.ViewChange }, 14_000, true);
@@ -138,4 +138,22 @@ test.each([
   greet(FLOW_PROTOCOL).write(Buffer.concat(frames.map(framed)));
   await until(() => zero.faults.length > 0);
   expect([zero.faults, zero.links, zero.frames]).toEqual([[{ peer: 1, fault: "flow" }], ["+1", "-1"], []]);
+});
+
+test("indexes of a kept frame deliver nothing while their sender is paused", async () => {
+  const lengths: number[] = [];
+  const onFrame = (from: number, { length }: Uint8Array): void => {
+    if (lengths.push(length) === 2) zero.mesh.pause(from);
+  };
+  const zero = await bed.open(0, {}, { onFrame });
+  const socket = greet(KEEPING_PROTOCOL);
+  const write = (frames: Uint8Array[]) => socket.write(Buffer.concat(frames.map((each) => framed(each))));
+  write([encodeKeeping({ keptIndex: -1 }), new Uint8Array(1e6)]);
+  await until(() => lengths.length === 1);
+  write(Array.from({ length: 500 }, () => encodeKeeping({ keptIndex: 0 })));
+  await until(() => lengths.length > 1);
+  expect(lengths).toHaveLength(2);
+  zero.mesh.resume(1);
+  write([encodeKeeping({ keptIndex: 0 })]);
+  await until(() => lengths.length > 2);
 });

@@ -259,7 +259,8 @@ export class Link {
     const frame = this.#keptHere.items[index];
     if (index < 0) this.#keepsNextFrame = true;
     else if (frame === undefined) this.close("flow");
-    else this.#owner.onFrame(this.peer.id, frame);
+    // One read can hold thousands of indexes, each for megabytes. The sender's timer repeats a dropped copy.
+    else if (!this.#socket.isPaused()) this.#owner.onFrame(this.peer.id, frame);
   }
 
   #onChunkBytes(scheduler: LinkScheduler<Uint8Array>, start: ChunkStart, bytes: Uint8Array): void {
