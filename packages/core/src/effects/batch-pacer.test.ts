@@ -93,3 +93,14 @@ test("while proposals queue, further ones become rare unless they are full", () 
 test("a crowd's requests are collected for 0.2 s", () => {
   expect(countProposals(10_000, { isCrowd: true })).toBe(9);
 });
+
+test("without a batching delay, the timer does not spin while a proposal is put off", () => {
+  let [now, timers] = [0, 0];
+  const push = (effect: Effect): void => {
+    if (effect.type === "set-timer") now += effect.delay;
+  };
+  const transit = { links: { ...UNMEASURED_LINKS, now: () => now }, idleRoundTrip: 20_000 } as Transit;
+  const pacer = new BatchPacer(new Port({ push }, 0), 1, 0, transit);
+  for (; timers < 1_000 && !pacer.ready({ count: 1, ...busy, isCrowd: true }); timers += 1) pacer.onTimer();
+  expect(timers).toBeLessThan(50);
+});

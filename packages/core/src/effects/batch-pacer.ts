@@ -9,6 +9,8 @@ type Distance = Pick<Transit, "isLimitedByDistance" | "links" | "idleRoundTrip">
 const ROUND_TRIPS = 4;
 /** Proposals that are not full are apart by this share of the time that the oldest one in flight has queued. */
 const SPACING = 0.75;
+/** The least pause before a proposal that came too soon is considered again. The batching delay may be 0. */
+const RECHECK_MICROS: Micros = 5_000;
 
 /** The state of a proposer's queue, as passed to {@link BatchPacer.ready}. */
 export interface Waiting {
@@ -78,10 +80,11 @@ export class BatchPacer {
       waiting.full ||
       this.#hasDelayPassed ||
       (waiting.idle ? waiting.count >= this.#targetLength : this.#maySkipDelay);
-    if (isTime && waiting.held !== true && !this.#isTooSoon(waiting)) return true;
+    const isTooSoon = isTime && this.#isTooSoon(waiting);
+    if (isTime && waiting.held !== true && !isTooSoon) return true;
     if (!this.#isTimerSet) {
       this.#isTimerSet = true;
-      this.#port.setTimer(this.#timer, this.#delay);
+      this.#port.setTimer(this.#timer, Math.max(this.#delay, isTooSoon ? RECHECK_MICROS : 0));
     }
     return false;
   }
