@@ -302,3 +302,13 @@ test("the gate knows which clients ask for permits or return them", () => {
   stage.ask(["1"]).gate.withdraw("2");
   expect(names(3).map((client) => stage.gate.hasAsked(client))).toEqual([false, true, true]);
 });
+
+test("unused permits cannot block a gate whose late request has gone elsewhere", () => {
+  const stage = new Stage();
+  stage.enter("late", 1, 10);
+  stage.pass(REPORT_MICROS);
+  stage.isPending = false;
+  stage.pass(1);
+  for (let round = 0; round < 7; round += 1) stage.ask([...names(500), "honest"], 100).pass(REPORT_MICROS);
+  expect(stage.served).toContain("honest");
+});

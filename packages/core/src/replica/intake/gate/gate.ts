@@ -180,11 +180,14 @@ export class Gate {
   /** Begins a status period: frees what clients have left behind, and what has gone to another coordinator. */
   renew(): void {
     const now = this.#now();
+    let isAnyPending = false;
     for (const session of this.#sessions.values()) {
       this.#sweep(session, now);
+      isAnyPending ||= session.placed.size > 0 || this.#awaitsAssignment(session);
       if (waits(session) && now - session.servedAt >= REPORT_MICROS) this.isContended = true;
       this.#dropIfIdle(session);
     }
+    if (!isAnyPending) this.#places.onNonePending();
     this.#open();
     const isEmpty = this.#turns.size === 0;
     if (isEmpty && this.#wasEmpty) this.isContended = false;
@@ -214,8 +217,12 @@ export class Gate {
   }
 
   /** The request of a client that moves here enters only when the assignment has executed. */
+  #awaitsAssignment({ permit, isMoving, client }: Session): boolean {
+    return permit !== null && isMoving === true && this.#parts.holdsRequestOf(client);
+  }
+
   #checkPermit(session: Session, permit: Place, now: Micros): void {
-    const isMoving = session.isMoving === true && this.#parts.holdsRequestOf(session.client);
+    const isMoving = this.#awaitsAssignment(session);
     if (now - permit.since >= (isMoving ? LOST_MICROS : REPORT_MICROS)) this.#endPermit(session, 0);
     else if (isMoving) this.#places.onPending(permit, now);
   }

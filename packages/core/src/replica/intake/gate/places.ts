@@ -114,6 +114,11 @@ export class Places {
     this.#bytesMax = Math.max(BATCH_BYTES_MIN, Math.min(this.#bytesMax, this.#bytes.total) / 2);
   }
 
+  /** Called when only permits hold places. No execution could then end a stall. */
+  onNonePending(): void {
+    this.#stalledMax = Number.POSITIVE_INFINITY;
+  }
+
   get #countMin(): number {
     return Math.max(UNDER_WAY_MIN, PLACES_MIN / this.#callsEach);
   }
