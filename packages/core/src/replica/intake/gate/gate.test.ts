@@ -312,3 +312,11 @@ test("unused permits cannot block a gate whose late request has gone elsewhere",
   for (let round = 0; round < 7; round += 1) stage.ask([...names(500), "honest"], 100).pass(REPORT_MICROS);
   expect(stage.served).toContain("honest");
 });
+
+test("a client that moves here keeps its request's place when it returns its standing permit", () => {
+  const stage = new Stage().ask(["moving", ...names(5)]);
+  stage.gate.setMoving("moving", true);
+  stage.holdsRequest = true;
+  stage.gate.withdraw("moving");
+  expect(stage.enter("moving")).toBe(true);
+});

@@ -102,7 +102,7 @@ export class Gate {
   }
 
   /**
-   * Ends a client's wait, and takes back its permit. `isRefused` if the client has failed its calls. The place stays
+   * Ends a client's wait, and takes back an unused permit. `isRefused` if the client has failed its calls. The place stays
    * free until the next execution or status period: clients that give up together would otherwise all get a
    * permit for that place, and take it as the answer to their next question.
    */
@@ -112,7 +112,7 @@ export class Gate {
     session.hasAsked = true;
     if (isRefused && session.ask !== null) this.#refusals.add(session.account);
     this.#endAsk(session);
-    this.#endPermit(session, 0);
+    if (!this.#awaitsAssignment(session)) this.#endPermit(session, 0);
     this.#dropIfIdle(session);
   }
 
