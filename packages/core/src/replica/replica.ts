@@ -360,8 +360,7 @@ export class Replica {
       ...{ options: this.#options, state: this.#state, orderer: this.#orderer, history: this.#history },
       ...{ handler: this.#handler, batches: this.#batches, proofs: this.#proofs, pump: this.#pump },
       ...{ checkpointer: this.#checkpointer, work: this.#work, reads: this.reads, queries: this.queries },
-      ...{ notices: this.notices, balancer: this.#balancer },
-      ...{ clock: this.#clock, batches: this.#batches },
+      ...{ notices: this.notices, balancer: this.#balancer, clock: this.#clock },
     };
   }
 

@@ -142,7 +142,7 @@ export class CallQueue {
   /** Refuses the calls that have spent half of their time since the wait for a permit began. */
   refuseLate(since: Micros, now: Micros, wait: Micros): void {
     // Other sessions may still serve spread commands.
-    if (this.takers.isSpread) return;
+    if (this.takers.isSpread && this.#taken.size > 0) return;
     for (const lane of this.#lanes)
       for (const call of lane.waiting)
         if (2 * now >= Math.max(since, call.queuedAt ?? 0) + call.deadline)

@@ -30,8 +30,9 @@ test("a permit that was not asked for does not count", () => {
   expect(stage.takeKinds()).toEqual(["inquire 0"]);
 });
 
-test("a call without a place fails unsigned after half of its time, and keeps no turn", () => {
+test.each([false, true])("a call without a place fails unsigned at half time (spread: %s)", (isSpread) => {
   const stage = contended();
+  stage.session.queue.takers.isSpread = isSpread;
   const ticket = stage.submit(1, 20_000);
   const millis = stage.until(() => stage.outcome(ticket) !== undefined);
   expect(millis).toBeGreaterThanOrEqual(10_000);

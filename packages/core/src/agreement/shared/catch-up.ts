@@ -290,9 +290,7 @@ export class CatchUp<Slot extends WaitingSlot> {
       this.#overdueUpTo = Math.max(this.#overdueUpTo, stall.seq);
       this.#askAgain(stall);
     }
-    // An open connection loses nothing, so the votes for later slots queue behind those that have just arrived.
-    if (this.#progress.decided === this.#decidedAtTimerStart || this.#context.transit === undefined)
-      this.#retryStalledSlots();
+    this.#retryStalledSlots();
   }
 
   /** After a failed Pull, every other attempt asks by digest: a replica drops the proposals of a configuration that it does not know yet. */
@@ -323,6 +321,8 @@ export class CatchUp<Slot extends WaitingSlot> {
 
   #retryStalledSlots(): void {
     const { decided, known, slots } = this.#progress;
+    // An open connection loses nothing, so the votes for later slots queue behind those that have just arrived.
+    if (this.#context.transit !== undefined && decided > this.#decidedAtTimerStart) return;
     const atTimerStart = Math.max(this.#claimedAtTimerStart, this.#knownAtTimerStart);
     const last = Math.min(known, slots.high, this.#rules.countsWholeTicks ? atTimerStart : known);
     const asksSeveral = this.#asksSeveral;
@@ -333,8 +333,8 @@ export class CatchUp<Slot extends WaitingSlot> {
       helped += 1;
       const { age } = slot;
       slot.age += 1;
-      if (slot.lacksValue && !asksSeveral) continue;
-      if (age > 0) this.#rules.help(slot, age); // At age 0 its messages may still be in transit.
+      // At age 0 its messages may still be in transit.
+      if (age > 0 && (asksSeveral || !slot.lacksValue)) this.#rules.help(slot, age);
     }
   }
 

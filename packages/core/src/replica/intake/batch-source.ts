@@ -84,7 +84,7 @@ export class BatchSource implements Batches {
       const batchBytes = this.window?.batchBytes ?? parameters.batchBytes;
       const held = count > 0 && (checkpointer.holds(queuedBytes) || !this.#hasRoom(queuedBytes, idle));
       const full = hasFullBatch || queuedBytes >= batchBytes;
-      if (!this.#pacer.ready({ count, full, idle, held, isCrowd: handler.gate.isContended }))
+      if (!this.#pacer.ready({ count, full, idle, held, isCrowd: handler.gate.hasQueue }))
         return this.#mayPassDisk ? this.#lightBatch() : null;
       const requests = handler.takeBatch(batchBytes);
       this.#pacer.proposed(requests.length);

@@ -296,6 +296,18 @@ test("clients that give up together do not all get a permit", () => {
   expect(stage.served).toEqual(["0", "1", "49"]);
 });
 
+test("permits for short requests admit no long ones", () => {
+  const stage = new Stage().ask(names(30), 1);
+  expect(names(30).filter((client) => stage.enter(client)).length).toBeLessThanOrEqual(UNDER_WAY_MIN);
+});
+
+test("questions that were withdrawn are no queue", () => {
+  const { gate } = new Stage().ask(names(50));
+  expect(gate.hasQueue).toBe(true);
+  for (const client of names(50)) gate.withdraw(client);
+  expect([gate.isContended, gate.hasQueue]).toEqual([true, false]);
+});
+
 test("the gate knows which clients ask for permits or return them", () => {
   const stage = new Stage();
   for (const client of names(3)) stage.enter(client);

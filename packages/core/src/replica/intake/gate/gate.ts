@@ -1,5 +1,11 @@
 import { Counts } from "../../../kernel/counts.ts";
-import { LOST_MICROS, REPORT_MICROS, SESSIONS_MAX, STALE_MICROS } from "../../../kernel/flow.ts";
+import {
+  LOST_MICROS,
+  REPORT_MICROS,
+  SESSIONS_MAX,
+  STALE_MICROS,
+  WINDOW_BYTES_MIN,
+} from "../../../kernel/flow.ts";
 import type { Digest, Micros } from "../../../kernel/ids.ts";
 import { Turns } from "../../../kernel/turns.ts";
 import type { Callers } from "../../../wire/accounts.ts";
@@ -79,6 +85,11 @@ export class Gate {
     this.#asking = new ClientPlaces(ASKING_MAX, parts);
   }
 
+  /** Whether the gate is contended, and somebody still waits. */
+  get hasQueue(): boolean {
+    return this.isContended && this.#turns.size > 0;
+  }
+
   /** Called for each notice that is made for a client. */
   onNotice(client: ClientId): void {
     if (!this.isContended && this.#standing.size < 2 * SESSIONS_MAX) this.#standing.add(client);
@@ -122,11 +133,12 @@ export class Gate {
     const session = this.#sessionOf(request.client);
     if (session.placed.has(request)) return true;
     const { length } = request.bytes;
-    const hasPlace =
-      session.waiting.length === 0 && (session.permit !== null || this.#hasRoom(session, length));
+    // Further calls may have joined the request since the client has asked.
+    const isPermitted = session.permit !== null && length <= session.permit.bytes + WINDOW_BYTES_MIN;
     // The time of the upload counts, because uploads share this replica's link with its peers' batches.
     const since = session.permit?.since;
     this.#endPermit(session, length);
+    const hasPlace = session.waiting.length === 0 && (isPermitted || this.#hasRoom(session, length));
     if (hasPlace) this.#place(session, request, since);
     else this.#hold(session, request);
     return hasPlace;
