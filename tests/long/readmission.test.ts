@@ -10,16 +10,21 @@ let scene: FaultScene;
 
 afterEach(() => scene.cluster.close());
 
-/** Every replica that runs is in this configuration, in every instance. */
+/**
+ * Every replica that runs is in this configuration, in every instance, and a quorum has entered a view. A replica
+ * whose timer has expired just before the new view waits alone in the next one, until its vote is needed.
+ */
 async function configured(configuration: number): Promise<void> {
   await until(`configuration ${configuration}`, async () => {
     const statuses = await scene.cluster.statuses();
+    const hasQuorum = (instance: number): boolean =>
+      2 * statuses.filter(({ instances }) => instances[instance]?.active).length > statuses.length;
     const there = statuses.every((status) => {
       const { instances, admittedWith } = status;
       return (
         status.configuration === configuration &&
         admittedWith !== null &&
-        instances.every(({ active, view }) => active && view > (configuration - 0.5) * 2 ** 32)
+        instances.every(({ view }, instance) => hasQuorum(instance) && view > (configuration - 0.5) * 2 ** 32)
       );
     });
     if (there) return true;
