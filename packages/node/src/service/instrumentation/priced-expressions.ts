@@ -164,15 +164,20 @@ export class PricedExpressions implements Planner {
 
   /** V8 quotes the source of a destructuring in its messages. */
   #planSource(node: Node, pattern: Node, source: Node): void {
-    if (pattern.type === "ArrayPattern") {
-      const through = endsWithRest(pattern.elements) ? "exhausted" : "iterated";
-      if (node.type === "VariableDeclarator" && source.type === "Identifier")
-        this.#wraps.add(node, `{}=(${RUNTIME}.${through}(${source.name}),0),`, "");
-      else this.#wraps.pass(source, through);
-    }
+    if (pattern.type === "ArrayPattern") return this.#planListSource(node, pattern, source);
     if (pattern.type !== "ObjectPattern") return;
     if (endsWithRest(pattern.properties)) this.#wraps.pass(source, "indexed");
     else if (!isPath(source)) this.#wraps.pass(source, "read");
+  }
+
+  #planListSource(node: Node, pattern: Acorn.ArrayPattern, source: Node): void {
+    const through = endsWithRest(pattern.elements) ? "exhausted" : "iterated";
+    const isDeclared = node.type === "VariableDeclarator";
+    if (isDeclared && source.type === "Identifier")
+      return this.#wraps.add(node, `{}=(${RUNTIME}.${through}(${source.name}),0),`, "");
+    this.#wraps.pass(source, through);
+    if (isDeclared && source.type === "CallExpression" && source.callee.type === "Identifier")
+      this.#wraps.add(source, `${RUNTIME}.returned(`, `,"${source.callee.name}")`);
   }
 
   #planDestructuring(node: Node, pattern: Node, source: Node): void {

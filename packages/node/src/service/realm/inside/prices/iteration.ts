@@ -17,6 +17,12 @@ export function isIterable(value: unknown): value is Iterable<unknown> {
   );
 }
 
+/** Throws V8's error for `const [a] = callee()`, which V8 words otherwise once the call is wrapped. */
+export function returned(value: unknown, callee: string): unknown {
+  if (isIterable(value)) return value;
+  throw new TypeError(`${callee} is not a function or its return value is not iterable`);
+}
+
 /** An iterable with the same items, which are shown to `onItem`. */
 export function* watched(source: Iterable<unknown>, onItem: (item: unknown) => void): Iterable<unknown> {
   for (const item of source) {

@@ -1,5 +1,5 @@
 import { skippingSteps } from "./hash-keys.ts";
-import { chargeListing, isIterable, listed, passed, rests, watched } from "./iteration.ts";
+import { chargeListing, isIterable, listed, passed, rests, returned, watched } from "./iteration.ts";
 import { appended, joined, read } from "./joined-texts.ts";
 import { copied, defined, enumerated, indexed, name, resized, store } from "./members.ts";
 import { equality, numeric, OPERATORS, printed } from "./operators.ts";
@@ -10,7 +10,7 @@ import { chargeSize, STEPS } from "./sizes.ts";
 export const PRICES_RUNTIME: object = {
   ...OPERATORS,
   ...{ size: chargeSize, priced, method, constructed, numeric, printed, joined, appended, read },
-  ...{ name, defined, store, resized, indexed, enumerated, copied, listed, passed, rests },
+  ...{ name, defined, store, resized, indexed, enumerated, copied, listed, passed, rests, returned },
   /** `onItem` is given if the loop's head has a rest. */
   iterated(source: unknown, onItem?: (item: unknown) => void): unknown {
     if (typeof source === "string") read(source);
