@@ -70,7 +70,12 @@ function assignments(): Take {
 }
 
 function gateOf(tell: (client: string, wait?: number) => void): Gate {
-  const requests = { release: () => true, isPending: () => true, holdsRequestOf: () => false };
+  const requests = {
+    release: () => true,
+    isPending: () => true,
+    coordinates: () => true,
+    holdsRequestOf: () => false,
+  };
   return new Gate({ ...requests, now: () => 0, tell, callerOf });
 }
 
@@ -242,7 +247,10 @@ test("an organisation has one turn at the gate, however many of its users wait",
   const gate = gateOf((client, wait) => void (wait === 0 && granted.push(client)));
   for (const key of [...staff(50), ...OTHERS]) gate.ask(key, 1_000_000);
   const next = granted.length + 1;
-  for (const key of granted) gate.withdraw(key);
+  for (const key of granted) {
+    gate.withdraw(key);
+    gate.renew();
+  }
   expect(granted.slice(next, next + OTHERS.length)).toEqual(OTHERS);
 });
 
