@@ -66,6 +66,25 @@ export interface ClusterDescription {
   readonly featureLevel?: number | undefined;
   /** The replicas' Ed25519 host keys in hex, by id. Present if the replicas vouch for reads without a slot. */
   readonly hostKeys?: readonly string[] | undefined;
+  /** The keys for which writers seal values, in the order of the organisations' names. */
+  readonly sealingKeys?: readonly SealingKey[] | undefined;
+}
+
+/** An organisation's public key for sealed values. */
+export interface SealingKey {
+  readonly organisation: string;
+  /** An X25519 recipient of age: `age1…`. */
+  readonly recipient: string;
+}
+
+/** The most sealing keys of one epoch. */
+export const SEALING_KEYS_MAX = 256;
+
+/** The recipients by organisation. They are as trusted as the description. */
+export function sealingKeysOf({
+  sealingKeys = [],
+}: Pick<ClusterDescription, "sealingKeys">): Map<string, string> {
+  return new Map(sealingKeys.map(({ organisation, recipient }) => [organisation, recipient]));
 }
 
 /** The fault model, the keys and the start of an ended epoch, with which that epoch's proofs are verified. */
@@ -114,6 +133,7 @@ export function clusterDescriptionToJson(description: ClusterDescription): Recor
     pipeline,
     ...(featureLevel !== undefined && { featureLevel }),
     ...(description.hostKeys !== undefined && { hostKeys: description.hostKeys }),
+    ...(description.sealingKeys !== undefined && { sealingKeys: description.sealingKeys }),
     ...(earlier.length > 0 && {
       earlier: earlier.map((each) => ({ ...each, faults: faultsToJson(each.faults) })),
     }),
@@ -137,6 +157,11 @@ function readDescription(shape: Shape): ClusterDescription {
       featureLevel: shape.integer("featureLevel", 1, Number.MAX_SAFE_INTEGER),
     }),
     ...(shape.has("epoch") && readEpoch(shape, faults)),
+    ...(shape.has("sealingKeys") && {
+      sealingKeys: shape
+        .list("sealingKeys", SEALING_KEYS_MAX)
+        .map((each) => ({ organisation: each.text("organisation"), recipient: each.text("recipient") })),
+    }),
   };
 }
 
