@@ -203,7 +203,7 @@ const clientParts = [
   ...["client-errors", "idempotency-key", "token-text", "cluster-description", "cluster-file", "store"],
   ...["verify-certificate", "proof-verifier", "epochs", "keys", "users", "proofs"],
   ...["verify-entry", "verify-reply", "evidence"],
-  ...["ranking", "session", "links", "reads", "events", "calls", "live", "released"],
+  ...["attachments", "ranking", "session", "links", "reads", "events", "calls", "live", "released"],
 ];
 export const clientPartMayImport = inOrder(clientParts);
 

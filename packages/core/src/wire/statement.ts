@@ -61,6 +61,8 @@ export const Purpose = {
   Handover: 15,
   /** A host's signature over the results of a bundle of queries. */
   Vouch: 17,
+  /** A key's signature over its wish to get or to put the bytes of one attachment. */
+  Transfer: 19,
   /** A client's signature over its request. */
   Request: 20,
   /** A client's signature over its request for another coordinator. */
@@ -252,6 +254,11 @@ export function vouchStatement(preamble: Preamble, vouch: Digest): Uint8Array {
 /** The statement that a client signs to prove its key on one connection (`signed-hello.ts`). */
 export function helloStatement(cluster: Digest, subject: Uint8Array): Uint8Array {
   return writePreamble({ cluster, configuration: 0 }, Purpose.Hello, subject.length).raw(subject).finish();
+}
+
+/** The statement of a ticket for the transfer of an attachment in one direction. */
+export function transferStatement(cluster: Digest, direction: number, id: Digest): Uint8Array {
+  return writePreamble({ cluster, configuration: 0 }, Purpose.Transfer).u8(direction).digest(id).finish();
 }
 
 /** The statement of a share of a handover. `subject` is the digest that `handoverClaim` computes. */
