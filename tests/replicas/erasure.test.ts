@@ -9,14 +9,14 @@ import { destiny } from "../support/command.ts";
 import { until } from "../support/until.ts";
 
 const SECRET = "a value that must disappear";
-const ERASED = ["history", "compacted", "events", "replies", "audit"];
+const ERASED = ["history", "compacted", "replies", "audit"];
 
 function filesWithSecret(folder: string): string[] {
   const paths = readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name));
   return paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(SECRET));
 }
 
-test("after a raise from level 5, the manual's steps erase a value from all files of a cluster", async () => {
+test("after a raise from level 5, the manual's steps erase a value from all files, and lose no later event", async () => {
   const cluster = await TestCluster.start({ replicas: 3, parameters: { featureLevel: 5 } });
   onTestFinished(() => cluster.close());
   const { directory } = cluster.local;
@@ -41,13 +41,18 @@ test("after a raise from level 5, the manual's steps erase a value from all file
     .poll(() => filesWithSecret(join(directory, "replica-0")).join(), { timeout: 60_000 })
     .toMatch(/audit.*nodes\.dat/);
 
-  await run("quota", ...ERASED.flatMap((kind) => [`--${kind}`, "0"]));
-  const emptied = /^(history|compacted|events|audit) +0 bytes/gm;
-  await until("nothing is retained", async () => (await run("status")).match(emptied)?.length === 4);
-  expect(await db.get("kept")).toBe("yes");
+  const { revision } = await db.range({ prefix: "kept" });
+  const review = await run("quota", "--erase-events", ...ERASED.flatMap((kind) => [`--${kind}`, "0"]));
+  for (const deleted of ["the audit log.", `the events up to number ${revision}.`])
+    expect(review).toContain(`WARNING: every replica permanently deletes ${deleted}`);
+  await db.put("meanwhile", "yes");
+  await until("nothing is retained", async () => {
+    const status = await run("status");
+    return status.match(/^(history|compacted|audit) +0 bytes/gm)?.length === 3 && !status.includes("erased");
+  });
   await run("quota", ...ERASED.flatMap((kind) => [`--${kind}`, "default"]));
   await until("all have the defaults", async () =>
-    (await cluster.statuses()).every(({ quota }) => quota?.storage?.events.limitBytes === 2 ** 30),
+    (await cluster.statuses()).every(({ quota }) => quota?.storage?.history.limitBytes === 2 ** 30),
   );
   for (const id of [0, 1, 2]) await cluster.local.kill(id);
   expect(await destiny("compact", directory)).toMatchObject({ code: 0 });
@@ -55,4 +60,8 @@ test("after a raise from level 5, the manual's steps erase a value from all file
 
   await cluster.local.start();
   expect(await db.get("kept")).toBe("yes");
+  for await (const change of db.watch({ prefix: "", after: revision })) {
+    expect(change).toMatchObject({ key: "meanwhile" });
+    break;
+  }
 });

@@ -6,7 +6,10 @@ import { NEWEST_FEATURE_LEVEL, rulesOf } from "./kernel/rules.ts";
 export const RETAINED_KINDS = ["compacted", "events", "replies", "idempotency", "log", "audit"] as const;
 
 /** A size for each kind of stored bytes that does not have its default. */
-export type Retentions = { readonly [Kind in (typeof RETAINED_KINDS)[number]]?: number | undefined };
+export type Retentions = { readonly [Kind in (typeof RETAINED_KINDS)[number]]?: number | undefined } & {
+  /** The events up to this number are erased. From feature level 8. */
+  readonly eventsAfter?: number | undefined;
+};
 
 /**
  * The settings of a cluster. They must be equal at all replicas, because some of them determine which values

@@ -287,6 +287,8 @@ const FIRST_LEVEL = {
   rangeCuts: 7,
   /** Users' requests and all reads without a slot name their expected caller. Earlier versions cannot decode them. */
   expectedCallers: 8,
+  /** A retention may erase the events up to a number. Earlier versions cannot read that. */
+  erasedEvents: 8,
   /** A signed-out key stays refused after its record is deleted. */
   lastingSignOuts: 8,
   /** A role can be a reader of an event, and a page for a user states the roles of its key. */

@@ -49,7 +49,9 @@ function flawOfFields(genesis: Genesis): string | null {
 
 function flawOfStorage(genesis: Genesis): string | null {
   const parameters = parametersOf(genesis);
-  const { storageAccount, stateQuota } = rulesOf(parameters);
+  const { storageAccount, stateQuota, erasedEvents } = rulesOf(parameters);
+  if (parameters.retention?.eventsAfter !== undefined && !erasedEvents)
+    return `erasing events needs feature level 8: ${RAISE}`;
   if (parameters.retention !== undefined && !storageAccount)
     return "this retention needs feature level 6: run destiny upgrade first";
   if (parameters.retention !== undefined && parameters.storageLevel !== undefined)

@@ -19,7 +19,7 @@ export function quotaOf({
   shares = {},
   retention = {},
 }: Quota): Quota {
-  const kinds = RETAINED_KINDS.filter((kind) => retention[kind] !== undefined);
+  const kinds = [...RETAINED_KINDS, "eventsAfter" as const].filter((kind) => retention[kind] !== undefined);
   const named = Object.entries(shares).sort(([one], [other]) => (one < other ? -1 : 1));
   return {
     ...(quotaBytes !== undefined && { quotaBytes }),

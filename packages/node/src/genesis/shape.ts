@@ -92,6 +92,7 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
     .strictObject({
       compacted: whole(0, COUNTER_MAX),
       events: whole(0, COUNTER_MAX),
+      eventsAfter: whole(0, COUNTER_MAX),
       replies: whole(0, KEPT_BYTES_MAX),
       idempotency: whole(0, 2 * KEY_LIMITS.shareBytesMax),
       log: whole(0, COUNTER_MAX),

@@ -19,6 +19,7 @@ export function newestQuotaOf(statuses: readonly StatusReport[]): QuotaStatus | 
 export function quotaWarningsOf(statuses: readonly StatusReport[]): string[] {
   const { bytes = 0, quotaBytes = null, diskRoomBytes = null, shares = [] } = newestQuotaOf(statuses) ?? {};
   const warnings: string[] = [];
+  if (statuses.some(({ quota }) => quota?.events?.isErasing)) warnings.push("Events are still being erased.");
   if (quotaBytes !== null && bytes >= WARNED_RATIO * quotaBytes) {
     warnings.push(
       `The state takes ${Math.floor((100 * bytes) / quotaBytes)}% of its quota of ${formatBytes(quotaBytes)}, and writes that exceed the quota are refused. Delete data, or raise the quota with destiny quota.`,

@@ -1,6 +1,7 @@
 import { RETAINED_KINDS, type Retentions } from "@destiny/core/parameters";
 import { KEPT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
+import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { quoteName, readName } from "@destiny/node/genesis/client-names";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { idOfOrganisation, issuersOf, organisationsById } from "@destiny/node/genesis/issuers";
@@ -15,7 +16,7 @@ import { descriptionPath } from "../../cluster/find-cluster.ts";
 import { remoteEpoch } from "../../cluster/remote-epoch.ts";
 import { ownerName, ownerTable, storageOf, storageTable } from "../../cluster/storage-table.ts";
 import { size } from "../../options/quota-options.ts";
-import { UsageError } from "../../output/failure.ts";
+import { Failure, UsageError } from "../../output/failure.ts";
 import { formatTable, printJson, printLine } from "../../output/print.ts";
 
 const EXAMPLES = `
@@ -27,6 +28,7 @@ Examples:
   destiny quota --share 2GiB --organisation acme --dir cluster     for all its certified users together
   destiny quota --history 4GiB --dir cluster                 for etcd's old revisions
   destiny quota --events 64MiB --audit 0 --dir cluster       deletes what exceeds these sizes
+  destiny quota --erase-events --dir cluster                 erases all events so far, and keeps later ones
   destiny quota none --dir cluster
 
 A change needs the administrators' approvals, and the cluster serves meanwhile. A limit below the present size deletes no key.
@@ -48,6 +50,7 @@ type Limit = number | "none";
 
 interface QuotaOptions extends ChangeOptions, Partial<Record<keyof Retentions, number | "default">> {
   readonly history?: number | "default";
+  readonly eraseEvents?: boolean;
   readonly share?: Limit;
   readonly organisation?: readonly string[];
   readonly client?: readonly string[];
@@ -62,6 +65,7 @@ export function quotaCommand(): Command {
     .option("--history <size>", "the size above which etcd's history is compacted, or default", retained())
     .option("--compacted <size>", "the compacted history that stays for watches under way", retained())
     .option("--events <size>", "the newest events that are kept", retained())
+    .option("--erase-events", "erase the events that commands have emitted until now")
     .option("--replies <size>", "the replies that are kept for repeated requests", retained(KEPT_BYTES_MAX))
     .option(
       "--idempotency <size>",
@@ -87,26 +91,39 @@ function retained(max = Number.POSITIVE_INFINITY): (text: string) => number | "d
 }
 
 function quota(total: Limit | undefined, options: QuotaOptions): Promise<void> {
-  const { share, client, organisation, history } = options;
+  const { share, client, organisation, history, eraseEvents } = options;
   if ((client ?? organisation) !== undefined && share === undefined)
     throw new UsageError(`${client ? "--client" : "--organisation"} needs --share SIZE, or --share none`);
   const kinds = RETAINED_KINDS.filter((kind) => options[kind] !== undefined);
-  if ((total ?? share ?? history) === undefined && kinds.length === 0) return show(options);
+  if ((total ?? share ?? history ?? eraseEvents) === undefined && kinds.length === 0) return show(options);
   const changed = kinds.map((kind) => [kind, options[kind] === "default" ? undefined : options[kind]]);
   const clients = readClientIds(client ?? []);
   const ownersIn = (current: Genesis) =>
     (client ?? organisation) && [...clients, ...(organisation ?? []).map((name) => shareIdOf(name, current))];
-  return runChange(options, ({ current }) => ({
+  return runChange(options, async ({ current }) => ({
     type: "quota",
     quota: {
       ...quotaOf(current.parameters),
       ...(total !== undefined && { quotaBytes: total === "none" ? undefined : total }),
       // The parameter is at least 1, which keeps no change either.
       ...(history !== undefined && { historyBytesKept: history === "default" ? undefined : history || 1 }),
-      retention: { ...current.parameters.retention, ...Object.fromEntries(changed) },
+      retention: {
+        ...current.parameters.retention,
+        ...Object.fromEntries(changed),
+        ...(eraseEvents && { eventsAfter: await newestEvent(options) }),
+      },
       ...(share !== undefined && changedShares(current.parameters, share, ownersIn(current))),
     },
   }));
+}
+
+/** The highest number that f + 1 replicas have reached, so that no faulty replica has later events erased. */
+async function newestEvent(options: QuotaOptions): Promise<number> {
+  const { genesis, statuses } = await remoteEpoch(descriptionPath(options));
+  const numbers = statuses.flatMap((each) => each?.quota?.events?.newest ?? []);
+  const newest = numbers.sort((a, b) => b - a)[faultsOfGenesis(genesis).f];
+  if (newest !== undefined) return newest;
+  throw new Failure("too few replicas state their newest event: they must be running version 0.8.0 or later");
 }
 
 /** An organisation keeps its share when its issuer is removed. */

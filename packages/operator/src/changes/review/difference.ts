@@ -20,6 +20,7 @@ import { describeHistoryChanges } from "./history-difference.ts";
 import { describeOwnerChanges, summariseOrganisations } from "./organisation-difference.ts";
 import { raiseWarnings } from "./raise-warnings.ts";
 import { UNCOUNTED_EFFECT } from "./realm-remarks.ts";
+import { retentionWarnings } from "./retention-warnings.ts";
 
 const KEY_NAMES = {
   certificate: "TLS certificate",
@@ -50,6 +51,7 @@ export function describeDifference(
     ...rulesWarnings(current, next),
     ...workWarnings(current, next),
     ...stepWarnings(current, next),
+    ...retentionWarnings(current.parameters, next.parameters),
     ...conflictsIn(current, next, conflicts).map((conflict) => addressWarning(next, conflict)),
     ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
     ...describeAdministratorChanges(current, next),

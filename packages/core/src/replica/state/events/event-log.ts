@@ -26,6 +26,8 @@ const TAG_FACTOR = 16_777_216;
  * restore creates the entry.
  */
 const MARKS_KEY = new Uint8Array(0);
+/** The key of the entry with the last `eventsAfter` whose erasure is complete. */
+const ERASED_KEY = new Uint8Array(2);
 /**
  * The log stores an eighth more than its retention limits demand, so that new events do not at once delete
  * the events that a slow reader is about to read.
@@ -91,10 +93,13 @@ export class EventLog implements DirectPart {
   #bytesKept: number;
   /** The log's size at the last trimming. */
   #trimmedAtBytes = 0;
+  readonly #lastToErase: number;
+  #isErasing = false;
 
   /** From feature level 6, the size of the log is limited by {@link trim}, and not by {@link append}. */
   constructor(parameters: Partial<Parameters>) {
     const storageAccount = hasStorageAccount(parameters);
+    this.#lastToErase = parameters.retention?.eventsAfter ?? 0;
     this.#groupsEvents = rulesOf(parameters).groupedEvents;
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
     const { eventBytesKept = DEFAULT_RETENTION.eventBytesKept } = parameters;
@@ -166,9 +171,15 @@ export class EventLog implements DirectPart {
     return this.#end.bytes - this.#deletedUpTo.bytes + headerBytes + (this.#shares?.bytes ?? 0);
   }
 
+  /** Whether events up to the retention's `eventsAfter` may still be stored. */
+  get isErasing(): boolean {
+    return this.#isErasing;
+  }
+
   /** Whether {@link trim} has work. */
   needsTrim(bytesKept: number): boolean {
     return (
+      this.#isErasing ||
       this.#exceedsBytes(this.#expiredUpTo, bytesKept) ||
       this.#mayDelete(bytesKept) ||
       this.#shares?.above(bytesKept) !== undefined
@@ -180,6 +191,7 @@ export class EventLog implements DirectPart {
     const appended = this.#end.bytes - this.#trimmedAtBytes;
     this.#trimmedAtBytes = this.#end.bytes;
     this.#bytesKept = bytesKept;
+    if (this.#isErasing) repeat(0, () => this.#eraseOne());
     if (this.#end.count === 0 || !this.needsTrim(bytesKept)) return;
 
     this.#hasUnwrittenMarks = true;
@@ -201,6 +213,8 @@ export class EventLog implements DirectPart {
     if (this.#hasShares) this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted);
     this.#trimmedAtBytes = this.#end.bytes;
     this.#openedAt = this.count;
+    const erased = this.#lastToErase === 0 ? undefined : entries.get(ERASED_KEY);
+    this.#isErasing = this.#lastToErase !== (erased === undefined ? 0 : new Reader(erased).u48());
   }
 
   /**
@@ -310,6 +324,21 @@ export class EventLog implements DirectPart {
     this.#stored.deleteOldest(number - this.#shift, HEADER_BYTES + end - start);
     this.#deletedUpTo = { count: number, bytes: end };
     return end - start;
+  }
+
+  /** Returns the size of the erased event, or 0 when the erasure is complete. */
+  #eraseOne(): number {
+    this.#hasUnwrittenMarks = true;
+    if (this.deleted < Math.min(this.#lastToErase, this.count)) {
+      if (this.expired === this.deleted) this.#expireOldest();
+      return this.#deleteOldest();
+    }
+    const bytes = this.#shares?.eraseOne(this.#lastToErase) ?? 0;
+    if (bytes > 0) return bytes;
+    this.#stored.eraseBefore(this.deleted + 1 - this.#shift);
+    this.#entries?.put(ERASED_KEY, new Writer(6).u48(this.#lastToErase).finish());
+    this.#isErasing = false;
+    return 0;
   }
 
   #mayDelete(bytesKept: number): boolean {

@@ -81,6 +81,15 @@ export class EventRecords {
     for (let at = 0; at < length; at += PIECE_BYTES) this.#entries.delete(keyOf(number, at / PIECE_BYTES));
   }
 
+  /** Removes the deleted records that still share a group with the record `first`, the oldest that is stored. */
+  eraseBefore(first: number): void {
+    this.flush();
+    const group = this.#entries.get(keyOfGroup(first)) ?? NOTHING;
+    let at = 0;
+    while (at < group.length && (group[at] as number) < first % GROUP_RECORDS) at = endOfRecord(group, at);
+    if (at > 0) this.#entries.put(keyOfGroup(first), new Uint8Array(group.subarray(at)));
+  }
+
   #isInBufferedGroup(number: number): boolean {
     const [first] = this.#buffered;
     return first !== undefined && groupOf(first.number) === groupOf(number);
@@ -90,7 +99,7 @@ export class EventRecords {
   #findInGroup(number: number): { readonly record: Uint8Array; readonly isLast: boolean } | null {
     const group = (this.#groups ? this.#entries.get(keyOfGroup(number)) : undefined) ?? NOTHING;
     for (let at = 0; at < group.length; ) {
-      const end = at + HEAD_BYTES + ((group[at + 1] as number) | ((group[at + 2] as number) << 8));
+      const end = endOfRecord(group, at);
       if (group[at] === number % GROUP_RECORDS)
         return { record: group.subarray(at + HEAD_BYTES, end), isLast: end === group.length };
       at = end;
@@ -101,6 +110,10 @@ export class EventRecords {
   #piece(number: number, piece: number): Uint8Array {
     return present(this.#entries.get(keyOf(number, piece)), "an event that the log stores");
   }
+}
+
+function endOfRecord(group: Uint8Array, at: number): number {
+  return at + HEAD_BYTES + ((group[at + 1] as number) | ((group[at + 2] as number) << 8));
 }
 
 function keyOf(number: number, piece: number): Uint8Array {

@@ -81,6 +81,15 @@ export class EventShares {
     present(this.#shares[tag - 1], "a share for each tag").take(event);
   }
 
+  /** Erases one kept event whose number is at most `last`. Returns the event's size, or 0 if none is left. */
+  eraseOne(last: number): number {
+    for (const share of this.#shares) {
+      const bytes = share.eraseOldest(last);
+      if (bytes > 0) return bytes;
+    }
+    return 0;
+  }
+
   /** Ends all positions before this number, whatever the reader's filter. */
   expireAll(number: number): void {
     this.#floor = number;

@@ -41,7 +41,7 @@ export class WriterShare {
   /** The size of the kept events. */
   bytes = 0;
 
-  /** The keys of a share have 1 or 8 bytes, and those of the log have 0 or 7. */
+  /** The keys of a share have 1 or 8 bytes, and those of the log have 0, 2 or 7. */
   constructor(entries: Entries, tag: number, limit: Amount) {
     this.tag = tag;
     this.#entries = entries;
@@ -106,6 +106,13 @@ export class WriterShare {
     this.#first += 1;
     this.bytes -= encoded.length;
     return encoded.length;
+  }
+
+  /** Deletes the oldest kept event if its number is at most `last`. Returns the event's size, or else 0. */
+  eraseOldest(last: number): number {
+    if (this.#first < this.#end && this.#read(this.#first).number <= last) return this.deleteOldest();
+    this.#records.eraseBefore(this.#first);
+    return 0;
   }
 
   #read(place: number): KeptEvent {

@@ -33,6 +33,8 @@ export interface QuotaStatus {
   readonly writers?: readonly ShareStatus<number | null>[] | undefined;
   /** Absent below feature level 6. */
   readonly storage?: StorageStatus | undefined;
+  /** The number of the newest event, and whether an erasure of events is under way. */
+  readonly events?: { readonly newest: number; readonly isErasing: boolean };
   /** Commands refused since this replica entered the epoch. */
   readonly refused: number;
 }

@@ -135,6 +135,7 @@ export class StateQuota implements DirectPart {
       get storage() {
         return account?.status;
       },
+      events: { newest: this.#options.events.count, isErasing: this.#options.events.isErasing },
       refused: this.#refusedCount,
     };
   }
