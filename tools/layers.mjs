@@ -202,7 +202,7 @@ export const releasedSeams = {
 const clientParts = [
   ...["client-errors", "idempotency-key", "token-text", "cluster-description", "cluster-file", "store"],
   ...["verify-certificate", "proof-verifier", "epochs", "keys", "users", "proofs"],
-  ...["verify-entry", "verify-reply", "evidence"],
+  ...["verify-entry", "verify-reply", "evidence", "sealed"],
   ...["attachments", "ranking", "session", "links", "reads", "events", "calls", "live", "released"],
 ];
 export const clientPartMayImport = inOrder(clientParts);

@@ -21,7 +21,8 @@ const MODULES = new Map([
 
 const replacements = {
   name: "replacements",
-  setup({ onLoad }) {
+  setup({ onLoad, onResolve }) {
+    onResolve({ filter: /^age-encryption$/ }, () => ({ path: "./browser-age.js", external: true }));
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const replacement = MODULES.get(relative(packages, path).replaceAll(sep, "/"));
       if (replacement === undefined) return undefined;
@@ -30,19 +31,36 @@ const replacements = {
   },
 };
 
-await build({
-  entryPoints: [join(here, "src/browser/index.ts")],
-  outfile: join(here, "dist/browser.js"),
+const FOR_PAGES = {
   bundle: true,
   minify: true,
   format: "esm",
   platform: "browser",
   target: "es2022",
+  logLevel: "warning",
+};
+
+// Only a page that seals or opens a value loads this file.
+await build({
+  ...FOR_PAGES,
+  stdin: {
+    contents: 'export { Decrypter, Encrypter, Stanza } from "age-encryption";',
+    resolveDir: join(packages, "client"),
+  },
+  outfile: join(here, "dist/browser-age.js"),
+  banner: {
+    js: "/* For destiny/browser. Contains age-encryption (BSD-3-Clause), @noble and @scure packages (MIT). */",
+  },
+});
+
+await build({
+  ...FOR_PAGES,
+  entryPoints: [join(here, "src/browser/index.ts")],
+  outfile: join(here, "dist/browser.js"),
   conditions: ["source"],
   alias: { "node:crypto": replaced("node.ts"), "node:os": replaced("node.ts") },
   inject: [replaced("globals.ts")],
   plugins: [replacements],
-  logLevel: "warning",
   banner: {
     js: "/* destiny/browser. Apache License 2.0; contains @noble/curves, @noble/hashes, buffer (MIT). */",
   },

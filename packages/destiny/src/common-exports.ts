@@ -14,6 +14,7 @@ export type {
   RisingId,
 } from "@destiny/core/service/calling/context";
 export { type EventKind, event } from "@destiny/core/service/calling/event-kinds";
+export { type SealedSchema, sealed } from "@destiny/core/service/calling/sealed";
 export {
   type CollectionDeclaration,
   type CollectionOf,
@@ -44,6 +45,13 @@ export type {
 } from "@destiny/core/service/interface/collection-types";
 export type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 export type { Json } from "@destiny/core/service/values/canonical-json";
+export type {
+  ExpectedLabel,
+  Sealed,
+  SealedGrant,
+  SealedLabel,
+  SealedReader,
+} from "@destiny/core/service/values/declared/sealed-value";
 export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/values/refusal";
 export type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 export type { Call, Proven } from "./call.ts";

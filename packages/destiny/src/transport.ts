@@ -2,6 +2,7 @@ import { resultOf } from "@destiny/client/calls/operation-result";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Subscriber } from "@destiny/client/live/subscription";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
+import type { SealingAccess } from "@destiny/client/sealed/sealing-access";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
 import type { ReceiptOption } from "@destiny/client/session/requests/receipt-option";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
@@ -70,6 +71,7 @@ export interface Transport {
   readonly events?: EventAccess;
   readonly subscriptions?: { subscribe(operation: Uint8Array, subscriber: Subscriber): () => void };
   readonly issuer?: ReceiptIssuer;
+  readonly sealing?: SealingAccess | undefined;
   execute(operation: Operation, options: CallOptions, receipt?: ReceiptOption): Promise<Executed>;
   close(): Promise<void>;
 }

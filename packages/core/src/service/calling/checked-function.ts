@@ -1,6 +1,7 @@
 import { checkOptionNames } from "../../kernel/options.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import { applyToCopy } from "../values/constraints/direct-checks.ts";
+import { withDeclared } from "../values/declared/declared-schema.ts";
 import { countSize } from "../values/function-guard.ts";
 import { copyData } from "../values/plain-data.ts";
 import { Refusal } from "../values/refusal.ts";
@@ -11,6 +12,7 @@ import type { DefinedContext, DefinedQueryContext } from "./call-types.ts";
 import type { CallingUser, CommandContext, Context, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { checkRoles, requireRole } from "./roles.ts";
+import { checkWriters } from "./sealed.ts";
 
 /** A command or query with the types erased. */
 export type AnyFunction = (state: never, args: never, context: never) => unknown;
@@ -280,7 +282,12 @@ function checked(maker: string, schemas: unknown, inner: AnyFunction | undefined
   const name = maker === "query" ? "a query" : "a command";
   const outer: FunctionParts["run"] = (state, args, context) => {
     if (roles !== undefined) requireRole(roles, userIn(context), "this call");
-    const result = run(state, schema ? applySchema(schema, args, `the arguments of ${name}`) : args, context);
+    const { output, found } = withDeclared(() =>
+      schema ? applySchema(schema, args, `the arguments of ${name}`) : args,
+    );
+    if (found.length > 0 && !(maker !== "query" && Object(context).scheduled))
+      checkWriters(found, Object(context));
+    const result = run(state, output, context);
     return resultSchema ? applyResultSchema(resultSchema, result, name) : result;
   };
   const { isInternal } = partsOf(inner);

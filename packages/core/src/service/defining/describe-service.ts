@@ -1,6 +1,7 @@
 import type { FunctionParts } from "../calling/checked-function.ts";
 import type { ServiceId } from "../interface/service.ts";
 import type { FunctionDescription, ServiceDescription } from "../interface/service-description.ts";
+import { sealedPlacesOf } from "../values/declared/sealed-places.ts";
 import type { DeclaredRefusal } from "../values/refusal.ts";
 import type { JsonSchema } from "../values/standard-schema.ts";
 import { applySchema, jsonSchemaOf, type StandardSchema } from "../values/standard-schema.ts";
@@ -65,10 +66,16 @@ function describeAll(
       ...(roles && { roles: [...roles] }),
       ...(input !== undefined && { arguments: input }),
       ...(needsArgument && { needsArgument }),
+      ...describeSealed(schema),
       ...(result !== undefined && { result }),
       ...(mayReturnNothing && { mayReturnNothing }),
     };
   });
+}
+
+function describeSealed(schema: StandardSchema | undefined): Pick<FunctionDescription, "sealed"> {
+  const sealed = schema === undefined ? [] : sealedPlacesOf(schema);
+  return sealed.length === 0 ? {} : { sealed };
 }
 
 function callable(functions: ReadonlyMap<string, FunctionParts>): [string, FunctionParts][] {

@@ -6,6 +6,7 @@ import type { Behaviour } from "../behaviour.ts";
 import type { Declarations } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
 import { requireRole } from "../calling/roles.ts";
+import { checkWriters } from "../calling/sealed.ts";
 import { behaviourOf } from "../choose-behaviour.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import { MalformedOperation, type PagedState, type Service, type ServiceId } from "../interface/service.ts";
@@ -21,6 +22,7 @@ import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
 import type { HeldState, StateRules } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import { applyToCopy } from "../values/constraints/direct-checks.ts";
+import { withDeclared } from "../values/declared/declared-schema.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import { jsonWithin } from "../values/json-writer.ts";
 import { readData } from "../values/plain-data.ts";
@@ -148,8 +150,11 @@ export class TypedService<State> implements Service {
     const context = behaviour.contextOf(invocation, declarations, this.#parts.roles);
     try {
       const given = convertForward(route, args);
-      const checked =
-        schema === undefined ? given : applyToCopy(schema, given, route.name, behaviour.Failure);
+      const { output: checked, found } = withDeclared(() =>
+        schema === undefined ? given : applyToCopy(schema, given, route.name, behaviour.Failure),
+      );
+      // The service itself has chosen the argument of a scheduled command.
+      if (found.length > 0 && invocation?.isScheduled !== true) checkWriters(found, context);
       const further = behaviour.furtherArguments(context, declarations !== null, target);
       const returned = this.#checkResult(run(state, checked, ...further));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;

@@ -1,3 +1,4 @@
+import type { SealedPlace } from "../values/declared/sealed-places.ts";
 import type { JsonSchema } from "../values/standard-schema.ts";
 
 /** A command or query in a {@link ServiceDescription}. */
@@ -15,6 +16,8 @@ export interface FunctionDescription {
    * Present if the function's schema refuses a call without an argument, which a JSON Schema cannot express.
    */
   readonly needsArgument?: true;
+  /** Where the argument has sealed values. Absent if it has none. */
+  readonly sealed?: readonly SealedPlace[];
   /** The JSON Schema of the result. Absent under the same conditions as `arguments`. */
   readonly result?: JsonSchema;
   /** Present if the result's schema allows `undefined`, for which a client gets null. */

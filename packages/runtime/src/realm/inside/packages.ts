@@ -2,6 +2,7 @@
 
 import { command, internal, query } from "@destiny/core/service/calling/checked-function";
 import { event } from "@destiny/core/service/calling/event-kinds";
+import { sealed } from "@destiny/core/service/calling/sealed";
 import { collection } from "@destiny/core/service/collections/collection";
 import { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
 import { type AnyDefinition, buildService } from "@destiny/core/service/defining/define-service";
@@ -56,7 +57,7 @@ const defineService = (definition: AnyDefinition): ServiceVersion => define(defi
 export const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
   destiny: {
     ...{ collection, command, defineService, event, internal, query, refusal, serve },
-    ...{ defineModel, duplicateKey, indexBuilding },
+    ...{ defineModel, duplicateKey, indexBuilding, sealed },
     ...Object.fromEntries(CLIENT_FUNCTIONS.map((name) => [name, () => refuseAction(`${name}()`)])),
     revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
       define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),

@@ -1,0 +1,14 @@
+/** A value cannot be sealed or opened. */
+export class SealedError extends Error {
+  override readonly name = "SealedError";
+  /**
+   * `forbidden`: the value is for other readers. `invalid`: the value or its label is wrong. `no-key`: a reader
+   * has no public key, or the client has no way to a secret key.
+   */
+  readonly reason: "forbidden" | "invalid" | "no-key";
+
+  constructor(reason: SealedError["reason"], message: string) {
+    super(message);
+    this.reason = reason;
+  }
+}

@@ -1,0 +1,11 @@
+import type { KeyOpener } from "./key-opener.ts";
+
+/** What a connection needs to seal and to open. */
+export interface SealingAccess {
+  /** What a service sees as this client's `callerName`. */
+  writer(): Promise<string>;
+  /** The verified public keys, by organisation. `organisations` are those whose keys are needed. */
+  publicKeys(organisations?: readonly string[]): Promise<ReadonlyMap<string, string>>;
+  /** Absent if the client has neither its organisation's key nor a gateway that opens for it. */
+  readonly opener?: KeyOpener | undefined;
+}

@@ -1,0 +1,113 @@
+import { checkOptionNames } from "../../kernel/options.ts";
+import { InvalidArguments } from "../interface/service.ts";
+import {
+  type DeclaredSchema,
+  type DeclaredValue,
+  declaredSchema,
+} from "../values/declared/declared-schema.ts";
+import {
+  type ExpectedLabel,
+  grantNameOf,
+  isSealed,
+  mismatchOf,
+  SEALED_LIMITS,
+  type Sealed,
+  type SealedGrant,
+  type SealedReader,
+  sealedJsonSchema,
+} from "../values/declared/sealed-value.ts";
+import { countSize } from "../values/function-guard.ts";
+import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
+import { SIZE_STEPS } from "../values/work.ts";
+
+/** The schema of a sealed value, as {@link sealed} makes it. A writer seals `Input`, and a reader gets `Content`. */
+export interface SealedSchema<Input = unknown, Content = Input> extends DeclaredSchema<Sealed<Content>> {
+  readonly name: string;
+  /** Writers and readers check the content with this schema. Replicas cannot. */
+  readonly content: StandardSchema<Input, Content>;
+  /** The schema of what `db.grant` makes. */
+  readonly grant: DeclaredSchema<SealedGrant>;
+  /** Fails the command with `BAD_ARGUMENT` unless the label of a value or of a grant is as expected. */
+  require(value: SealedGrant, expected: ExpectedLabel): void;
+  /** The value with a grant's readers. Fails the command unless a reader has made the grant for this entry. */
+  addReaders(value: Sealed<Content>, grant: SealedGrant): Sealed<Content>;
+  /** The readers that the writer has named, and then those who were added. */
+  readersOf(value: Sealed<Content>): SealedReader[];
+}
+
+/**
+ * Declares a value that only the organisations it names can read: `sealed("price", z.int())`. The result is a
+ * schema for arguments, collections, results and events. A value is accepted and opened only under its name, so
+ * give each field a name of its own, and keep it in later versions.
+ */
+export function sealed<Input, Content>(
+  name: string,
+  content: StandardSchema<Input, Content>,
+): SealedSchema<Input, Content> {
+  countSize(SIZE_STEPS.definition);
+  if (typeof name !== "string" || !/^[\w .-]{1,64}$/.test(name))
+    throw new TypeError(
+      'the first argument of sealed() must be a name such as "price": up to 64 ASCII letters, digits, spaces and the signs . _ -',
+    );
+  checkSchema(content, "the second argument of sealed()");
+  return {
+    ...schemaOf<Sealed<Content>>(name, "db.seal"),
+    ...{ name, content, grant: schemaOf<SealedGrant>(grantNameOf(name), "db.grant") },
+    // New functions, so that a service cannot keep anything on an object that outlives its modules.
+    require: (value, expected) => requireLabel(value, expected),
+    addReaders: (value, grant) => addReaders(value, grant),
+    readersOf: (value) => readersOf(value),
+  };
+}
+
+function schemaOf<Value>(name: string, maker: string): DeclaredSchema<Value> {
+  return declaredSchema({
+    kind: "sealed",
+    jsonSchema: sealedJsonSchema(name),
+    sealed: { name, labelOf: (value) => value as Sealed },
+    flawOf(value) {
+      countSize(SIZE_STEPS.container);
+      if (!isSealed(value)) return `expected a sealed ${name}, as ${maker} makes it`;
+      return value.name === name ? undefined : `expected a sealed ${name}, not a sealed ${value.name}`;
+    },
+  });
+}
+
+function requireLabel(value: SealedGrant, expected: ExpectedLabel): void {
+  const names = { entry: true, writer: true, readers: true } as const;
+  checkOptionNames(expected, names, (message) => new TypeError(`require: ${message}`));
+  const mismatch = mismatchOf(value, expected);
+  if (mismatch !== undefined) throw new InvalidArguments(mismatch);
+}
+
+function addReaders<Content>(value: Sealed<Content>, grant: SealedGrant): Sealed<Content> {
+  const { name, entry, added = [] } = value;
+  if (grant.name !== grantNameOf(name)) throw new InvalidArguments(`this is no grant for a sealed ${name}`);
+  requireLabel(grant, { entry });
+  if (!readersOf(value).some(({ organisation }) => organisation === grant.writer))
+    throw new InvalidArguments(`${grant.writer} is no reader of this sealed ${name}, so it cannot add one`);
+  if (added.length >= SEALED_LIMITS.grantsMax)
+    throw new InvalidArguments(`a sealed value can have ${SEALED_LIMITS.grantsMax} grants, and no more`);
+  return { ...value, added: [...added, grant] };
+}
+
+function readersOf(value: Sealed): SealedReader[] {
+  return [value, ...(value.added ?? [])].flatMap(({ readers }) => readers.map((reader) => ({ ...reader })));
+}
+
+/**
+ * Throws unless the caller has written each sealed value of an argument. A bidder could otherwise hand in a
+ * copy of a rival's price.
+ */
+export function checkWriters(found: readonly DeclaredValue[], caller: { readonly callerName: string }): void {
+  for (const { declaration, value } of found) {
+    const label = declaration.sealed?.labelOf(value);
+    if (label === undefined) continue;
+    if (label.writer !== caller.callerName)
+      throw new InvalidArguments(
+        `the sealed ${label.name} names the writer ${label.writer}, but the caller is ${caller.callerName}`,
+      );
+    if ("added" in label)
+      throw new InvalidArguments(`the sealed ${label.name} has grants, which only a command can add`);
+  }
+}
