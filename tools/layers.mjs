@@ -72,6 +72,7 @@ export const replicaPartMayImport = {
   clock: ["base", "state", "execution", "intake"],
   peers: ["checkpoints", "intake"],
   epochs: ["base", "state", "checkpoints", "intake"],
+  attachments: ["state", "execution", "reads", "clock"],
 };
 replicaPartMayImport.wiring = Object.keys(replicaPartMayImport);
 replicaPartMayImport.replica = Object.keys(replicaPartMayImport);
@@ -79,7 +80,17 @@ replicaPartMayImport.machine = ["base", "checkpoints", "reads", "replica"];
 
 /** The subfolders of the replica's folders, lowest first, as in `nodeSubfolders`. */
 export const replicaSubfolders = {
-  state: ["retention", "clients", "members", "tree", "users", "idempotency", "events", "quota"],
+  state: [
+    "retention",
+    "clients",
+    "members",
+    "tree",
+    "users",
+    "idempotency",
+    "events",
+    "attachments",
+    "quota",
+  ],
   execution: ["invocation", "time"],
   intake: ["gate"],
   checkpoints: ["transfer", "forms", "released"],

@@ -310,6 +310,8 @@ const FIRST_LEVEL = {
   recordedOwners: 8,
   /** A version that is edited in place has globals of its own, unless the epoch has the parameter `sharedGlobals`. */
   separateGlobals: 8,
+  /** Clients announce attachments, replicas report which they hold, and commands take and erase them. */
+  attachments: 8,
 } as const;
 
 /**

@@ -25,6 +25,7 @@ import { ClockAnswer } from "../wire/peers/batch-reading.ts";
 import type { AssignRequest, Message } from "../wire/peers/messages.ts";
 import { Milestones } from "../wire/peers/milestones.ts";
 import { Status } from "../wire/peers/progress.ts";
+import { attachmentsOf, type ReplicaAttachments } from "./attachments/replica-attachments.ts";
 import type { HistoryObserver } from "./base/history-observer.ts";
 import { MemoryCheck } from "./base/memory-check.ts";
 import * as timers from "./base/root-timers.ts";
@@ -75,6 +76,7 @@ export class Replica {
   readonly queries: StateQueries;
   /** Makes and sends the notices for clients. */
   readonly notices: ClientNotices;
+  readonly attachments: ReplicaAttachments | undefined;
   readonly gate: RequestHandler["gate"];
   readonly #options: ReplicaOptions & { readonly transit: Transit | undefined };
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
@@ -154,11 +156,11 @@ export class Replica {
       tell: (news) => outbox.push({ type: "epoch", news }),
     });
     this.queries = new StateQueries({ ...options, ...common, state, orderer, checkpointer });
+    this.attachments = attachmentsOf(state, this.queries, this.#clock);
     const { live, unanimous } = this.queries;
     this.reads = new CertifiedReads({ ...options, ...common, live, users }, state.sources, unanimous);
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, witness, timed };
-    this.#balancer = this.#createBalancer(silence);
-    this.#pump = this.#createPump();
+    [this.#balancer, this.#pump] = [this.#createBalancer(silence), this.#createPump()];
     this.#parts = this.#listParts();
   }
 
@@ -173,10 +175,7 @@ export class Replica {
     return from < this.#options.faults.n && this.#orderer.admits?.(from, instance, message) !== false;
   }
 
-  /**
-   * The checks that the driver must run to authenticate a peer's message; null if the message must be
-   * dropped.
-   */
+  /** The checks by which the driver authenticates a peer's message; null if the message must be dropped. */
   checks(instance: InstanceId, message: Message): readonly Check[] | null {
     if (instance === ROOT) return rootChecks(this.#options.faults, message);
     return this.#orderer.checks(instance, message);

@@ -179,6 +179,11 @@ export class ClockReader {
     this.tick();
   }
 
+  /** Submits the report that this replica's disk has these attachments. */
+  reportHeld(held: readonly Digest[], repeats: number): void {
+    this.#submit({ round: DISK_ROUND, clock: 0, held }, repeats);
+  }
+
   /** To be called after events. Does nothing unless the replicated time has changed. */
   poll(): void {
     if (this.#seenChanges !== this.#time.changes) this.tick();

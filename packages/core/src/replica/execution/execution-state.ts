@@ -10,6 +10,7 @@ import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { traitsOf } from "../../traits/traits-of.ts";
 import type { Change } from "../../wire/members/change.ts";
 import type { ReadSource } from "../base/read-source.ts";
+import { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import { ClientTable } from "../state/clients/client-table.ts";
 import { ChangeSource, type ChangeSourceParts } from "../state/events/change-source.ts";
 import { EventLog } from "../state/events/event-log.ts";
@@ -108,6 +109,8 @@ export interface ExecutionState extends StateParts {
   /** Both are undefined below feature level 7. */
   readonly users: UserTable | undefined;
   readonly userRunner: UserRunner | undefined;
+  /** Undefined below feature level 8. */
+  readonly attachments: AttachmentTable | undefined;
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state, and the driver's. */
   readonly sources: readonly ReadSource[];
@@ -142,14 +145,15 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const time = new AgreedTime({ ...options, hostKeys, traits, unfinished, callerOf });
   const { users, userRunner } = userPartsOf(options, clients, time);
   const sources = readSourcesOf(options, { events, unfinished, users }, () => quota);
-  const accounted = { clients, keys, events, shares, schedule: time.commands };
+  const attachments = attachmentTableOf(options, epoch, time);
+  const accounted = { clients, attachments, keys, events, shares, schedule: time.commands };
   const quota: StateQuota | undefined = rules.stateQuota
     ? new StateQuota({ ...options, ...accounted, hostKeys, traits })
     : undefined;
   const executor = new Executor({
     ...options,
     ...{ quota, traits, keys, unfinished, users, userRunner, turns: rules.workLimits ? turns : undefined },
-    ...{ n: faults.n, clients, members, epoch, time, events, schedule: time.commands },
+    ...{ n: faults.n, clients, members, epoch, time, events, attachments, schedule: time.commands },
     keyed: rules.idempotencyKeys
       ? new KeyedRunner(keys, time, { ...options, hash, traits, rules })
       : undefined,
@@ -159,14 +163,12 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   });
   const enterEpoch = (restore: () => void): void => {
     epoch.enter(restore);
-    enterParts({ time, quota, events, users }, options.epoch?.restoredAt);
+    enterParts({ time, quota, events, users, attachments }, options.epoch?.restoredAt);
   };
   const parts = {
-    clients,
-    members: epoch,
-    service: service.state,
+    ...{ clients, members: epoch, service: service.state, attachments },
     // Each part that keeps its entries directly in the state tree must be listed here.
-    direct: [...(users ? [users] : []), events, time, keys, turns],
+    direct: [...(users ? [users] : []), events, time, keys, turns, ...(attachments ? [attachments] : [])],
     quota,
     ...{ rules, traits, turns, unfinished, users, userRunner },
   };
@@ -182,16 +184,33 @@ function switchOf({ convert, service }: ExecutionStateOptions, timeOf: () => Agr
 
 /** Adapts the final state of an epoch to the next one. `restoredAt` is present if the state is from an export. */
 function enterParts(
-  { time, quota, events, users }: Pick<ExecutionState, "time" | "quota" | "events" | "users">,
+  {
+    time,
+    quota,
+    events,
+    users,
+    attachments,
+  }: Pick<ExecutionState, "attachments" | "time" | "quota" | "events" | "users">,
   restoredAt: number | undefined,
 ): void {
   time.enterEpoch();
   quota?.enterEpoch();
+  attachments?.enterEpoch();
   users?.enterEpoch(restoredAt !== undefined);
   if (restoredAt === undefined) return;
   events.renumberAfter(numberAtRestore(restoredAt, events.count));
   time.commands.skipNumbers(events.restoreMark);
   time.forgetAgreedTime();
+}
+
+function attachmentTableOf(
+  { parameters, self, faults, hostKeys = [] }: ExecutionStateOptions,
+  epoch: EpochState,
+  time: AgreedTime,
+): AttachmentTable | undefined {
+  if (!rulesOf(parameters).attachments) return undefined;
+  const required = () => epoch.pending?.change.required;
+  return new AttachmentTable({ self, faults, hostKeys, required, onDue: () => time.onChange() });
 }
 
 function userPartsOf(

@@ -20,6 +20,7 @@ import type { ResultBudget } from "../../wire/clients/result-budget.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import type { UserRunner } from "../state/users/user-runner.ts";
 import type { UserTable } from "../state/users/user-table.ts";
+import { AttachmentRunner } from "./attachment-runner.ts";
 import { type InvocationOptions, type Occasion, RunningInvocation } from "./invocation/running-invocation.ts";
 import { isKeyed, type KeyedRunner } from "./keyed-runner.ts";
 import { bytesOf } from "./time/deferred-requests.ts";
@@ -78,6 +79,8 @@ export class OperationRunner {
   /** The work of the last call of `run`. `runOne` adds to the count. */
   readonly work: WorkMeter;
   readonly traits: ServiceTraits;
+  /** Undefined below feature level 8. */
+  readonly attachments: AttachmentRunner | undefined;
   readonly #options: OperationRunnerOptions;
   /** The invocation that the service gets with each operation; undefined below feature level 3. */
   readonly #invocation: RunningInvocation | undefined;
@@ -98,6 +101,11 @@ export class OperationRunner {
     this.#resultBytesMax = large ?? LIMITS.resultBytesMax;
     this.#invocation = rules.applications ? new RunningInvocation(options, large) : undefined;
     this.work = this.#invocation?.work ?? { units: 0 };
+    this.attachments =
+      options.attachments &&
+      new AttachmentRunner(options.attachments, options.quota, (query, occasion) =>
+        this.runOne(query, occasion, 0),
+      );
   }
 
   /**
@@ -162,12 +170,19 @@ export class OperationRunner {
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
       return this.#runKeyed(operation, occasion, index, isBundled);
     if (operation[0] === OperationKind.Users) return this.#runOnUsers(operation, occasion);
+    if (operation[0] === OperationKind.Announce) return this.#announce(operation, occasion);
     this.#invocation?.begin(occasion, index, isBundled);
     if (operation[0] === OperationKind.Cursor) return this.#callForCursor(operation.subarray(1), occasion);
     const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
     return isForReceipt
       ? this.#callForReceipt(operation.subarray(1), occasion)
       : this.#call(operation, occasion);
+  }
+
+  #announce(operation: Uint8Array, occasion: Occasion): Outcome | null {
+    if (this.attachments === undefined) return MALFORMED;
+    this.work.units += WORK.attachment;
+    return this.attachments.announce(operation, occasion);
   }
 
   #runOnUsers(operation: Uint8Array, occasion: Occasion): Outcome | null {

@@ -6,6 +6,7 @@ import { encodeOutcome, OutcomeCode } from "../../wire/clients/reply.ts";
 import type { Request } from "../../wire/clients/request.ts";
 import { outcomeOfUserRefusal } from "../../wire/clients/user-refusal.ts";
 import { LIMITS } from "../../wire/limits.ts";
+import { readingOf } from "../../wire/peers/clock-reading.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
 import type { ClientChange } from "../state/members/client-change.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
@@ -98,6 +99,7 @@ export class RequestRunner {
       ...{ service, hash, parameters, epoch, quota, turns, onScheduledFailure, time, keys, unfinished },
       operations: this.#operations,
       users: this.#options.users,
+      attachments: this.#options.attachments,
       onQueueBehind: this.#options.onQueueBehind,
       onWork: (units: number) => this.#addWork(units),
       onStep: () => {
@@ -132,7 +134,9 @@ export class RequestRunner {
     if (time?.isReading(request) !== true) return false;
     if (request.valid !== true) return true;
     time.executeReading(request, this.rounds);
-    this.#options.quota?.takeReading(request);
+    const held = readingOf(request)?.held;
+    if (held === undefined) this.#options.quota?.takeReading(request);
+    else this.#options.attachments?.addHolder(request.client, held);
     taken?.(request.client, request.timestamp);
     return true;
   }

@@ -1,5 +1,6 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
+import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import { hasStorageAccount } from "../state/retention/retention.ts";
@@ -15,6 +16,7 @@ interface Delivered {
 /** The parts of a replica on which the tasks work. */
 export interface TaskParts extends ScheduledParts {
   readonly keys: KeyTable;
+  readonly attachments?: AttachmentTable | undefined;
   readonly epoch?: Pick<EpochState, "hasEnded" | "isPreparing" | "trySwitch"> | undefined;
   /** Counts a step, which brings the next checkpoint nearer. */
   readonly onStep: () => void;
@@ -39,6 +41,7 @@ export function roundTasks<Entry extends Delivered>(
   return [
     keyExpiry(parts),
     parts.users !== undefined && userExpiry(parts.users),
+    parts.attachments !== undefined && uploadExpiry(parts.attachments, parts),
     hasBackground && conversions(parts),
     commandSteps(parts),
     scheduledCommands(parts),
@@ -70,6 +73,16 @@ function userExpiry(users: UserTable): RoundTask<unknown> {
     needsClocks: () => true,
     after: Ending.RoundWithTime,
     step: () => users.advance(),
+  };
+}
+
+function uploadExpiry(attachments: AttachmentTable, { time }: TaskParts): RoundTask<unknown> {
+  return {
+    hasWork: () => attachments.totals.uploads > 0,
+    due: ({ clock }) => attachments.dueTime - clock,
+    needsClocks: () => true,
+    after: Ending.RoundWithTime,
+    step: () => attachments.expire(time.now),
   };
 }
 

@@ -12,6 +12,7 @@ import { VOUCHING_MEMBERS_MAX } from "../../wire/clients/unanimous-reads.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "../base/order-position.ts";
 import type { ReadCounts } from "../base/read-plan.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
+import type { DownloadRefusal } from "../execution/attachment-runner.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../execution/operation-runner.ts";
 import type { Schedule } from "../execution/time/schedule.ts";
@@ -63,7 +64,7 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
   readonly runId?: number | undefined;
   readonly state: Pick<
     ExecutionState,
-    "executor" | "members" | "events" | "time" | "quota" | "users" | "turns"
+    "executor" | "members" | "events" | "time" | "quota" | "users" | "turns" | "attachments"
   >;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
@@ -94,6 +95,7 @@ export class StateQueries {
       events: state.events,
       quota: state.quota,
       users: state.users,
+      attachments: state.attachments,
     });
     this.#keepsState = this.#runner.traits.hasPureQueries;
     this.unanimous = this.#createUnanimous();
@@ -147,6 +149,31 @@ export class StateQueries {
     const { state, checkpointer } = this.#options;
     if (state.members.hasEnded || checkpointer.transfer !== null) return false;
     return position.seq <= this.#finishedSlot || !isBefore(this.#lastEntry, position);
+  }
+
+  /** Asks the service whether a key may download. A download has no slot, so its time is this replica's clock. */
+  refusalOfDownload(key: Digest, id: Digest): DownloadRefusal | null {
+    const { state, clock } = this.#options;
+    const { attachments, work } = this.#runner;
+    if (attachments === undefined || !this.hasReached(START)) return "unknown";
+    if (!this.admits(key)) return "forbidden";
+    const { caller = key, user } = state.users?.keys.get(key) ?? {};
+    const time = Math.max(state.time.now, Math.floor(clock?.() ?? 0));
+    work.units = 0;
+    return attachments.refusalOfDownload(id, {
+      caller,
+      user,
+      time,
+      origin: null,
+      isScheduled: false,
+      seq: 0,
+      entry: 0,
+    });
+  }
+
+  /** The state may rest on an own vote that is not durable yet, so what follows from it waits like a reply. */
+  whenDurable(deliver: () => void): void {
+    this.#options.outbox.push({ type: "answer", deliver });
   }
 
   /** Null while the state is known to be out of date. */

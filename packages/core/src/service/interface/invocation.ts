@@ -1,4 +1,5 @@
 import type { Digest } from "../../kernel/ids.ts";
+import type { Attachment } from "../../wire/attachments.ts";
 import type { User } from "../../wire/clients/user-id.ts";
 import type { WorkMeter } from "../values/work.ts";
 
@@ -126,6 +127,13 @@ export interface Invocation {
    */
   cancel?(number: number): boolean;
   /**
+   * Keeps an available upload of the caller until it is erased, if the command returns. Returns null, or why the
+   * reference is refused. Throws in a query, and below feature level 8.
+   */
+  takeAttachment?(reference: Attachment): string | null;
+  /** Erases a taken attachment if the command returns, and says whether there is one. Throws as `takeAttachment`. */
+  eraseAttachment?(id: string): boolean;
+  /**
    * Throws {@link TimeNeeded} again if `now` has thrown it. Call this before committing changes, as a user's
    * code may have caught the error.
    */
@@ -154,6 +162,16 @@ export interface Invocation {
 export function cancelThrough(invocation: Invocation, number: number): boolean {
   if (invocation.cancel !== undefined) return invocation.cancel(number);
   throw new Error("cancel: a service that wraps another must pass on the method cancel of its invocation");
+}
+
+/** The methods for attachments. Throws as {@link cancelThrough}. */
+export function withAttachments(
+  invocation: Invocation,
+): Required<Pick<Invocation, "takeAttachment" | "eraseAttachment">> {
+  if (invocation.takeAttachment && invocation.eraseAttachment) return invocation as Required<Invocation>;
+  throw new Error(
+    "a service that wraps another must pass on takeAttachment and eraseAttachment of its invocation",
+  );
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Rules } from "../../kernel/rules.ts";
+import { ANNOUNCE_KIND } from "../../wire/attachments.ts";
 import { USERS_KIND } from "../../wire/clients/user-operations.ts";
 
 /** The first byte of an operation, which tells the executor how to handle the remaining bytes. */
@@ -26,6 +27,8 @@ export const OperationKind = {
   Cursor: 12,
   /** An operation on the table of users (`wire/clients/user-operations.ts`). From feature level 7 on. */
   Users: USERS_KIND as typeof USERS_KIND,
+  /** Announces the upload of an attachment (`wire/attachments.ts`). From feature level 8 on. */
+  Announce: ANNOUNCE_KIND as typeof ANNOUNCE_KIND,
   /**
    * Takes a position in the order for reads. Every version answers it as malformed, without calling the
    * service.

@@ -43,6 +43,8 @@ export const WORK = {
   keyCharactersPerUnit: 64,
   /** An event or a scheduled command. */
   event: 8,
+  /** Announcing, taking or erasing an attachment. */
+  attachment: 64,
   /** A call of a service that `defineService` made. */
   typedCall: 15,
   readBytesPerUnit: 1_024,

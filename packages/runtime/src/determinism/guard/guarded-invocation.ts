@@ -5,7 +5,9 @@ import {
   type Invocation,
   type ServiceEvent,
   type StateSize,
+  withAttachments,
 } from "@destiny/core/service/interface/invocation";
+import type { Attachment } from "@destiny/core/wire/attachments";
 import { inScope, setScope } from "../../program/command-scope.ts";
 
 let runningInvocation: GuardedInvocation | undefined;
@@ -119,6 +121,14 @@ class GuardedInvocation implements Invocation {
 
   cancel(number: number): boolean {
     return inScope("replica", () => cancelThrough(this.#inner, number));
+  }
+
+  takeAttachment(reference: Attachment): string | null {
+    return inScope("replica", () => withAttachments(this.#inner).takeAttachment(reference));
+  }
+
+  eraseAttachment(id: string): boolean {
+    return inScope("replica", () => withAttachments(this.#inner).eraseAttachment(id));
   }
 
   check(): void {

@@ -3,6 +3,7 @@ import { toHex } from "@destiny/core/wire/hex";
 
 /** The id and the seed of a query outside the order, which has none. */
 const NO_DIGEST = "\0".repeat(32);
+const ANSWERED = new Set<PropertyKey>(["schedule", "cancel", "takeAttachment", "eraseAttachment"]);
 
 /** What a run has asked its replica to do, as texts. */
 export class Requests {
@@ -48,6 +49,8 @@ export class RecordedInvocation {
       emit: (event) => void requests.events.push(textOf([event])),
       schedule: (at, command) => Number(answer(at, command) ?? 1),
       cancel: (number) => answer(number) === true,
+      takeAttachment: (reference) => (answer(reference) ?? null) as string | null,
+      eraseAttachment: (id) => answer(id) === true,
       check: () => undefined,
     };
   }
@@ -63,7 +66,7 @@ export class RecordedInvocation {
     if (name === "now") this.#time = answer as number;
     else if (name === "repeat") this.isInterrupted = true;
     else if (name === "emit") this.requests.events.push(textOf(args));
-    else if (name === "schedule" || name === "cancel") {
+    else if (ANSWERED.has(name)) {
       this.requests.schedule.push(textOf(args));
       this.#scheduleAnswers.push(answer);
     }

@@ -10,12 +10,15 @@ import {
   TimeNeeded,
 } from "../../../service/interface/invocation.ts";
 import { WORK, type WorkMeter } from "../../../service/values/work.ts";
+import type { Attachment } from "../../../wire/attachments.ts";
 import type { Outcome } from "../../../wire/clients/reply.ts";
 import type { User } from "../../../wire/clients/user-id.ts";
 import { encodeUtf8 } from "../../../wire/utf8.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { Writer } from "../../../wire/writer.ts";
+import type { AttachmentTable } from "../../state/attachments/attachment-table.ts";
 import type { StateQuota } from "../../state/quota/state-quota.ts";
+import { AttachmentChanges } from "./attachment-changes.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
 import { ScheduleChanges, type ScheduleSink } from "./schedule-changes.ts";
 
@@ -70,6 +73,8 @@ export interface InvocationOptions {
   readonly schedule?: ScheduleSink | undefined;
   /** Absent below feature level 5. */
   readonly quota?: StateQuota | undefined;
+  /** Absent below feature level 8. */
+  readonly attachments?: AttachmentTable | undefined;
   /** Feature level 1 if absent. */
   readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections" | "storageLevel">;
 }
@@ -99,6 +104,7 @@ export class RunningInvocation implements Invocation {
   #events: ServiceEvent[] = [];
   #eventBytes = 0;
   #scheduleChanges: ScheduleChanges | null = null;
+  #attachmentChanges: AttachmentChanges | null = null;
 
   constructor(options: InvocationOptions, eventsBytesMax: number = INVOCATION_LIMITS.eventsBytesMax) {
     this.#eventsBytesMax = eventsBytesMax;
@@ -205,6 +211,8 @@ export class RunningInvocation implements Invocation {
         ? quota.commit(this.caller, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0)
         : quota.abort();
     this.#isInCommand = false;
+    if (hasReturned && refusal === null) this.#attachmentChanges?.commit();
+    this.#attachmentChanges = null;
     if (this.#events.length === 0 && this.#scheduleChanges === null) return refusal;
     const [events, scheduleChanges] = [this.#events, this.#scheduleChanges];
     this.#events = [];
@@ -295,6 +303,27 @@ export class RunningInvocation implements Invocation {
     if (!this.#isInCommand) throw new Error("only a command can cancel commands, and a query cannot");
     if (!this.#canCancel) throw new Error("cancel needs a cluster of feature level 4: run destiny upgrade");
     return this.#changesOfSchedule().cancel(number);
+  }
+
+  takeAttachment(reference: Attachment): string | null {
+    return this.#changesOfAttachments().take(reference, this.caller);
+  }
+
+  eraseAttachment(id: string): boolean {
+    const isErased = this.#changesOfAttachments().erase(id);
+    if (isErased) this.#options.quota?.allowExcess();
+    return isErased;
+  }
+
+  #changesOfAttachments(): AttachmentChanges {
+    const { attachments } = this.#options;
+    if (!this.#isInCommand)
+      throw new Error("only a command can take or erase attachments, and a query cannot");
+    if (attachments === undefined)
+      throw new Error("attachments need a cluster of feature level 8: run destiny upgrade");
+    this.work.units += WORK.attachment;
+    this.#attachmentChanges ??= new AttachmentChanges(attachments);
+    return this.#attachmentChanges;
   }
 
   get #canCancel(): boolean {

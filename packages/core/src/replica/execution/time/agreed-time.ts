@@ -189,6 +189,7 @@ export class AgreedTime implements DirectPart {
   isReading(request: Request): boolean {
     const reading = readingOf(request);
     if (reading === null || (reading.elapsed !== undefined && !this.hasElapsedTime)) return false;
+    if (reading.held !== undefined && !rulesOf(this.#options.parameters).attachments) return false;
     return this.isAvailable && this.#options.hostKeys.includes(request.client);
   }
 

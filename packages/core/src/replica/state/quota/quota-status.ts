@@ -1,7 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { toHex } from "../../../wire/hex.ts";
 import type { Shares } from "../retention/shares.ts";
-import type { Owners } from "./owners.ts";
 import type { SequenceParts, SequenceShares } from "./sequence-shares.ts";
 import type { StorageAccount, StorageStatus } from "./storage-account.ts";
 
@@ -42,14 +41,14 @@ export interface QuotaStatus {
 /** Lists what identities hold. */
 export function holdingsOf(
   shares: Shares,
-  owners: Owners | null,
+  usageOf: (identity: Digest) => number,
   account: StorageAccount | undefined,
   sequences: SequenceShares | undefined,
 ): Pick<QuotaStatus, "shares" | "writers"> {
   const parts = sequences?.parts;
   const rowOf = <Share>(identity: Digest, shareBytes: Share): ShareStatus<Share> => ({
     id: toHex(identity),
-    bytes: owners?.usageOf(identity) ?? 0,
+    bytes: usageOf(identity),
     shareBytes,
     ...account?.heldBy(identity),
     ...(parts && (parts.get(identity) ?? NO_PARTS)),

@@ -14,6 +14,7 @@ import { DISK_ROUND, readingOf } from "../../../wire/peers/clock-reading.ts";
 import { Reader } from "../../../wire/reader.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { Writer } from "../../../wire/writer.ts";
+import type { AttachmentRecords } from "../attachments/attachment-records.ts";
 import { hasStorageAccount, RETENTION_LIMITS } from "../retention/retention.ts";
 import type { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
@@ -53,6 +54,7 @@ interface StateQuotaOptions extends AccountedParts {
   readonly service: Service;
   readonly traits: ServiceTraits;
   readonly shares: Shares;
+  readonly attachments?: AttachmentRecords | undefined;
 }
 
 interface WatchedEntries extends Entries {
@@ -120,7 +122,8 @@ export class StateQuota implements DirectPart {
     if (this.#records === null) return undefined;
     const { account } = this;
     let holdings: ReturnType<typeof holdingsOf> | undefined;
-    const read = () => (holdings ??= holdingsOf(this.#options.shares, this.#owners, account, this.sequences));
+    const read = () =>
+      (holdings ??= holdingsOf(this.#options.shares, this.#usageOf, account, this.sequences));
     return {
       bytes: this.#countedBytes(true),
       quotaBytes: this.#options.parameters.quotaBytes ?? null,
@@ -251,6 +254,22 @@ export class StateQuota implements DirectPart {
       this.#journal = new Journal(this.#serviceEntries, this.#options.hash);
   }
 
+  /** Lets the running command exceed the limits as a scheduled one may, so that it can note an erasure. */
+  allowExcess(): void {
+    this.#excess = SCHEDULED_EXCESS;
+  }
+
+  /** The outcome of an announcement whose bytes do not fit. The disks may not have the other uploads yet. */
+  refusalOfUpload(caller: Digest, bytes: number): Outcome | null {
+    this.#excess = NO_EXCESS;
+    if (this.isPaged && this.isActive) this.#pagedBytes ??= this.#measurePages();
+    const isFull = this.#diskRoom < bytes + (this.#options.attachments?.totals.uploadBytes ?? 0);
+    const reason = isFull
+      ? DISKS_FULL
+      : (this.#lackOfRoom(bytes, 0, bytes, 0) ?? this.#beyondShare(caller, bytes));
+    return reason === null ? null : this.#refuse(reason);
+  }
+
   /** Implements `Invocation.reserve` for a command with these events and scheduled commands. */
   reserve(bytes: number, eventBytes: number, scheduledBytes: number): void {
     if (!Number.isInteger(bytes)) throw new TypeError("reserve takes a whole number of bytes");
@@ -314,7 +333,7 @@ export class StateQuota implements DirectPart {
 
   #countedBytes(withHistory: boolean): number {
     const history = this.#history();
-    if (!history) return this.#serviceBytes;
+    if (!history) return this.#serviceBytes + this.#attachedBytes;
     return this.#serviceBytes - history.storedBytes + (withHistory ? history.countedBytes : 0);
   }
 
@@ -343,7 +362,8 @@ export class StateQuota implements DirectPart {
   }
 
   get #isNearLimit(): boolean {
-    return Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) < QUOTA_LIMITS.uncheckedRoomBytes;
+    const room = this.#quotaBytes - this.#serviceBytes - this.#attachedBytes;
+    return Math.min(room, this.#diskRoom) < QUOTA_LIMITS.uncheckedRoomBytes;
   }
 
   #lackFor(changes: readonly EntryChange[], eventBytes: number, scheduledBytes: number): string | null {
@@ -379,8 +399,19 @@ export class StateQuota implements DirectPart {
 
   #lackOfShare(caller: Digest, share: number | undefined, changes: readonly EntryChange[]): string | null {
     if (share === undefined || this.#owners === null) return null;
-    const growth = this.#owners.growthOf(accountOf(caller), changes);
-    const usage = this.#owners.usageOf(accountOf(caller));
+    return this.#beyondShare(caller, this.#owners.growthOf(accountOf(caller), changes));
+  }
+
+  readonly #usageOf = (account: Digest): number =>
+    (this.#owners?.usageOf(account) ?? 0) + (this.#options.attachments?.usageOf(account).chargedBytes ?? 0);
+
+  get #attachedBytes(): number {
+    return this.#options.attachments?.totals.chargedBytes ?? 0;
+  }
+
+  #beyondShare(caller: Digest, growth: number): string | null {
+    const share = this.#options.shares.of(accountOf(caller)) ?? UNLIMITED;
+    const usage = this.#usageOf(accountOf(caller));
     if (growth <= 0 || usage + growth <= share + this.#excess.share) return null;
     return `this ${isUser(caller) ? "organisation" : "client"} uses ${usage} bytes, and would exceed its share of ${share} bytes: delete data, or raise the share with destiny quota`;
   }

@@ -27,6 +27,8 @@ export const Part = {
   Work: 12,
   /** Issuing keys, certified keys and revoked users. */
   Users: 13,
+  /** The records of attachments, without their bytes. */
+  Attachments: 14,
 } as const;
 export type Part = (typeof Part)[keyof typeof Part];
 

@@ -1,0 +1,39 @@
+import type { Digest } from "../../kernel/ids.ts";
+import type { ClockReader } from "../clock/clock-reader.ts";
+import type { DownloadRefusal } from "../execution/attachment-runner.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { StateQueries } from "../reads/state-queries.ts";
+import { isGone } from "../state/attachments/attachment-records.ts";
+import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
+
+/** What a driver needs of a replica to store and serve attachments. */
+export interface ReplicaAttachments {
+  readonly table: AttachmentTable;
+  /** Whether the caller of this key has announced the attachment, which is neither erased nor expired. */
+  mayUpload(key: Digest, id: Digest): boolean;
+  /** Runs the service's decision on this replica's state. Null if the key may download. */
+  refusalOfDownload(key: Digest, id: Digest): DownloadRefusal | null;
+  /** An event. Submits the report that these attachments are on this replica's disk. */
+  report(ids: readonly Digest[], repeats: number): void;
+  /** An event. Calls back when no crash can undo what the replica has executed so far. */
+  whenDurable(deliver: () => void): void;
+}
+
+/** Undefined below feature level 8. */
+export function attachmentsOf(
+  { attachments: table, users }: ExecutionState,
+  queries: StateQueries,
+  clock: ClockReader,
+): ReplicaAttachments | undefined {
+  if (table === undefined) return undefined;
+  return {
+    table,
+    mayUpload(key, id) {
+      const record = table.get(id);
+      return record?.uploader === (users?.callerOf(key) ?? key) && !isGone(record) && queries.admits(key);
+    },
+    refusalOfDownload: (key, id) => queries.refusalOfDownload(key, id),
+    report: (ids, repeats) => clock.reportHeld(ids, repeats),
+    whenDurable: (deliver) => queries.whenDurable(deliver),
+  };
+}

@@ -1,0 +1,103 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { ATTACHMENT_ANSWERS, ATTACHMENT_QUESTIONS } from "../../service/interface/attachment-questions.ts";
+import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
+import {
+  type Announcement,
+  ATTACHMENT_LIMITS,
+  decodeAnnouncement,
+  encodeUploadStatus,
+  flawOfUpload,
+} from "../../wire/attachments.ts";
+import { type Outcome, OutcomeCode, sameBytes } from "../../wire/clients/reply.ts";
+import { toHex } from "../../wire/hex.ts";
+import { unlessMalformed } from "../../wire/reader.ts";
+import { encodeUtf8 } from "../../wire/utf8.ts";
+import { type AttachmentRecord, isGone } from "../state/attachments/attachment-records.ts";
+import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
+import type { StateQuota } from "../state/quota/state-quota.ts";
+import type { Occasion } from "./invocation/running-invocation.ts";
+
+/** Why a replica does not give out an attachment. "erased" includes an expired upload. */
+export type DownloadRefusal = "unknown" | "erased" | "forbidden";
+
+type RunQuery = (query: Uint8Array, occasion: Occasion) => Outcome | null;
+
+const YES = encodeUtf8(JSON.stringify(ATTACHMENT_ANSWERS.yes));
+const NO = encodeUtf8(JSON.stringify(ATTACHMENT_ANSWERS.no));
+const NOT_DECLARED = "the service takes no attachments: its definition lacks the member attachments";
+
+/** Executes announcements, and asks the service who may upload and download. */
+export class AttachmentRunner {
+  readonly #table: AttachmentTable;
+  readonly #quota: StateQuota | undefined;
+  readonly #runQuery: RunQuery;
+
+  constructor(table: AttachmentTable, quota: StateQuota | undefined, runQuery: RunQuery) {
+    this.#table = table;
+    this.#quota = quota;
+    this.#runQuery = runQuery;
+  }
+
+  /** Returns null if the operation must wait for the agreed time. */
+  announce(operation: Uint8Array, occasion: Occasion): Outcome | null {
+    const { caller, time } = occasion;
+    const announcement = unlessMalformed(() => decodeAnnouncement(operation));
+    if (announcement === null || !this.#table.isOpen) return { ok: false, code: OutcomeCode.Malformed };
+    const flaw = flawOfUpload(announcement);
+    if (flaw !== null) return { ok: false, code: OutcomeCode.InvalidArguments, text: flaw };
+    const known = this.#table.get(announcement.id);
+    if (known !== undefined) return outcomeOfRepeat(known, announcement, caller);
+    if (time === null) return null;
+    if (typeof time === "string") return { ok: false, code: OutcomeCode.Overloaded };
+    const refusal = this.#refusalOfService(announcement, occasion) ?? this.#lackOfRoom(announcement, caller);
+    if (refusal !== null) return refusal;
+
+    return { ok: true, result: encodeUploadStatus(this.#table.announce(announcement, caller, time)) };
+  }
+
+  /** Null if the service lets the caller download. `nameOf` gives the uploader's `context.caller`. */
+  refusalOfDownload(
+    id: Digest,
+    occasion: Occasion,
+    nameOf: (caller: Digest) => string = toHex,
+  ): DownloadRefusal | null {
+    const record = this.#table.get(id);
+    if (record !== undefined && isGone(record)) return "erased";
+    if (record?.state !== "taken") return "unknown";
+    const { size, type, uploader } = record;
+    const subject = { attachment: toHex(id), size, type, uploader: nameOf(uploader) };
+    const answer = this.#ask(ATTACHMENT_QUESTIONS.mayDownload, subject, occasion);
+    return answer?.ok === true && sameBytes(answer.result, YES) ? null : "forbidden";
+  }
+
+  #refusalOfService({ size, type }: Announcement, occasion: Occasion): Outcome | null {
+    const answer = this.#ask(ATTACHMENT_QUESTIONS.mayUpload, { size, type }, occasion);
+    if (answer?.ok === false && answer.code !== OutcomeCode.Malformed) return answer;
+    if (answer?.ok === true && sameBytes(answer.result, YES)) return null;
+    const isDeclared = answer?.ok === true && sameBytes(answer.result, NO);
+    const text = isDeclared
+      ? `the service does not let this caller upload ${size} bytes of ${type}`
+      : NOT_DECLARED;
+    return { ok: false, code: OutcomeCode.Forbidden, text };
+  }
+
+  #lackOfRoom({ size }: Announcement, caller: Digest): Outcome | null {
+    const text = this.#table.excessOf(caller, size);
+    if (text !== null) return { ok: false, code: OutcomeCode.QuotaExceeded, text };
+    return this.#quota?.refusalOfUpload(caller, size + ATTACHMENT_LIMITS.recordBytes) ?? null;
+  }
+
+  /** Like a scheduled command, the question comes from no client, and so may name an internal function. */
+  #ask(name: string, subject: object, occasion: Occasion): Outcome | null {
+    const query = encodeOperation(OperationKind.Query, encodeUtf8(JSON.stringify([name, subject])));
+    return this.#runQuery(query, { ...occasion, isScheduled: true });
+  }
+}
+
+function outcomeOfRepeat(known: AttachmentRecord, { size, type }: Announcement, caller: Digest): Outcome {
+  if (!isGone(known) && known.uploader === caller && known.size === size && known.type === type)
+    return { ok: true, result: encodeUploadStatus(known) };
+  const reason = isGone(known) ? `is ${known.state}` : "was announced with another caller, size or type";
+  const text = `the attachment ${toHex(known.id)} ${reason}: upload the bytes again`;
+  return { ok: false, code: OutcomeCode.InvalidArguments, text };
+}

@@ -1,0 +1,139 @@
+import type { FaultModel } from "../../../kernel/fault-model.ts";
+import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { type Announcement, ATTACHMENT_LIMITS, type AttachmentState } from "../../../wire/attachments.ts";
+import { accountOf } from "../../../wire/clients/user-id.ts";
+import { type DirectPart, Part } from "../tree/tree-parts.ts";
+import { type AttachmentRecord, AttachmentRecords, isUpload } from "./attachment-records.ts";
+
+/** The changes of the journal that one round examines for expired uploads. Results depend on it. */
+const EXPIRY_STEP = 256;
+
+interface AttachmentTableOptions {
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  readonly hostKeys: readonly Digest[];
+  /** The host keys that the pending change of epoch requires, if there is one. */
+  readonly required?: () => readonly Digest[] | undefined;
+  /** Called when the need for a round may have changed. */
+  readonly onDue?: () => void;
+}
+
+/** Leads each attachment from its announcement to its erasure or expiry (docs/adr/attachments.md). */
+export class AttachmentTable extends AttachmentRecords implements DirectPart {
+  readonly part: Part = Part.Attachments;
+  /** Told of each changed record during execution, but not of a state transfer. They must not throw. */
+  readonly listeners: Set<(id: Digest) => void> = new Set();
+  readonly self: ReplicaId;
+  readonly faults: FaultModel;
+  /** Counts the restarts and state transfers that have replaced the entries. */
+  openings = 0;
+  readonly #options: AttachmentTableOptions;
+  #dueTime: number | undefined;
+
+  constructor(options: AttachmentTableOptions) {
+    super();
+    this.#options = options;
+    this.self = options.self;
+    this.faults = options.faults;
+  }
+
+  get isOpen(): boolean {
+    return this.entries !== undefined;
+  }
+
+  /** When {@link expire} has work. Only valid while there are uploads. */
+  get dueTime(): number {
+    this.#dueTime ??= this.at(this.settled + 1).expiresAt;
+    return this.#dueTime;
+  }
+
+  override open(entries: Entries): void {
+    super.open(entries);
+    this.openings += 1;
+    this.#dueTime = undefined;
+  }
+
+  /** Why the caller may not begin a further upload; null if it may. */
+  excessOf(caller: Digest, size: number): string | null {
+    const scopes = [
+      ["the caller", this.usageOf(caller), 1],
+      ["the organisation", this.usageOf(accountOf(caller)), 4],
+      ["the cluster", this.totals, 64],
+    ] as const;
+    const { uploadsMax, uploadBytesMax } = ATTACHMENT_LIMITS;
+    for (const [name, { uploads, uploadBytes }, factor] of scopes) {
+      if (uploads < factor * uploadsMax && uploadBytes + size <= factor * uploadBytesMax) continue;
+      return `${name} has ${uploads} uploads of ${uploadBytes} bytes that no command has taken, and may have ${factor * uploadsMax} of ${factor * uploadBytesMax} bytes: pass them to commands, or wait until they expire`;
+    }
+    return null;
+  }
+
+  /** Adds an id that the table lacks. */
+  announce(announcement: Announcement, uploader: Digest, now: number): AttachmentRecord {
+    const place = { number: this.changes + 1, expiresAt: now + ATTACHMENT_LIMITS.expiryMillis };
+    const record: AttachmentRecord = { ...announcement, ...place, uploader, state: "announced", holders: [] };
+    this.put(record);
+    return record;
+  }
+
+  /** Executes a member's report that it has these attachments on its disk. */
+  addHolder(hostKey: Digest, ids: readonly Digest[]): void {
+    const holder = this.#options.hostKeys.indexOf(hostKey);
+    for (const id of ids) {
+      const record = this.get(id);
+      if (record?.state !== "announced") continue;
+      const holders = [...new Set([...record.holders, holder])];
+      if (this.#areEnough(holders)) this.advance(record, "available");
+      else if (holders.length > record.holders.length) this.put({ ...record, holders }, record);
+    }
+  }
+
+  /** Whether a report of this replica would have an effect. Holders can become enough when a change is cancelled. */
+  awaitsReport({ state, holders }: AttachmentRecord): boolean {
+    return state === "announced" && (!holders.includes(this.self) || this.#areEnough(holders));
+  }
+
+  advance(record: AttachmentRecord, state: AttachmentState): void {
+    this.put({ ...record, state, holders: [] }, record);
+  }
+
+  /** Removes some of the uploads whose time is over. All have the same lifetime, so the journal is their queue. */
+  expire(now: number): void {
+    if (this.totals.uploads === 0 || this.dueTime > now) return;
+    for (let left = EXPIRY_STEP; left > 0 && this.totals.uploads > 0; left -= 1) {
+      const record = this.at(this.settled + 1);
+      if (isUpload(record) && record.expiresAt > now) return;
+      this.settle(this.settled + 1);
+      if (isUpload(record)) this.advance(record, "expired");
+    }
+  }
+
+  /** Forgets the holders of unfinished uploads, because positions may differ in the new epoch. They report again. */
+  enterEpoch(): void {
+    for (let change = this.settled + 1, left = this.totals.uploads; left > 0; change += 1) {
+      const record = this.at(change);
+      if (isUpload(record)) left -= 1;
+      if (record.holders.length > 0) this.advance(record, "announced");
+    }
+  }
+
+  protected override put(record: AttachmentRecord, before?: AttachmentRecord): void {
+    super.put(record, before);
+    for (const listener of this.listeners) listener(record.id);
+  }
+
+  protected override settle(number: number): void {
+    super.settle(number);
+    this.#dueTime = undefined;
+    this.#options.onDue?.();
+  }
+
+  /** Members may have said `Ready` before this upload, so a correct holder must be among those that stay. */
+  #areEnough(holders: readonly ReplicaId[]): boolean {
+    const { faults, hostKeys } = this.#options;
+    const required = this.#options.required?.() ?? hostKeys;
+    const staying = holders.filter((holder) => required.includes(hostKeys[holder] as Digest));
+    return holders.length >= faults.available && staying.length >= faults.oneCorrect;
+  }
+}
