@@ -39,6 +39,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   clients: async () => (await import("./commands/change/clients.ts")).clientsCommand(),
   issuers: async () => (await import("./commands/users/issuers.ts")).issuersCommand(),
   users: async () => (await import("./commands/users/users.ts")).usersCommand(),
+  "sealing-keys": async () => (await import("./commands/users/sealing-keys.ts")).sealingKeysCommand(),
   history: async () => (await import("./commands/change/history.ts")).historyCommand(),
   access: async () => (await import("./commands/change/access.ts")).accessCommand(),
   quota: async () => (await import("./commands/change/quota.ts")).quotaCommand(),

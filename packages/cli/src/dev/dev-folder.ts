@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { USER_SIZES } from "@destiny/core/wire/clients/user-id";
 import { toHex } from "@destiny/core/wire/hex";
@@ -10,6 +11,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { createIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { createClientKey, readClientId, readClientKey } from "@destiny/node/configuration/key-files";
 import { FILES } from "@destiny/node/configuration/replica-files";
+import { localSealingKey } from "@destiny/node/configuration/sealing-file";
 import { ignoreFolder } from "@destiny/node/files/git-ignore";
 import { toJsonText } from "@destiny/node/files/secret-file";
 import { parametersOf } from "@destiny/node/genesis/genesis";
@@ -99,6 +101,10 @@ export class DevFolder {
     const missing = this.names.filter((name) => !issuers.has(name));
     if (missing.length > 0 && rulesOf(parametersOf(genesis)).certifiedUsers)
       await run("issuers", "add", ...this.writeIssuers(missing));
+    const without = this.names.filter((name) => !sealingKeysOf(genesis).has(name));
+    if (without.length === 0 || !rulesOf(parametersOf(genesis)).sealingKeys) return;
+    const keys = await Promise.all(without.map((name) => localSealingKey(this.cluster, name)));
+    await run("sealing-keys", "add", ...keys.map((key) => `${key.organisation}=${key.recipient}`));
   }
 
   /** Certifies a key with all roles for each organisation. The keys are new, as a revoked key never serves again. */

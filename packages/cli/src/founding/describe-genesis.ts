@@ -98,6 +98,7 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
     ...under("clients", clientLines(genesis)),
     ...under("names", nameLines(genesis)),
     ...under("issuers", issuerLines(genesis)),
+    ...under("sealing keys", sealingLines(genesis)),
     ...under("organisations", ownerLines(genesis)),
     ...under("access rules", accessLines(genesis)),
     ...historyRows(genesis),
@@ -233,6 +234,10 @@ function nameLines({ admission, replicas }: Genesis): string[] {
 
 function issuerLines({ admission }: Genesis): string[] {
   return [...issuersOf(admission)].map(([name, key]) => `${key} certifies keys as ${quoteName(name)}`);
+}
+
+function sealingLines({ sealingKeys = [] }: Genesis): string[] {
+  return sealingKeys.map(({ organisation, recipient }) => `${recipient} of ${quoteName(organisation)}`);
 }
 
 function accessLines(genesis: Genesis): string[] {

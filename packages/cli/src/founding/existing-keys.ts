@@ -3,19 +3,30 @@ import type { ExistingKeys } from "@destiny/operator/founding/create-organisatio
 import { idsOf } from "../change/administrators.ts";
 import { UsageError } from "../output/failure.ts";
 import { readIssuers } from "../users/issuer-arguments.ts";
+import { readSealingKey } from "../users/sealing-arguments.ts";
 
 /** The options that put keys on a card without drawing them. */
 export interface ExistingKeyOptions {
   readonly organisation?: string;
   readonly admin?: string;
   readonly issuer?: string | false;
+  readonly sealingKey?: string;
 }
 
-/** Reads `--admin` and `--issuer`. */
-export function existingKeysOf({ organisation = "", admin, issuer }: ExistingKeyOptions): ExistingKeys {
+/** Reads `--admin`, `--issuer` and `--sealing-key`. */
+export async function existingKeysOf({
+  organisation = "",
+  admin,
+  issuer,
+  sealingKey,
+}: ExistingKeyOptions): Promise<ExistingKeys> {
   const [administrator, ...more] = admin === undefined ? [] : idsOf(admin);
   if (more.length > 0) throw new UsageError("a card names one administrator: give --admin one id");
-  return { administrator, issuer: issuer && ownIssuer(issuer, organisation) };
+  return {
+    administrator,
+    issuer: issuer && ownIssuer(issuer, organisation),
+    sealingKey: sealingKey && (await ownSealingKey(sealingKey, organisation)),
+  };
 }
 
 function ownIssuer(word: string, organisation: string): string {
@@ -24,5 +35,13 @@ function ownIssuer(word: string, organisation: string): string {
   if (named === name && key !== undefined && more.length === 0) return key;
   throw new UsageError(
     `a card speaks only for its own organisation: give --issuer the issuer of ${quoteName(name)}`,
+  );
+}
+
+async function ownSealingKey(word: string, organisation: string): Promise<string> {
+  const [name, key] = [readName(organisation, "--organisation"), await readSealingKey(word)];
+  if (key.organisation === name) return key.recipient;
+  throw new UsageError(
+    `a card speaks only for its own organisation: give --sealing-key the key of ${quoteName(name)}`,
   );
 }

@@ -35,7 +35,7 @@ export const COMMAND_GROUPS = {
     "approve",
     "change",
   ],
-  "Manage the users of an organisation:": ["issuers", "users"],
+  "Manage the users of an organisation:": ["issuers", "users", "sealing-keys"],
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock", "import-etcd"],
   "Use a service of your own:": ["call", "events", "import", "mirror"],
   "Use it from any language:": ["gateway"],

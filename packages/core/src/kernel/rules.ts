@@ -308,6 +308,8 @@ const FIRST_LEVEL = {
    * its leases and deferred requests.
    */
   recordedOwners: 8,
+  /** A description may have the organisations' keys for sealed values. */
+  sealingKeys: 8,
   /** A version that is edited in place has globals of its own, unless the epoch has the parameter `sharedGlobals`. */
   separateGlobals: 8,
   /** Clients announce attachments, replicas report which they hold, and commands take and erase them. */

@@ -62,7 +62,7 @@ class RunningCluster implements TestCluster {
   #stopped: Promise<void> | undefined;
 
   async start(plan: Omit<ClusterPlan, "directory">): Promise<this> {
-    await initCluster({ ...plan, directory: this.directory }, () => undefined);
+    await initCluster({ ...plan, directory: this.directory, drawsSealingKeys: true }, () => undefined);
     this.#local = new LocalCluster(this.directory, {
       onSpawn: (spawned) => this.#folder.watch(spawned),
       onReport: withoutRepeats((report) => {

@@ -4,10 +4,11 @@ import { readClusterFile } from "@destiny/client/cluster-file";
 import { Issuer } from "@destiny/client/users/issuer";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { localSealingKey } from "@destiny/node/configuration/sealing-file";
 import { changeCluster } from "@destiny/operator/changes/change-cluster";
 import { surveyCluster } from "@destiny/operator/changes/survey";
 
-/** The issuers of a test's cluster. Each is added when it is first needed. */
+/** The issuers of a test's cluster. Each is added, with a sealing key, when it is first needed. */
 export class TestIssuers {
   readonly #directory: string;
   readonly #issuers = new Map<string, Issuer>();
@@ -28,11 +29,12 @@ export class TestIssuers {
 
   async #add(organisation: string, signal: AbortSignal): Promise<Issuer> {
     const [file, key] = [join(this.#directory, CLUSTER_FILES.client), randomBytes(32)];
-    const { admission } = (await surveyCluster(file, signal)).current;
+    const { admission, sealingKeys: approved } = (await surveyCluster(file, signal)).current;
     const issuers = { ...admission.issuers, [organisation]: publicKeyOf(key) };
+    const sealingKeys = [await localSealingKey(this.#directory, organisation), ...(approved ?? [])];
     await changeCluster(
       this.#directory,
-      { type: "clients", change: { type: "issuers", issuers } },
+      { type: "clients", change: { type: "issuers", issuers }, sealingKeys },
       { signal },
     );
     const { cluster } = readClusterFile(file, "a test must keep this file");

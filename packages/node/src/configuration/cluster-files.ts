@@ -5,4 +5,5 @@ export const CLUSTER_FILES = {
   clientKey: "client.key",
   adminKey: "admin.key",
   issuerKey: "issuer.key",
+  sealingKey: "sealing.key",
 } as const;

@@ -13,7 +13,7 @@ import { isValidHexSignature, signInHex } from "@destiny/crypto/signatures/hex-k
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import type { GenesisReplica } from "../genesis/genesis.ts";
-import { hexOf, replicaShape } from "../genesis/shape.ts";
+import { hexOf, recipientShape, replicaShape } from "../genesis/shape.ts";
 
 /** The name of the card in a machine's folder. */
 export const CARD_FILE = "member.json";
@@ -26,6 +26,8 @@ export interface Organisation {
   readonly client: string;
   readonly auditor: string;
   readonly issuer?: string | undefined;
+  /** The key for which others seal values. Cards of versions before 0.8.0 have none. */
+  readonly sealingKey?: string | undefined;
 }
 
 /**
@@ -70,6 +72,7 @@ export const organisationShape: z.ZodObject<
     client: z.ZodType<string>;
     auditor: z.ZodType<string>;
     issuer: z.ZodOptional<z.ZodType<string>>;
+    sealingKey: z.ZodOptional<z.ZodType<string>>;
   },
   z.core.$strict
 > = z.strictObject({
@@ -77,6 +80,7 @@ export const organisationShape: z.ZodObject<
   client: hexOf(PUBLIC_KEY_BYTES),
   auditor: hexOf(PUBLIC_KEY_BYTES),
   issuer: hexOf(PUBLIC_KEY_BYTES).optional(),
+  sealingKey: recipientShape.optional(),
 });
 
 const cardShape: z.ZodType<MemberCard> = z.strictObject({

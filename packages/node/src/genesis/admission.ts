@@ -36,9 +36,9 @@ export function checkRemovedClients(genesis: Genesis): void {
 }
 
 /**
- * Whether the change to `next` alters clients, issuers, access rules, readers, owners or the quota, and keeps the
- * members and their program, in a cluster where such a change needs no particular member. Results depend on
- * this function. It ignores addresses, which may differ among the copies of a genesis.
+ * Whether the change to `next` alters clients, issuers, access rules, readers, owners, sealing keys or the
+ * quota, and keeps the members and their program, in a cluster where such a change needs no particular member.
+ * Results depend on this function. It ignores addresses, which may differ among the copies of a genesis.
  */
 export function isClientChange(current: Genesis, next: Genesis): boolean {
   const machinesOf = (genesis: Genesis): unknown[] => [
@@ -58,7 +58,7 @@ export function knowsOwners(genesis: Genesis): boolean {
   return rulesOf(parametersOf(genesis)).recordedOwners;
 }
 
-/** A text that is equal for equal lists, issuers, names, rules, readers, owners and quotas. */
+/** A text that is equal for equal lists, issuers, names, rules, readers, owners, sealing keys and quotas. */
 function clientsOf({
   admission,
   access,
@@ -66,11 +66,13 @@ function clientsOf({
   history,
   auditorServers,
   organisations,
+  sealingKeys,
 }: Genesis): string {
   const rules = access?.map(({ clients, read, write }) => [clients, read, write]);
   const names = Object.entries(admission.names ?? {}).sort(([one], [other]) => (one < other ? -1 : 1));
   const readers = [history?.readers, history?.auditors.map((key) => [key, auditorServers?.[key]])];
   const keys = [admission.type, namedKeysOf(admission), [...issuersOf(admission)]];
   const owners = organisations?.map((each) => [each.name, each.replicas, each.keys]);
-  return JSON.stringify([keys, names, rules, readers, owners, quotaOf(parameters)]);
+  const sealing = sealingKeys?.map((each) => [each.organisation, each.recipient]);
+  return JSON.stringify([keys, names, rules, readers, owners, sealing, quotaOf(parameters)]);
 }

@@ -21,6 +21,7 @@ import { checkHistory } from "./history-readers.ts";
 import { checkIssuers } from "./issuers.ts";
 import { checkProtocolFile, ownProtocolOf } from "./own-protocol.ts";
 import { checkOwners } from "./owners.ts";
+import { checkSealingKeys } from "./sealing-keys.ts";
 
 /**
  * Throws {@link ConfigurationError} if the fields of a genesis are inconsistent. Scheme keys and proofs of
@@ -46,6 +47,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkRemovedClients(genesis);
   checkClientNames(genesis);
   checkIssuers(genesis);
+  checkSealingKeys(genesis);
   checkAdministrators(genesis);
   checkExternalSigners(genesis);
   if (genesis.founding !== undefined) checkFoundingValue(genesis.founding, '"founding"');

@@ -60,9 +60,11 @@ function flawOfStorage(genesis: Genesis): string | null {
   return "a quota needs feature level 5 and the state as a tree: run destiny upgrade first";
 }
 
-function flawOfRecords({ parameters, organisations }: Genesis): string | null {
+function flawOfRecords({ parameters, organisations, sealingKeys }: Genesis): string | null {
   if (organisations !== undefined && !rulesOf(parameters).recordedOwners)
     return `organisations need feature level 8: ${RAISE}`;
+  if (sealingKeys !== undefined && !rulesOf(parameters).sealingKeys)
+    return `sealing keys need feature level 8: ${RAISE}`;
   for (const [name, level] of RECORDED)
     if (parameters[name] !== undefined && rulesOf(parameters).level < level)
       return `"${name}" needs feature level ${level}, and this cluster has a lower level: drop it`;

@@ -32,6 +32,7 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
     pipeline: genesis.parameters.pipeline,
     ...(rulesOf({ featureLevel }).predecessors && { featureLevel }),
     ...(vouches && { hostKeys: genesis.replicas.map(({ hostKey }) => hostKey) }),
+    ...(genesis.sealingKeys && { sealingKeys: genesis.sealingKeys }),
   };
 }
 

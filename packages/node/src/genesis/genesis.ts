@@ -1,3 +1,4 @@
+import type { SealingKey } from "@destiny/client/cluster-description";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Composition } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
@@ -159,6 +160,8 @@ export interface Genesis extends EpochTerms {
   readonly auditorServers?: Readonly<Record<string, number>> | undefined;
   /** Who owns which replica and key. A record grants no right. */
   readonly organisations?: readonly OrganisationRecord[] | undefined;
+  /** The keys for which writers seal values. No replica has their secrets. */
+  readonly sealingKeys?: readonly SealingKey[] | undefined;
   /**
    * If present, clients may read and write only those keys of the key-value store that these rules grant
    * them.

@@ -46,6 +46,11 @@ export function hexOf(bytes: number): z.ZodType<string> {
     .regex(new RegExp(`^[0-9a-f]{${2 * bytes}}$`), `must be ${bytes} bytes in lower-case hex`);
 }
 
+/** The schema of a public sealing key. It does not verify the checksum. */
+export const recipientShape: z.ZodType<string> = z
+  .string()
+  .regex(/^age1[02-9ac-hj-np-z]{58}$/, "must be an X25519 recipient of age: age1 and 58 more characters");
+
 const hostShape: z.ZodType<string> = z
   .string()
   .regex(/^[A-Za-z0-9_.:-]{1,253}$/, "must be a DNS name or an IP address");
@@ -247,6 +252,7 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
       }),
     )
     .optional(),
+  sealingKeys: z.array(z.strictObject({ organisation: z.string(), recipient: recipientShape })).optional(),
   access: accessShape(
     z.union([z.literal(ANYONE), ed25519KeyShape], `must be a public key or "${ANYONE}"`),
   ).optional(),

@@ -14,6 +14,7 @@ import { memberOf } from "@destiny/node/genesis/epoch";
 import { clusterOf, GENESIS_FORMAT, type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { withQuota } from "@destiny/node/genesis/quota";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
+import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import { seatOfCard } from "./card-seat.ts";
 import { withGateways } from "./gateway-keys.ts";
 import { type AdministratorKeys, addressesOf, type Intent, membersOf } from "./intent.ts";
@@ -62,6 +63,7 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
     identity: toHex(clusterOf(current)),
     epoch: (current.epoch ?? 0) + 1,
     administrators,
+    sealingKeys: mergeSealingKeys(intent.sealingKeys ?? current.sealingKeys),
     parameters: intent.type === "quota" ? withQuota(parameters, intent.quota) : parameters,
   });
   const clients = intent.type === "clients" ? nextClients(basis.epochs, current, intent.change) : {};

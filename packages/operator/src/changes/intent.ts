@@ -5,6 +5,7 @@ import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { partsOf } from "@destiny/node/genesis/owners";
 import { type Quota, quotaOf } from "@destiny/node/genesis/quota";
+import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import type { Outline } from "@destiny/runtime/program/version-file/outline";
 import type { UpgradeSteps } from "./kept-behaviour.ts";
 import { type ClientsIntent, nextClients } from "./next-clients.ts";
@@ -27,6 +28,8 @@ export interface AuditorChanges {
 export type Intent = Subject & {
   /** The organisation that owns the machine and the keys that the change adds. */
   readonly owner?: string | undefined;
+  /** All sealing keys of the next epoch. If absent, the keys stay. */
+  readonly sealingKeys?: Genesis["sealingKeys"];
 };
 
 type Subject =
@@ -46,6 +49,8 @@ type Subject =
       readonly history: Genesis["history"];
       readonly servers?: Genesis["auditorServers"];
     }
+  /** Only `sealingKeys` changes. */
+  | { readonly type: "sealing-keys" }
   | { readonly type: "quota"; readonly quota: Quota }
   | { readonly type: "admins"; readonly administrators: AdministratorKeys }
   /**
@@ -117,6 +122,8 @@ export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: 
           ([key, member]) => current.auditorServers?.[key] === member,
         )
       );
+    case "sealing-keys":
+      return isDeepStrictEqual(mergeSealingKeys(intent.sealingKeys), current.sealingKeys);
     case "quota":
       return isDeepStrictEqual(quotaOf(intent.quota), quotaOf(current.parameters));
     case "upgrade":

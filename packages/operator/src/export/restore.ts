@@ -173,6 +173,7 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     admission: plan.admission ?? admissionOf(old, access),
     clientNames: mergeNames(old.admission.names, plan.clientNames),
     issuers: { ...old.admission.issuers, ...plan.issuers },
+    sealingKeys: old.sealingKeys,
     // The old cluster's servers are no members of the new one.
     history: chooseHistory(plan.history, { ...historyOf(old), auditors: auditorsWithoutServer(old) }),
     removedClients: excludedAfter(old),

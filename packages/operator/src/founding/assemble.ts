@@ -101,6 +101,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     administrators: administratorsFor(founders, faults, plan.threshold),
     schemes: emptySchemes(founders[0], faults),
     history: chooseHistory(plan.history),
+    sealingKeys: plan.sealingKeys,
     admission: withIssuers(withNames(keys, plan.clientNames), plan.issuers),
   };
   checkIssuerNames(withoutMembers.admission);

@@ -4,6 +4,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { createIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { createClientKey, readClientKey } from "@destiny/node/configuration/key-files";
 import type { Organisation } from "@destiny/node/configuration/member-card";
+import { createSealingFile } from "@destiny/node/configuration/sealing-file";
 import { ignoreFolder } from "@destiny/node/files/git-ignore";
 import { toJsonText, writeNewFile } from "@destiny/node/files/secret-file";
 import { readName } from "@destiny/node/genesis/client-names";
@@ -18,12 +19,13 @@ export interface ExistingKeys {
   readonly administrator?: string | undefined;
   /** False for a card without an issuer. */
   readonly issuer?: string | false | undefined;
+  readonly sealingKey?: string | undefined;
 }
 
 /**
  * Makes the folder of a founder or of a new machine, whose card names an organisation. A second folder,
- * `keysDirectory`, gets what must leave the machine: the client's key, the administrator's key and the issuer's
- * file unless the plan names them, and a copy of the card, whose path is returned. Throws
+ * `keysDirectory`, gets what must leave the machine: the client's key, the administrator's key, the issuer's
+ * file and the sealing key unless the plan names them, and a copy of the card, whose path is returned. Throws
  * {@link ConfigurationError}.
  */
 export async function createOrganisation(
@@ -39,7 +41,7 @@ export async function createOrganisation(
     );
   const file = cardFileOf(name);
   return await writeNewFolder(keys, file, async (draft) => {
-    const organisation = drawCallers(draft, name, plan);
+    const organisation = await drawCallers(draft, name, plan);
     const administrator = plan.administrator ?? createClientKey(join(draft, CLUSTER_FILES.adminKey));
     // The users of a page must not act with the gateway's key, which the cluster admits.
     const relayOnly = plan.relayOnly ?? (plan.origins?.length ? true : undefined);
@@ -61,8 +63,8 @@ export async function createWithoutReplica(
 ): Promise<string> {
   const [{ cluster, administrator }, file] = [plan, cardFileOf(name)];
   checkAdministratorId(administrator);
-  await writeNewFolder(resolve(keysDirectory), file, (draft) => {
-    const organisation = drawCallers(draft, name, plan);
+  await writeNewFolder(resolve(keysDirectory), file, async (draft) => {
+    const organisation = await drawCallers(draft, name, plan);
     const seed = readClientKey(join(draft, CLUSTER_FILES.clientKey));
     const card = signWithoutReplica({ format: 1, cluster, administrator, organisation }, seed);
     writeNewFile(join(draft, file), toJsonText(card), 0o644);
@@ -70,11 +72,17 @@ export async function createWithoutReplica(
   return join(keysDirectory, file);
 }
 
-function drawCallers(folder: string, name: string, existing: ExistingKeys): Omit<Organisation, "auditor"> {
+async function drawCallers(
+  folder: string,
+  name: string,
+  existing: ExistingKeys,
+): Promise<Omit<Organisation, "auditor">> {
   ignoreFolder(folder);
   const client = createClientKey(join(folder, CLUSTER_FILES.clientKey));
   const issuer = existing.issuer ?? createIssuerFile(join(folder, CLUSTER_FILES.issuerKey), name);
-  return { name, client, ...(issuer && { issuer }) };
+  const sealingKey =
+    existing.sealingKey ?? (await createSealingFile(join(folder, CLUSTER_FILES.sealingKey), name)).recipient;
+  return { name, client, ...(issuer && { issuer }), sealingKey };
 }
 
 function cardFileOf(name: string): string {

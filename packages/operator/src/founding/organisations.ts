@@ -1,5 +1,6 @@
 // What a founding card says of its organisation, and how a genesis takes that over.
 
+import { type SealingKey, sealingKeysOf } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { Organisation } from "@destiny/node/configuration/member-card";
@@ -7,6 +8,7 @@ import { collectNames, quoteName } from "@destiny/node/genesis/client-names";
 import { type Genesis, type IssuingKeys, parametersOf } from "@destiny/node/genesis/genesis";
 import { historyOf } from "@destiny/node/genesis/history-readers";
 import { collectIssuers, issuersOf } from "@destiny/node/genesis/issuers";
+import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import { keysOfSeat } from "../changes/seats.ts";
 import type { ClusterTerms } from "../init/init-cluster.ts";
 import type { Founder } from "./founding-cards.ts";
@@ -36,6 +38,10 @@ export function withOrganisations<Terms extends ClusterTerms>(
       ...terms.issuers,
       ...(rulesOf({ featureLevel }).certifiedUsers && issuersIn(founders, given)),
     },
+    sealingKeys: mergeSealingKeys(
+      terms.sealingKeys,
+      rulesOf({ featureLevel }).sealingKeys ? sealingKeysIn(organisations) : [],
+    ),
     history: {
       readers: history?.readers ?? "auditors",
       auditors: [...(history?.auditors ?? []), ...organisations.map(({ auditor }) => auditor)],
@@ -54,10 +60,16 @@ function issuersIn(founders: readonly Founder[], given: IssuingKeys = {}): Issui
   return collectIssuers([...pairs, ...Object.entries(given)]);
 }
 
+function sealingKeysIn(organisations: readonly Organisation[]): SealingKey[] {
+  return organisations.flatMap(({ name, sealingKey }) =>
+    sealingKey === undefined ? [] : { organisation: name, recipient: sealingKey },
+  );
+}
+
 /** The fields of an organisation that the genesis does not have. */
 export function missingFields(
   genesis: Genesis,
-  { name, client, auditor, issuer }: Organisation,
+  { name, client, auditor, issuer, sealingKey }: Organisation,
   member: number,
 ): string[] {
   const { admission } = genesis;
@@ -69,19 +81,21 @@ export function missingFields(
   const server = rules.auditorServers ? member : undefined;
   const hasAuditor =
     historyOf(genesis).auditors.includes(auditor) && genesis.auditorServers?.[auditor] === server;
-  return [
-    ...(admission.names?.[client] === name ? [] : ["name"]),
-    ...(isAdmitted ? [] : ["client"]),
-    ...(hasAuditor ? [] : ["auditor"]),
-    ...(hasIssuer ? [] : ["issuer"]),
-  ];
+  const has = {
+    name: admission.names?.[client] === name,
+    client: isAdmitted,
+    auditor: hasAuditor,
+    issuer: hasIssuer,
+    "sealing key": !sealingKey || !rules.sealingKeys || sealingKeysOf(genesis).get(name) === sealingKey,
+  };
+  return Object.entries(has).flatMap(([field, isThere]) => (isThere ? [] : field));
 }
 
 /** Warnings about keys that can act as a card's organisation, or read its commands, and that no card names. */
 export function rightsBeyondCards(genesis: Genesis, founders: readonly Founder[]): string[] {
   const organisations = founders.flatMap(({ organisation }) => organisation ?? []);
-  const ofIssuers = issuerWarnings(genesis, organisations);
-  if (organisations.length === 0) return ofIssuers;
+  const ofKeys = [...issuerWarnings(genesis, organisations), ...sealingWarnings(genesis, organisations)];
+  if (organisations.length === 0) return ofKeys;
   const { readers, auditors } = historyOf(genesis);
   return [
     ...Object.entries(genesis.admission.names ?? {})
@@ -90,7 +104,7 @@ export function rightsBeyondCards(genesis: Genesis, founders: readonly Founder[]
         ([key, name]) =>
           `The key ${key} also acts as ${quoteName(name)}, and is not on that organisation's card.`,
       ),
-    ...ofIssuers,
+    ...ofKeys,
     ...auditors
       .filter((key) => !organisations.some(({ auditor }) => auditor === key))
       .map((key) => `The auditor ${key} can read all data, and is on no card.`),
@@ -107,6 +121,15 @@ function issuerWarnings(genesis: Genesis, organisations: readonly Organisation[]
     .map(
       ([name, key]) =>
         `The issuer ${key} can admit any key as ${quoteName(name)}, and is on no card of that name.`,
+    );
+}
+
+function sealingWarnings(genesis: Genesis, organisations: readonly Organisation[]): string[] {
+  return [...sealingKeysOf(genesis)]
+    .filter(([name, key]) => !organisations.some((each) => each.name === name && each.sealingKey === key))
+    .map(
+      ([name, key]) =>
+        `The key ${key} opens what is sealed for ${quoteName(name)}, and is on no card of that name.`,
     );
 }
 

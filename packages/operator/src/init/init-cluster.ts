@@ -43,6 +43,7 @@ import { TRANSLATIONS_FILE } from "@destiny/runtime/realm/translations";
 import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { withAccessRules } from "./access-file.ts";
 import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
+import { withLocalSealingKeys } from "./local-sealing-keys.ts";
 import { checkEmpty, writeNewFolder } from "./new-folder.ts";
 import { pinnedDigestOf } from "./pinned-program.ts";
 
@@ -102,6 +103,10 @@ export interface ClusterPlan {
   readonly clientNames?: ClientNames | undefined;
   /** The organisations that certify keys by themselves, with their issuing keys. */
   readonly issuers?: IssuingKeys | undefined;
+  /** The keys for which writers seal values. */
+  readonly sealingKeys?: Genesis["sealingKeys"];
+  /** For a cluster on one machine: draws a sealing key for each name into the cluster's folder. */
+  readonly drawsSealingKeys?: boolean | undefined;
   /** The keys, in hex, that a cluster which admits anyone excludes. */
   readonly removedClients?: readonly string[] | undefined;
   /**
@@ -142,6 +147,7 @@ export type ClusterTerms = Pick<
   | "admission"
   | "clientNames"
   | "issuers"
+  | "sealingKeys"
   | "history"
   | "removedClients"
   | "access"
@@ -169,9 +175,10 @@ export async function initCluster(
   const directory = resolve(plan.directory);
   checkEmpty(directory);
   const dealt = await dealKeysAndAddresses(plan, log);
-  const { genesis } = dealt.cluster;
+  let { genesis } = dealt.cluster;
   await writeNewFolder(directory, CLUSTER_FILES.genesis, async (draft) => {
-    await writeCluster(draft, dealt, plan, signal);
+    if (plan.drawsSealingKeys) genesis = await withLocalSealingKeys(genesis, draft);
+    await writeCluster(draft, { ...dealt, cluster: { ...dealt.cluster, genesis } }, plan, signal);
     const stores = genesis.replicas.map(({ id }) => join(draft, replicaFolderName(id), FILES.data));
     await plan.start?.write(stores, genesis);
   });
@@ -218,6 +225,7 @@ async function dealKeysAndAddresses(
     ...cluster.genesis,
     admission: withIssuers(withNames(cluster.genesis.admission, plan.clientNames), plan.issuers),
     ...(history && { history }),
+    ...(plan.sealingKeys && { sealingKeys: plan.sealingKeys }),
     ...(protocolFile && { protocolFile }),
     ...(programDigest && { programDigest }),
     ...(plan.start && { start: plan.start.at }),

@@ -66,6 +66,7 @@ export function organisationsCommand(): Command {
     .option("--keys-dir <folder>", "a new folder for the keys and the card", "keys")
     .option("--admin <id>", "an administrator, who approves changes and can export all data (default: none)")
     .option("--issuer <issuer>", "the organisation's existing issuer, as NAME=ID or a file")
+    .option("--sealing-key <key>", "the organisation's existing sealing key, as NAME=KEY or a file")
     .option("--no-issuer", "draw no key that certifies users");
   const admitting = new Command("admit")
     .description("admit an organisation with all that its card names")
@@ -104,7 +105,7 @@ export function organisationsCommand(): Command {
 async function make(word: string, options: NewOptions): Promise<void> {
   const organisation = readName(word, "the organisation");
   const { cluster } = readClusterFile(options.cluster, "copy the cluster's client.json to this machine");
-  const plan = { cluster: toHex(cluster), ...existingKeysOf({ ...options, organisation }) };
+  const plan = { cluster: toHex(cluster), ...(await existingKeysOf({ ...options, organisation })) };
   const card = await createWithoutReplica(plan, organisation, options.keysDir);
   const fingerprint = fingerprintOfOrganisation(readOrganisationCard(card));
   if (options.json) return printJson({ card, fingerprint });

@@ -54,9 +54,9 @@ Examples:
 Run it on the machine that will use the keys. Only member.json leaves that machine: it is public, and the commands that take it
 print the same fingerprint. For a new machine the cluster must be running.
 
-With --organisation, the card also names a client, an issuer, an auditor and an administrator. The auditor's key stays in the replica's folder, for the
+With --organisation, the card also names a client, an issuer, a sealing key, an auditor and an administrator. The auditor's key stays in the replica's folder, for the
 backup of destiny install. Move the folder of --keys-dir off the machine: it has client.key, admin.key unless you give --admin, issuer.key unless you give
---issuer or --no-issuer, and a copy of the card.
+--issuer or --no-issuer, sealing.key unless you give --sealing-key, and a copy of the card.
 --organisation together with --origin implies --relay-only.
 
 With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the
@@ -76,6 +76,7 @@ interface KeysOptions extends ExposureOptions {
   readonly admin?: string;
   readonly organisation?: string;
   readonly issuer?: string | false;
+  readonly sealingKey?: string;
   readonly keysDir?: string;
   readonly json?: true;
 }
@@ -111,6 +112,7 @@ export function keysCommand(): Command {
     .option("--keys-dir <folder>", `with --organisation: a new folder for its keys (default: ${KEYS_FOLDER})`)
     .option("--issuer <issuer>", "with --organisation: its existing issuer, as NAME=ID or a file")
     .option("--no-issuer", "with --organisation: draw no key that certifies users")
+    .option("--sealing-key <key>", "with --organisation: its existing sealing key, as NAME=KEY or a file")
     .addOption(
       portOption("--base-port <port>", "the first of four consecutive ports: mesh, clients, HTTP, status"),
     )
@@ -132,6 +134,8 @@ function keys(options: KeysOptions, command: Command): Promise<void> {
     );
   if (options.issuer !== undefined && options.organisation === undefined)
     throw new UsageError("--issuer and --no-issuer are for an organisation: add --organisation NAME");
+  if (options.sealingKey !== undefined && options.organisation === undefined)
+    throw new UsageError("--sealing-key is for an organisation: add --organisation NAME");
   if (options.founding) return founder(options);
   const ofFounders = [
     "protocol",
@@ -150,7 +154,7 @@ async function founder(options: KeysOptions): Promise<void> {
     throw new UsageError("say with --host under which name the others reach this machine");
   const place = { directory, host, ...exposureOf(options), signer: signerOf(options) };
   const { organisation, keysDir = KEYS_FOLDER } = options;
-  const plan = { ...place, protocol, certificates, ...existingKeysOf(options) };
+  const plan = { ...place, protocol, certificates, ...(await existingKeysOf(options)) };
   const drawn = await (organisation === undefined
     ? createFounder(plan)
     : createOrganisation(plan, organisation, keysDir));
@@ -175,7 +179,7 @@ async function founder(options: KeysOptions): Promise<void> {
 
 async function newcomer(plan: MachinePlan, name: string, options: KeysOptions): Promise<void> {
   const drawn = await createOrganisation(
-    { ...plan, ...existingKeysOf(options) },
+    { ...plan, ...(await existingKeysOf(options)) },
     name,
     options.keysDir ?? KEYS_FOLDER,
   );
@@ -213,14 +217,18 @@ function startOf({ directory, cluster, program }: MachinePlan): string {
 
 function organisationRows({ organisation }: MemberCard, options: KeysOptions): [string, string][] {
   if (organisation === undefined) return [];
-  const { admin, issuer, keysDir = KEYS_FOLDER } = options;
+  const { admin, issuer, sealingKey, keysDir = KEYS_FOLDER } = options;
   const secrets = admin === undefined ? "admin.key and client.key" : "client.key";
-  const more = issuer === undefined ? ", and issuer.key" : "";
+  const drawn = [issuer === undefined && "issuer.key", sealingKey === undefined && "sealing.key"].filter(
+    Boolean,
+  );
+  const more = drawn.length === 0 ? "" : `, and ${drawn.join(" and ")}`;
   return [
     ["Organisation:", organisation.name],
     ["Client:", organisation.client],
     ["Auditor:", organisation.auditor],
     ["Issuer:", organisation.issuer ?? "none"],
+    ["Sealing key:", organisation.sealingKey ?? "none"],
     ["Move elsewhere:", `the folder ${shellWord(keysDir)}, which has the secret ${secrets}${more}`],
   ];
 }

@@ -194,7 +194,8 @@ export async function prepare(directory: string, options: UpOptions, signal: Abo
   const parameters = { slowReplicas: slow, replies: options.replies };
   const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins, relayOnly };
   const access = options.access === undefined ? undefined : readAccessFile(options.access, note);
-  const { genesis } = await initCluster({ ...plan, ...founded, access }, note, signal);
+  const drawsSealingKeys = program !== undefined;
+  const { genesis } = await initCluster({ ...plan, ...founded, access, drawsSealingKeys }, note, signal);
   warnOfKeylessAccess(options);
   if (options.announce) return;
   for (const line of describeGrants(genesis, options).split("\n")) if (line !== "") note(line);

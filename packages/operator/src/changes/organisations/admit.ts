@@ -7,6 +7,7 @@ import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
 import { auditorServersFor, chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
 import { withIssuers } from "@destiny/node/genesis/issuers";
 import { nameParts, partsIn, partsOf, recordOf } from "@destiny/node/genesis/owners";
+import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import { seatOf } from "../card-seat.ts";
 import { nextClients } from "../next-clients.ts";
 import { keysOfSeat, seatsOf } from "../seats.ts";
@@ -64,7 +65,7 @@ export function checkAdmission(epochs: readonly Genesis[], current: Genesis, car
 
 /** Adds the card's keys to `next`, which already has the card's replica. */
 export function withAdmitted(epochs: readonly Genesis[], next: Genesis, intent: Admission): Genesis {
-  const { name, keys } = intent.organisation;
+  const { name, keys, sealingKey } = intent.organisation;
   const names = Object.fromEntries(keys.clients.map((key) => [key, name]));
   const { admission } = nextClients(epochs, next, { type: "add-clients", clients: keys.clients, names });
   const issuers = Object.fromEntries(keys.issuers.map((key) => [name, key]));
@@ -77,6 +78,10 @@ export function withAdmitted(epochs: readonly Genesis[], next: Genesis, intent: 
     administrators: nextAdministrators(next, [...administrators, ...keys.administrators], intent.threshold),
     history: chooseHistory({ auditors: [...historyOf(next).auditors, ...keys.auditors] }, next.history),
     auditorServers: auditorServersFor(next, [...Object.entries(next.auditorServers ?? {}), ...servers]),
+    sealingKeys: mergeSealingKeys(
+      next.sealingKeys?.filter(({ organisation }) => organisation !== name),
+      sealingKey === undefined ? [] : [{ organisation: name, recipient: sealingKey }],
+    ),
   };
 }
 

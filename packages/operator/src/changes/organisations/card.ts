@@ -27,6 +27,7 @@ export interface OrganisationCard {
   readonly cluster: string | null;
   readonly name: string;
   readonly keys: Omit<Parts, "replicas">;
+  readonly sealingKey?: string | undefined;
   readonly machine?: MemberCard | undefined;
 }
 
@@ -61,12 +62,17 @@ export function readOrganisationCard(path: string): OrganisationCard {
     issuers: listed(organisation.issuer),
     clients: [organisation.client],
   };
-  return { cluster, name: organisation.name, keys, machine };
+  return { cluster, name: organisation.name, keys, sealingKey: organisation.sealingKey, machine };
 }
 
 /** The one text that an organisation and its approvers compare. It covers the name, all keys and all addresses. */
-export function fingerprintOfOrganisation({ name, keys, machine }: OrganisationCard): string {
-  return fingerprintOfParts(name, keys, machine === undefined ? [] : [fingerprintOfCard(machine)]);
+export function fingerprintOfOrganisation({ name, keys, sealingKey, machine }: OrganisationCard): string {
+  return fingerprintOfParts(
+    name,
+    keys,
+    machine === undefined ? [] : [fingerprintOfCard(machine)],
+    sealingKey,
+  );
 }
 
 /** The same text, from the keys in a description and the fingerprints of the organisation's machines. */
@@ -74,8 +80,9 @@ export function fingerprintOfParts(
   name: string,
   keys: OrganisationCard["keys"],
   machines: readonly string[],
+  sealingKey: string | undefined,
 ): string {
-  return fingerprintOf(encodeJson({ name, keys, machines }));
+  return fingerprintOf(encodeJson({ name, keys, machines, ...(sealingKey && { sealingKey }) }));
 }
 
 function readWithoutReplica(path: string): Unsigned {

@@ -5,6 +5,7 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { auditorServersFor, chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
 import { issuersOf, withIssuers } from "@destiny/node/genesis/issuers";
 import { nameParts, ownersIn, partsIn, partsOf, recordOf } from "@destiny/node/genesis/owners";
+import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import { nextClients } from "../next-clients.ts";
 import { unknownOrganisationError } from "./records.ts";
 import { nextAdministrators } from "./threshold.ts";
@@ -67,6 +68,7 @@ export function withoutRetired(
       servers.filter(([key]) => auditors.includes(key)),
     ),
     organisations: next.organisations?.filter((each) => each.name !== name),
+    sealingKeys: mergeSealingKeys(next.sealingKeys?.filter((each) => each.organisation !== name)),
   };
 }
 

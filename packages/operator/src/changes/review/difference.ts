@@ -21,6 +21,7 @@ import { describeOwnerChanges, summariseOrganisations } from "./organisation-dif
 import { raiseWarnings } from "./raise-warnings.ts";
 import { UNCOUNTED_EFFECT } from "./realm-remarks.ts";
 import { retentionWarnings } from "./retention-warnings.ts";
+import { describeSealingChanges } from "./sealing-difference.ts";
 
 const KEY_NAMES = {
   certificate: "TLS certificate",
@@ -58,6 +59,7 @@ export function describeDifference(
     ...describeSettingChanges(current, next),
     ...describeClientChanges(current, next),
     ...describeHistoryChanges(current, next),
+    ...describeSealingChanges(current, next),
     ...describeOwnerChanges(current, next),
     ...(omitted.length === 0
       ? []

@@ -1,5 +1,6 @@
 // What a change does to organisations. All lines follow from the two descriptions, not from the drafter's command.
 
+import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { namesIn, quoteName } from "@destiny/node/genesis/client-names";
 import { administratorsOf, memberOf } from "@destiny/node/genesis/epoch";
@@ -103,6 +104,7 @@ function describeAdmission(current: Genesis, next: Genesis, name: string, cluste
     name,
     keys,
     seats.map((seat) => fingerprintOfSeat(seat, cluster)),
+    sealingKeysOf(next).get(name),
   );
   const readsAll = replicas.length + keys.administrators.length + keys.auditors.length > 0;
   return [
