@@ -12,7 +12,11 @@ export type {
   NamedCommandContext,
   QueryContext,
   RisingId,
+  Erasure,
 } from "@destiny/core/service/calling/context";
+export { type AttachmentOptions, attachment } from "@destiny/core/service/calling/attachment";
+export type { AttachmentAccess } from "@destiny/core/service/defining/attachment-access";
+export type { Attachment } from "@destiny/core/wire/attachments";
 export { type EventKind, event } from "@destiny/core/service/calling/event-kinds";
 export { type SealedSchema, sealed } from "@destiny/core/service/calling/sealed";
 export {

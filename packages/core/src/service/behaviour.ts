@@ -1,4 +1,4 @@
-import { CallContext, type Declarations } from "./calling/call-context.ts";
+import { CallContext, type Declarations, ErasingContext } from "./calling/call-context.ts";
 import type { FunctionParts } from "./calling/checked-function.ts";
 import { plainContext } from "./calling/plain-context.ts";
 import { type CallLimits, callLimitsOf, type ServiceLimits } from "./interface/call-limits.ts";
@@ -15,6 +15,7 @@ export interface Limited {
   readonly name: string;
   readonly limits?: ServiceLimits | undefined;
   readonly roles?: unknown;
+  readonly attachments?: unknown;
 }
 
 /** How a version's functions are called, and how they get its state. `released/` has a subclass for earlier rules. */
@@ -48,7 +49,8 @@ export class Behaviour {
     declarations: Declarations | null,
     roles?: readonly string[],
   ): CallContext {
-    return new CallContext(invocation, declarations, roles, { eventRoles: this.rules.eventRoles === true });
+    const Context = declarations?.attachments === undefined ? CallContext : ErasingContext;
+    return new Context(invocation, declarations, roles, { eventRoles: this.rules.eventRoles === true });
   }
 
   /** The arguments of a function that follow the state and the call's own. */

@@ -1,3 +1,4 @@
+import { eraseReference } from "./attachment.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
@@ -30,6 +31,8 @@ export interface Declarations {
    * The types of events with their schemas. Empty if the service declares none, and may therefore emit any.
    */
   readonly events: ReadonlyMap<string, StandardSchema | undefined>;
+  /** The queries that decide about uploads and downloads, if the service declares attachments. */
+  readonly attachments?: ReadonlyMap<string, FunctionParts> | undefined;
   /** The version with which events and scheduled commands are tagged; absent below feature level 4. */
   readonly taggedVersion?: string | undefined;
   /** The oldest earlier version whose readers can take an event as it is. */
@@ -59,6 +62,9 @@ class ContextOutsideCommandError extends StateOutsideCommandError {
   override readonly message =
     "the context was used after its command or query had ended: do not keep it in outer variables, callbacks or promises";
 }
+
+/** A method would be visible to services. */
+let invocationOf: (context: CallContext, member: string) => Invocation;
 
 /**
  * The {@link NamedCommandContext} of one command or query. Every member is a getter, so that only the members that
@@ -92,6 +98,10 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
     this.#takesRoles = eventRoles;
     this.#invocation = invocation;
     this.#declarations = declarations;
+  }
+
+  static {
+    invocationOf = (context, member) => context.#invocationFor(member);
   }
 
   /** Ends the context: every later use of a member throws. */
@@ -208,6 +218,15 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
 }
 
 freezeClass(CallContext);
+
+/** The context of a command whose service declares attachments. Other services must not see a further member. */
+export class ErasingContext extends CallContext {
+  get erase(): (reference: unknown) => boolean {
+    return (reference) => eraseReference(reference, invocationOf(this, "erase"));
+  }
+}
+
+freezeClass(ErasingContext);
 
 /** The time and the first bits of a call's id, in base 32. */
 function risingIdOf(now: number, id: Digest): string {

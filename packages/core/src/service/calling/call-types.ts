@@ -1,11 +1,12 @@
 import type { Refusal } from "../values/refusal.ts";
-import type { CallingUser, NamedCaller, NamedCommandContext, QueryContext, RisingId } from "./context.ts";
+import type { CallingUser, Erasure, NamedCaller, NamedCommandContext, QueryContext, RisingId } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
 /** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */
 export type DefinedContext<Events, Names, Rules = "0.7", Role = string> = TypedScheduling &
   Pick<CallingUser<Role>, "0.7" extends Rules ? keyof CallingUser : never> &
   Pick<RisingId, "0.7" extends Rules ? keyof RisingId : never> &
+  Pick<Erasure, "0.7" extends Rules ? keyof Erasure : never> &
   NamedCommandContext<Events, Names>;
 
 /** The context that a definition gives its queries. */

@@ -1,3 +1,4 @@
+import type { Attachment } from "../../wire/attachments.ts";
 import type { RoleReader } from "../interface/invocation.ts";
 import type { Json, JsonInput } from "../values/canonical-json.ts";
 import type { AnyEvents } from "./event-kinds.ts";
@@ -49,6 +50,15 @@ export interface RisingId {
    * entries with such keys are stored side by side. Reads the time, as `now` does. Needs `rules: "0.7"`.
    */
   readonly risingId: string;
+}
+
+/** A part of the third parameter of a command, if its service has the member `attachments`. */
+export interface Erasure {
+  /**
+   * Deletes an attachment's bytes from all replicas, if the command returns. Returns false if they were erased
+   * before. Pass a reference from the state, after checking that the caller may erase it.
+   */
+  erase(reference: Attachment): boolean;
 }
 
 /**

@@ -2,15 +2,16 @@ import { freezeClass } from "../values/freeze-class.ts";
 import { countSize } from "../values/function-guard.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
 import { SIZE_STEPS } from "../values/work.ts";
-import type { CallContext } from "./call-context.ts";
+import type { CallContext, ErasingContext } from "./call-context.ts";
 
-type Member = keyof CallContext;
+type Member = keyof ErasingContext;
 
 const OF_CALL = ["caller", "callerName", "now"] as const;
 const ONLY_OF_COMMAND = ["id", "scheduled", "random", "emit", "schedule", "cancel", "risingId"] as const;
 const OF_QUERY: readonly Member[] = [...OF_CALL, "user", "roles"];
 const OF_COMMAND: readonly Member[] = [...OF_CALL, ...ONLY_OF_COMMAND, "user", "roles"];
-const MEMBERS: ReadonlySet<PropertyKey> = new Set(OF_COMMAND);
+const WITH_ERASE: readonly Member[] = [...OF_COMMAND, "erase"];
+const MEMBERS: ReadonlySet<PropertyKey> = new Set(WITH_ERASE);
 
 /** `console.log` looks at a proxy's target. A listed context shows its getters, and reads no time. */
 class Unlisted {
@@ -25,11 +26,12 @@ freezeClass(Unlisted);
  * getters is slow, and few calls list their context. So a proxy defines them only for those calls.
  */
 export function plainContext(context: CallContext, isCommand: boolean): object {
-  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? OF_COMMAND : OF_QUERY));
+  const ofCommand = "erase" in context ? WITH_ERASE : OF_COMMAND;
+  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? ofCommand : OF_QUERY));
 }
 
 class LazyMembers implements ProxyHandler<object> {
-  readonly #context: CallContext;
+  readonly #context: Partial<Record<Member, unknown>>;
   readonly #listed: readonly Member[];
   #isDefined = false;
 

@@ -1,3 +1,4 @@
+import { attachmentQueries } from "./attachment-access.ts";
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import type {
@@ -49,7 +50,7 @@ export type * from "./definition.ts";
 const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   ...{ name: true, version: true, previous: true, founding: true, initial: true, collections: true },
   ...{ commands: true, queries: true, events: true, convert: true, snapshot: true, restore: true },
-  ...{ refusals: true, roles: true, fromPrevious: true, unversioned: true },
+  ...{ refusals: true, roles: true, fromPrevious: true, unversioned: true, attachments: true },
   ...{ convertEach: true, repairEach: true, allow: true, rules: true, limits: true },
 };
 
@@ -167,6 +168,7 @@ function serviceOf(
     rules,
     contract,
     roles: declaredRoles(definition, [...commands, ...queries]),
+    attachments: attachmentQueries(definition),
     refusals: checkRefusals(definition.refusals),
     beginning: beginningOf(definition, form),
     initial: definition.initial,

@@ -1,4 +1,5 @@
-import type { CommandsOver, QueriesOver, Synchronous } from "../calling/call-types.ts";
+import type { AttachmentAccess } from "./attachment-access.ts";
+import type { CommandsOver, DefinedQueryContext, QueriesOver, Synchronous } from "../calling/call-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import type {
   CollectionKinds,
@@ -56,6 +57,8 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
   readonly events?: Events;
   /** The roles that commands and queries can require of a user. Needs the rules `"0.7"`. */
   readonly roles?: readonly Role[];
+  /** Lets clients upload attachments, and says who may download them. Needs the rules `"0.7"` and feature level 8. */
+  readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Rules, Role>>>;
   /**
    * The reasons for which the service refuses calls, each made by `refusal`. `/openapi.json` describes them.
    */

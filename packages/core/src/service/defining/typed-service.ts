@@ -1,9 +1,10 @@
+import { referencesIn, takeReferences } from "../calling/attachment.ts";
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import type { Behaviour } from "../behaviour.ts";
-import type { Declarations } from "../calling/call-context.ts";
+import type { CallContext, Declarations } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
 import { requireRole } from "../calling/roles.ts";
 import { checkWriters } from "../calling/sealed.ts";
@@ -93,7 +94,9 @@ export class TypedService<State> implements Service {
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
-    const call = this.#parse(question, this.#parts.queries, invocation);
+    // No client causes a query that is marked as scheduled: it is the replica's question about an attachment.
+    const { queries, attachments = queries } = this.#parts;
+    const call = this.#parse(question, invocation?.isScheduled === true ? attachments : queries, invocation);
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
     return this.#heldState.read(
       (state) => functionGuard().call(() => this.#run(call, state, invocation, null)),
@@ -140,21 +143,18 @@ export class TypedService<State> implements Service {
   }
 
   #run(
-    { route, args, target, isTagged }: ParsedCall,
+    call: ParsedCall,
     state: State,
     invocation: Invocation | undefined,
     declarations: Declarations | null,
   ): Uint8Array {
-    const { run, schema, resultSchema } = target;
+    const { route, args, target, isTagged } = call;
+    const { run, resultSchema } = target;
     const behaviour = this.#behaviour;
     const context = behaviour.contextOf(invocation, declarations, this.#parts.roles);
     try {
       const given = convertForward(route, args);
-      const { output: checked, found } = withDeclared(() =>
-        schema === undefined ? given : applyToCopy(schema, given, route.name, behaviour.Failure),
-      );
-      // The service itself has chosen the argument of a scheduled command.
-      if (found.length > 0 && invocation?.isScheduled !== true) checkWriters(found, context);
+      const checked = this.#checkArgument(given, call, { invocation, context, isCommand: declarations !== null });
       const further = behaviour.furtherArguments(context, declarations !== null, target);
       const returned = this.#checkResult(run(state, checked, ...further));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
@@ -168,6 +168,23 @@ export class TypedService<State> implements Service {
       // error.
       invocation?.check();
     }
+  }
+
+  /** Applies the schema, checks the writers of sealed values, and takes a command's attachments. */
+  #checkArgument(
+    given: unknown,
+    { route, target: { schema } }: ParsedCall,
+    { invocation, context, isCommand }: { invocation: Invocation | undefined; context: CallContext; isCommand: boolean },
+  ): unknown {
+    const sent = isCommand && this.#parts.attachments !== undefined ? referencesIn(given) : [];
+    const { output, found } = withDeclared(() =>
+      schema === undefined ? given : applyToCopy(schema, given, route.name, this.#behaviour.Failure),
+    );
+    // The service itself has chosen the argument of a scheduled command.
+    if (sent.length + found.length === 0 || invocation?.isScheduled === true) return output;
+    checkWriters(found, context);
+    if (isCommand) takeReferences(sent, schema && found, invocation);
+    return output;
   }
 
   #checkResult(result: unknown): unknown {

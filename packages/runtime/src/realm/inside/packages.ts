@@ -1,5 +1,6 @@
 // Destiny's code for services, as a realm has it.
 
+import { attachment } from "@destiny/core/service/calling/attachment";
 import { command, internal, query } from "@destiny/core/service/calling/checked-function";
 import { event } from "@destiny/core/service/calling/event-kinds";
 import { sealed } from "@destiny/core/service/calling/sealed";
@@ -57,7 +58,7 @@ const defineService = (definition: AnyDefinition): ServiceVersion => define(defi
 export const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
   destiny: {
     ...{ collection, command, defineService, event, internal, query, refusal, serve },
-    ...{ defineModel, duplicateKey, indexBuilding, sealed },
+    ...{ defineModel, duplicateKey, indexBuilding, sealed, attachment },
     ...Object.fromEntries(CLIENT_FUNCTIONS.map((name) => [name, () => refuseAction(`${name}()`)])),
     revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
       define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),

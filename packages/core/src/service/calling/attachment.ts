@@ -1,0 +1,118 @@
+import { checkOptionNames } from "../../kernel/options.ts";
+import { ATTACHMENT_LIMITS, type Attachment } from "../../wire/attachments.ts";
+import { type Invocation, withAttachments } from "../interface/invocation.ts";
+import { InvalidArguments } from "../interface/service.ts";
+import { type Declaration, type DeclaredSchema, type DeclaredValue, declaredSchema } from "../values/declared/declared-schema.ts";
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
+
+/** Which attachments a schema accepts. */
+export interface AttachmentOptions {
+  readonly maxBytes?: number;
+  /** Media types, such as `"application/pdf"` or `"image/*"`. The uploader states the type, and nothing compares it with the bytes. */
+  readonly types?: readonly string[];
+}
+
+const MEMBERS = ["attachment", "size", "type"];
+
+/**
+ * The schema of a reference that `db.upload` has returned. A command takes each reference in its argument: it runs
+ * only if its caller has uploaded the bytes, enough replicas have them, and no command has taken them before.
+ */
+export function attachment(options: AttachmentOptions = {}): DeclaredSchema<Attachment> {
+  return declaredSchema(attachmentDeclaration(options));
+}
+
+/** Throws a TypeError for a mistake in the options. */
+export function attachmentDeclaration(options: AttachmentOptions, maker = "attachment"): Declaration {
+  countSize(SIZE_STEPS.definition);
+  checkOptionNames(options, { maxBytes: true, types: true }, (text) => new TypeError(`${maker}(): ${text}`));
+  const { maxBytes = ATTACHMENT_LIMITS.bytesMax, types } = options;
+  if (!Number.isInteger(maxBytes) || maxBytes < 0 || maxBytes > ATTACHMENT_LIMITS.bytesMax)
+    throw new TypeError(`${maker}(): maxBytes must be a whole number up to ${ATTACHMENT_LIMITS.bytesMax}`);
+  if (types !== undefined && !(Array.isArray(types) && types.length > 0 && types.every(isTypePattern)))
+    throw new TypeError(`${maker}(): types must list media types, such as ["application/pdf", "image/*"]`);
+  const properties = {
+    attachment: { type: "string", pattern: "^[0-9a-f]{64}$" },
+    size: { type: "integer", minimum: 0, maximum: maxBytes },
+    type: { type: "string", ...(types && { description: types.join(", ") }) },
+  };
+  return {
+    kind: "attachment",
+    jsonSchema: { type: "object", properties, required: [...MEMBERS], additionalProperties: false },
+    flawOf(value) {
+      countSize(SIZE_STEPS.container);
+      if (!isReference(value) || Object.keys(value).length !== MEMBERS.length)
+        return "expected the reference to an attachment, as db.upload returns it";
+      if (value.size > maxBytes) return `the attachment has ${value.size} bytes, and may have ${maxBytes}`;
+      if (types === undefined || types.some((pattern) => isOfType(value.type, pattern))) return undefined;
+      return `the attachment has the type ${value.type}, and must have ${types.join(" or ")}`;
+    },
+  };
+}
+
+function isTypePattern(pattern: unknown): boolean {
+  return typeof pattern === "string" && /^[^\s/;*]+\/([^\s/;*]+|\*)$/.test(pattern);
+}
+
+function isOfType(type: string, pattern: string): boolean {
+  const [given, wanted] = [(type.split(";")[0] as string).trim().toLowerCase(), pattern.toLowerCase()];
+  return wanted.endsWith("*") ? given.startsWith(wanted.slice(0, -1)) : given === wanted;
+}
+
+function isId(id: unknown): id is string {
+  return typeof id === "string" && id.length === 64 && !/[^0-9a-f]/.test(id);
+}
+
+function isReference(value: unknown): value is Attachment {
+  if (typeof value !== "object" || value === null) return false;
+  const { attachment: id, size, type } = value as Attachment;
+  return isId(id) && Number.isInteger(size) && size >= 0 && typeof type === "string";
+}
+
+/** Copies of the references in plain data, at any depth. */
+export function referencesIn(data: unknown): Attachment[] {
+  const [references, values]: [Attachment[], unknown[]] = [[], [data]];
+  for (const value of values) {
+    if (typeof value !== "object" || value === null) continue;
+    if (isReference(value)) references.push(copyOf(value));
+    for (const member of Object.values(value)) if (typeof member === "object") values.push(member);
+  }
+  return references;
+}
+
+function copyOf({ attachment: id, size, type }: Attachment): Attachment {
+  return { attachment: id, size, type };
+}
+
+/**
+ * Takes the references that a client has `sent`, and those that the command's schema has `found`, if it has a
+ * schema. So no reference reaches a command unchecked, and none is kept that the schema has dropped.
+ */
+export function takeReferences(
+  sent: readonly Attachment[],
+  found: readonly DeclaredValue[] | undefined,
+  invocation: Invocation | undefined,
+): void {
+  const nameOf = ({ attachment: id, size, type }: Attachment): string => `${id} ${size} ${type}`;
+  const declared = new Map<string, Attachment>();
+  for (const { declaration, value } of found ?? [])
+    if (declaration.kind === "attachment") declared.set(nameOf(value as Attachment), copyOf(value as Attachment));
+  const stray = found && sent.find((reference) => !declared.has(nameOf(reference)));
+  if (stray) throw new InvalidArguments(`the attachment ${stray.attachment} is at a place where the schema declares none`);
+  for (const reference of sent) declared.delete(nameOf(reference));
+  for (const reference of [...sent, ...declared.values()]) {
+    if (invocation === undefined) throw new Error("in a unit test, attachments need testService of destiny/testing");
+    countSize(SIZE_STEPS.cancellation);
+    const refusal = withAttachments(invocation).takeAttachment(reference);
+    if (refusal !== null) throw new InvalidArguments(`the attachment ${reference.attachment} ${refusal}`);
+  }
+}
+
+/** Implements `context.erase`. */
+export function eraseReference(reference: unknown, invocation: Invocation): boolean {
+  countSize(SIZE_STEPS.cancellation);
+  const copy = copyOf(Object(reference));
+  if (!isReference(copy)) throw new Error("erase: the argument must be the reference to an attachment");
+  return withAttachments(invocation).eraseAttachment(copy.attachment);
+}

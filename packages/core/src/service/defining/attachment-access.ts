@@ -1,0 +1,40 @@
+import { checkOptionNames } from "../../kernel/options.ts";
+import type { Attachment } from "../../wire/attachments.ts";
+import type { FunctionParts } from "../calling/checked-function.ts";
+import { ATTACHMENT_ANSWERS, ATTACHMENT_QUESTIONS } from "../interface/attachment-questions.ts";
+
+/** Who may transfer attachments. The functions run like queries, and only the result `true` permits. */
+export interface AttachmentAccess<State, Context> {
+  /**
+   * Runs at the replica that is asked, for an attachment that a command has taken. `uploader` is the `caller` of
+   * that command. Without this function nobody downloads.
+   */
+  readonly mayDownload?: (state: State, file: Attachment & { readonly uploader: string }, context: Context) => boolean;
+  /** Runs before the replicas accept any bytes. Without this function every client may upload. */
+  readonly mayUpload?: (state: State, file: Omit<Attachment, "attachment">, context: Context) => boolean;
+}
+
+const DEFAULTS = { mayUpload: true, mayDownload: false } as const;
+
+/** The internal queries for the member `attachments` of a definition. Throws a TypeError. */
+export function attachmentQueries(definition: {
+  readonly name: string;
+  readonly attachments?: AttachmentAccess<never, never>;
+}): ReadonlyMap<string, FunctionParts> | undefined {
+  const { name, attachments } = definition;
+  if (attachments === undefined) return undefined;
+  const fail = (message: string): Error => new TypeError(`the member attachments of ${name}: ${message}`);
+  if (typeof attachments !== "object" || attachments === null) throw fail("expected an object such as { mayDownload }");
+  checkOptionNames(attachments, { mayUpload: true, mayDownload: true }, fail);
+  const queryOf = (member: keyof typeof DEFAULTS): [string, FunctionParts] => {
+    const decide = (attachments[member] ?? (() => DEFAULTS[member])) as FunctionParts["run"];
+    if (typeof decide !== "function") throw fail(`${member} must be a function`);
+    const run: FunctionParts["run"] = (state, file, context) => {
+      const answer = decide(state, file, context);
+      if (answer && answer !== true) throw new Error(`${member} must return true or false, and must not be async`);
+      return answer ? ATTACHMENT_ANSWERS.yes : ATTACHMENT_ANSWERS.no;
+    };
+    return [ATTACHMENT_QUESTIONS[member], { run, schema: undefined }];
+  };
+  return new Map([queryOf("mayUpload"), queryOf("mayDownload")]);
+}
