@@ -308,7 +308,7 @@ const FIRST_LEVEL = {
    * its leases and deferred requests.
    */
   recordedOwners: 8,
-  /** A description may have the organisations' keys for sealed values. */
+  /** A description may have the organisations' keys for sealed values, and a client can ask who holds a key. */
   sealingKeys: 8,
   /** A version that is edited in place has globals of its own, unless the epoch has the parameter `sharedGlobals`. */
   separateGlobals: 8,

@@ -81,7 +81,7 @@ function contentOfCommand(call: ReplayedCall, { service }: ReplayedEpoch): Conte
 function contentOnUsers({ operation: bytes, outcome }: ReplayedCall): Content | undefined {
   const operation = unlessMalformed(() => decodeUserOperation(bytes));
   if (operation === null) return { command: "", argument: textOrHex(bytes.subarray(1)) };
-  if (operation.type === "status") return undefined;
+  if (operation.type === "status" || operation.type === "identify") return undefined;
   const content = { command: `users.${operation.type}`, argument: argumentOf(operation) };
   // Anybody can name an organisation. Only success shows that the caller acts for it.
   if (!outcome.ok || operation.type === "signOut") return content;

@@ -108,6 +108,7 @@ export class UserModel {
     if (bytes[0] !== OperationKind.Users) return;
     const operation = decodeUserOperation(bytes);
     if (operation.type === "register") return this.#register(operation.registration, outcome, after);
+    if (operation.type === "identify") return;
     if (operation.type !== "signOut") return this.#runForIssuer(key, operation, outcome);
     this.#signedOut.add(key);
     this.#certificates.delete(key);

@@ -226,6 +226,7 @@ function userPartsOf(
     clients,
     isWaiting,
     remembersSignOuts: rulesOf(parameters).lastingSignOuts,
+    identifiesKeys: rulesOf(parameters).sealingKeys,
     now: () => time.now,
     onChange: () => time.onChange(),
   };

@@ -171,6 +171,7 @@ export function describeOperation(operation: Uint8Array): string {
 
 function describeUserOperation(operation: UserOperation): string {
   if (operation.type === "signOut") return "a user's sign-out";
+  if (operation.type === "identify") return "the question who holds a key";
   const named = operation.type === "register" ? operation.registration.certificate : operation;
   const whom =
     "user" in named && named.user !== undefined ? `user ${shortenForMessage(named.user)}` : "issuer";

@@ -11,6 +11,7 @@ import { userIdOf } from "../../../wire/clients/user-id.ts";
 import {
   decodeUserOperation,
   encodeIssuerStatus,
+  encodeKeyHolder,
   type IssuerOperation,
 } from "../../../wire/clients/user-operations.ts";
 import { outcomeOfUserRefusal, USER_LIMITS, type UserRefusal } from "../../../wire/clients/user-refusal.ts";
@@ -49,6 +50,7 @@ export class UserRunner {
     const operation = unlessMalformed(() => decodeUserOperation(bytes));
     if (operation === null) return { ok: false, code: OutcomeCode.Malformed };
     if (operation.type === "register") return this.#register(operation.registration, call);
+    if (operation.type === "identify") return this.#identify(operation.key, call.key);
     if (operation.type !== "signOut") return this.#runForIssuer(operation, call);
     const record = this.#table.keys.get(call.key);
     if (record === undefined) return outcomeOfUserRefusal("not-registered");
@@ -130,6 +132,17 @@ export class UserRunner {
       due: Math.ceil(expiresAt / EXPIRY_MILLIS) * EXPIRY_MILLIS,
     });
     return DONE;
+  }
+
+  /** A key of another organisation gets the same answer as an unknown one. */
+  #identify(key: Digest, asker: Digest): Outcome {
+    const [{ identifiesKeys, clientPolicy }, { keys }] = [this.#options, this.#table];
+    if (!identifiesKeys) return { ok: false, code: OutcomeCode.Malformed };
+    const name = keys.get(asker)?.user.organisation ?? clientPolicy.names?.get(asker) ?? null;
+    const user = keys.get(key)?.user;
+    if (key !== asker && user?.organisation !== name) return outcomeOfUserRefusal("not-registered");
+    const refusal = this.#table.refusalOfKey(key);
+    return refusal ? outcomeOfUserRefusal(refusal) : { ok: true, result: encodeKeyHolder(user ?? name) };
   }
 
   #runForIssuer(operation: IssuerOperation, { key, work }: UserCall): Outcome {

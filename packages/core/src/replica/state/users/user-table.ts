@@ -33,6 +33,7 @@ export interface UserTableOptions {
   /** Whether a request of this key is deferred. */
   readonly isWaiting: (key: Digest) => boolean;
   readonly remembersSignOuts?: boolean;
+  readonly identifiesKeys?: boolean;
 }
 
 /** Gets a key that was registered or has ended, or null for any key. Is called during execution. */
