@@ -66,6 +66,7 @@ test.each([
   ["0.7", { featureLevel: 6 }],
   ["0.7", { ...NEW_VERSION, serviceLevel: 5 }],
   ["0.7", { ...NEW_VERSION, realmLevel: 6 }],
+  ["1", { featureLevel: 7 }],
   ["1", NEW_VERSION],
 ])(
   "version %s of a released program, with %j, never loads with listed built-ins",
