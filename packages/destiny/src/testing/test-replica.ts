@@ -43,7 +43,7 @@ import { CallUpgrade } from "@destiny/runtime/rule-sets/conversions/call-upgrade
 import { DataCheck } from "@destiny/runtime/rule-sets/conversions/data-check";
 import { listUnfit, type PreparedCode, Preparer } from "@destiny/runtime/rule-sets/conversions/preparer";
 import { ENTERED, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
-import { hostingOf } from "@destiny/runtime/rule-sets/placement";
+import { hostingOf, takesUnfitData } from "@destiny/runtime/rule-sets/placement";
 import { EARLIER_OPTIONS } from "./earlier-rules.ts";
 import { TestedVersion } from "./tested-version.ts";
 import { unguardConsole } from "./unguarded-console.ts";
@@ -167,7 +167,7 @@ export class TestReplica {
       this.#guarded(
         () =>
           tryConversion(running, next.version) ??
-          (hostingOf(next).takesUnfitData(next) ? null : new DataCheck().complete(calls.triedOn(running))) ??
+          (takesUnfitData(next) ? null : new DataCheck().complete(calls.triedOn(running))) ??
           (prepares ? this.#prepare({ line: line.slice(place), converters }) : null) ??
           runConversion(running, next.version),
       ),

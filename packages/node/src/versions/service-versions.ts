@@ -9,7 +9,7 @@ import type { ServiceLevels } from "@destiny/core/service/interface/service-rule
 import { tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Convertible } from "@destiny/core/service/versions/convertible";
-import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Change } from "@destiny/core/wire/members/change";
 import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard/guarded-conversion";
 import { type ForeseenPlaces, foreseePlaces } from "@destiny/runtime/execution/foreseen-places";
@@ -17,18 +17,18 @@ import { guardForGenesis } from "@destiny/runtime/execution/guard-service";
 import { lastingState } from "@destiny/runtime/execution/lasting-state";
 import { createPlaced, evaluatedAnew, flawOfPlace } from "@destiny/runtime/execution/placed-service";
 import { flawOfStack } from "@destiny/runtime/execution/stack-check";
-import {
-  isInstance,
-  isSameService,
-  type Program,
-  STORE_PROGRAM,
-  versionsOf,
-} from "@destiny/runtime/program/program";
+import { isInstance, type Program, STORE_PROGRAM } from "@destiny/runtime/program/program";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
 import type { CallUpgrade } from "@destiny/runtime/rule-sets/conversions/call-upgrade";
-import { DataCheck, type TriedChange } from "@destiny/runtime/rule-sets/conversions/data-check";
+import { DataCheck } from "@destiny/runtime/rule-sets/conversions/data-check";
 import type { GuardListener } from "@destiny/runtime/rule-sets/current/hosting";
-import { callUpgradeOf, hostingOf } from "@destiny/runtime/rule-sets/placement";
+import {
+  callUpgradeOf,
+  changesRules,
+  flawOfData,
+  hostingOf,
+  takesStaleIndexes,
+} from "@destiny/runtime/rule-sets/placement";
 import { ApprovedCode, loadedDigestAt } from "@destiny/runtime/upgrades/approval/approved-code";
 import { KeptVersions } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { EditedIndexes } from "@destiny/runtime/upgrades/edits/edited-indexes";
@@ -37,12 +37,8 @@ import { applyAccessRules, notKeyValueStoreError } from "../genesis/access-rules
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import { EpochPreparation } from "./epoch-preparation.ts";
-import {
-  downgradeReason,
-  missingVersionError,
-  preparedVersionError,
-  TRIAL_FAILED,
-} from "./version-errors.ts";
+import { ProgramVersions } from "./program-versions.ts";
+import { preparedVersionError, TRIAL_FAILED } from "./version-errors.ts";
 import type { ServiceVersionsOptions } from "./version-options.ts";
 
 /**
@@ -66,15 +62,11 @@ interface OpenEpoch {
   readonly preparation: EpochPreparation;
 }
 
-/**
- * The versions of the service that a program has, and the service that runs in each epoch of one process
- * (docs/upgrades.md).
- */
+/** Opens the service of each epoch of one process, and takes it to the next version (docs/upgrades.md). */
 export class ServiceVersions {
   /** Whoever asks for {@link readiness} runs the further slices of this check, and ends it with the change. */
   readonly dataCheck: DataCheck = new DataCheck();
-  #program: Program;
-  #ids: readonly (ServiceId | null)[];
+  #own: ProgramVersions;
   readonly #approved: ApprovedCode | undefined;
   readonly #indexes: EditedIndexes | undefined;
   readonly #kept: KeptVersions | undefined;
@@ -90,20 +82,19 @@ export class ServiceVersions {
 
   /** Without a program, the service is the key-value store. */
   constructor(program: Program | undefined, options: ServiceVersionsOptions) {
-    this.#program = program ?? STORE_PROGRAM;
+    this.#own = new ProgramVersions(program ?? STORE_PROGRAM, options.assumed);
     this.#options = options;
     this.#indexes = options.directory === undefined ? undefined : new EditedIndexes(options);
-    this.#ids = versionsOf(this.#program);
     const { log, isDevelopment, directory } = options;
     this.#kept = directory === undefined ? undefined : new KeptVersions(directory, log);
     const code = options.edits ? undefined : options.code;
-    this.#approved = code && new ApprovedCode(code, this.#ids.at(-1) ?? null, log, isDevelopment);
-    this.#sharedState = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
+    this.#approved = code && new ApprovedCode(code, this.#own.ids.at(-1) ?? null, log, isDevelopment);
+    this.#sharedState = program && isInstance(program) ? lastingState(program.state) : undefined;
   }
 
   /** The ids of the program's versions, the oldest first. Empty if the service has no id. */
   get versions(): readonly ServiceId[] {
-    return this.#ids.filter((id) => id !== null);
+    return this.#own.ids.filter((id) => id !== null);
   }
 
   /** The epoch that was opened last, and its service; null before the first call of {@link open}. */
@@ -113,14 +104,14 @@ export class ServiceVersions {
 
   /** The id and the description of an epoch's service, for a machine that does not execute yet. */
   preview(genesis: Genesis): Pick<Service, "id" | "describe"> {
-    return this.#createService(Math.max(0, this.#versionIndexOf(genesis)));
+    return this.#own.create(Math.max(0, this.#own.indexOf(genesis)));
   }
 
   /** The digests that the machine reports, from which `destiny upgrade --service` takes one. */
   get digests(): { programDigest: string | undefined; loadedDigest: string | undefined } {
     const { code } = this.#options;
     const loaded =
-      this.#ids.length > 1 ? code && loadedDigestAt(code, this.#runningEpoch?.genesis) : undefined;
+      this.#own.ids.length > 1 ? code && loadedDigestAt(code, this.#runningEpoch?.genesis) : undefined;
     return { programDigest: code?.sourceDigest, loadedDigest: loaded instanceof Error ? undefined : loaded };
   }
 
@@ -128,7 +119,7 @@ export class ServiceVersions {
   get places(): ForeseenPlaces & { readonly effects?: string[] } {
     const open = this.#runningEpoch;
     if (open === null) return { outsideRealm: [] };
-    const line = this.#line.slice(open.place);
+    const line = this.#own.line.slice(open.place);
     const effects = line.length > 1 && { effects: open.preparation.effectsOf(line) };
     return { ...foreseePlaces([open.version, ...line.slice(1)], open.genesis), ...effects };
   }
@@ -152,9 +143,8 @@ export class ServiceVersions {
   open(genesis: Genesis): Service {
     const { log, watch, edits, programOf } = this.#options;
     this.#use(edits?.open(genesis) ?? programOf?.(genesis));
-    const place = this.#versionIndexOf(genesis);
-    if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
-    const line = this.#line.slice(place);
+    const place = this.#own.require(genesis, "the cluster runs");
+    const line = this.#own.line.slice(place);
     const version = this.#versionFor(genesis, line);
     const made = createPlaced(version, genesis, log);
     applyAccessRules(made, genesis);
@@ -177,7 +167,7 @@ export class ServiceVersions {
       });
       service = watch?.(guarded, made) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
-      const mayRefuse = line.length <= 1 && !hostingOf(made).takesStaleIndexes(parametersOf(genesis));
+      const mayRefuse = line.length <= 1 && !takesStaleIndexes(parametersOf(genesis));
       const readsWithSlot = made instanceof RealmService ? made.readsWithSlot : { verified: true };
       const isPrepared = this.#runningEpoch?.preparation.prepares(made);
       service = { ...(this.#indexes?.wrap(service, mayRefuse, isPrepared) ?? service), readsWithSlot };
@@ -223,16 +213,16 @@ export class ServiceVersions {
     before: Genesis | undefined,
     scheduled?: PendingCommands,
   ): string | null {
-    const place = this.#versionIndexOf(next);
-    if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
+    const place = this.#own.indexOf(next);
+    if (place < 0) return this.#own.missingError(next, "the next epoch runs").message;
     const otherCode = this.#approved?.flaw(next, before);
     if (otherCode) return otherCode;
-    if (next.access !== undefined && !(this.#createService(place) instanceof KeyValue))
+    if (next.access !== undefined && !(this.#own.create(place) instanceof KeyValue))
       return notKeyValueStoreError().message;
     const running = (this.#runningEpoch?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#runningEpoch : null;
     if (running !== null && next.service === undefined && running.genesis.service !== undefined)
       return "the next epoch names no service, although the cluster has one";
-    if (running !== null && place < running.place) return this.#downgradeReason(place, running);
+    if (running !== null && place < running.place) return this.#own.downgradeReason(place, running.place);
     const refusal = this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
     return this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled));
@@ -270,7 +260,7 @@ export class ServiceVersions {
   checkPrepared(next: Genesis): void {
     const [open, { directory, edits }] = [this.#runningEpoch, this.#options];
     if (directory === undefined || edits !== undefined || !open?.preparation.obstacle) return;
-    if (this.#versionIndexOf(next) < 0 || this.#approved?.flaw(next, open.genesis))
+    if (this.#own.indexOf(next) < 0 || this.#approved?.flaw(next, open.genesis))
       throw preparedVersionError(next, directory);
   }
 
@@ -286,45 +276,36 @@ export class ServiceVersions {
     const isKnown = copied !== undefined || line.length === 1 || genesis.programDigest !== undefined;
     const version = copied ?? line[0];
     if (version !== undefined && isKnown) this.#kept?.keep(genesis, version);
-    return version ?? this.#program;
+    return version ?? this.#own.program;
   }
 
-  #use(program: Program = this.#program): void {
-    this.#program = program;
-    this.#ids = versionsOf(program);
+  #use(program: Program | undefined): void {
+    if (program !== undefined) this.#own = new ProgramVersions(program, this.#options.assumed);
   }
 
   /** The running version, and the later ones up to that of the next epoch. */
   #passedVersions(open: OpenEpoch, next: Genesis): ServiceVersion[] {
     this.#use(this.#options.programOf?.(next));
-    const running = { ...open, place: this.#versionIndexOf(open.genesis) };
-    if (running.place < 0) throw this.#missingVersionError(open.genesis, "the cluster runs");
-    const place = this.#versionIndexOf(next);
-    if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
-    if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
-    this.#approved?.check(next, running.genesis);
-    return this.#line.slice(running.place, place + 1);
+    const from = this.#own.require(open.genesis, "the cluster runs");
+    const place = this.#own.require(next, "the cluster changes to");
+    if (place < from) throw new ConfigurationError(this.#own.downgradeReason(place, from));
+    this.#approved?.check(next, open.genesis);
+    return this.#own.line.slice(from, place + 1);
   }
 
   #upgrade(open: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): string | null {
-    const [running, place] = [
-      { ...open, place: this.#versionIndexOf(open.genesis) },
-      this.#versionIndexOf(next),
-    ];
+    const running = { ...open, place: this.#own.indexOf(open.genesis) };
+    const place = this.#own.indexOf(next);
     const calls = this.#prepareUpgrade(running, next, scheduled);
-    return calls.run(() => runConversion(running.convertible, this.#versionAt(place)));
+    return calls.run(() => runConversion(running.convertible, this.#own.nameAt(place)));
   }
 
   /** Gives the running service the conversions of a new evaluation, which no trial has used. */
   #prepareUpgrade(running: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): CallUpgrade {
-    const passed = this.#line.slice(running.place, this.#versionIndexOf(next) + 1);
+    const passed = this.#own.line.slice(running.place, this.#own.indexOf(next) + 1);
     const { line, converters } = evaluatedAnew(passed, next);
-    running.convertible.follow([...line, ...this.#line.slice(running.place + line.length)], converters);
+    running.convertible.follow([...line, ...this.#own.line.slice(running.place + line.length)], converters);
     return callUpgradeOf(line, next, scheduled);
-  }
-
-  get #line(): ServiceVersion[] {
-    return isInstance(this.#program) ? [] : lineOf(this.#program);
   }
 
   #runTrial(running: OpenEpoch, place: number, prepare: () => CallUpgrade): string | null {
@@ -333,17 +314,13 @@ export class ServiceVersions {
       const calls = prepare();
       const failure =
         calls.flaw() ??
-        calls.withResources(() => tryConversion(running.convertible, this.#versionAt(place))) ??
-        this.#checkData(calls.triedOn(running.convertible), running.genesis);
+        calls.withResources(() => tryConversion(running.convertible, this.#own.nameAt(place))) ??
+        flawOfData(this.dataCheck, calls.triedOn(running.convertible), running.genesis, this.#options.log);
       if (failure === null) return this.dataCheck.progress;
       const end = performance.now();
       this.#lastTrial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
     }
     return TRIAL_FAILED + this.#lastTrial.failure;
-  }
-
-  #checkData(change: TriedChange, epoch: Genesis): string | null {
-    return hostingOf(change.next).checkData(this.dataCheck, change, epoch, this.#options.log);
   }
 
   /**
@@ -356,10 +333,10 @@ export class ServiceVersions {
     const [levels, origin] = [parametersOf(next), { founding: next.founding, continues: true }];
     if (before && place === this.#runningEpoch?.place && this.#keepsRules(before, levels)) return null;
     try {
-      tellLevels(this.#sharedState ?? this.#createService(place).state, levels, origin);
+      tellLevels(this.#sharedState ?? this.#own.create(place).state, levels, origin);
       return place === this.#runningEpoch?.place
-        ? this.#runningEpoch.listener.flawAt(levels, this.#line[place]?.rules)
-        : flawOfPlace(this.#line[place], next);
+        ? this.#runningEpoch.listener.flawAt(levels, this.#own.line[place]?.rules)
+        : flawOfPlace(this.#own.line[place], next);
     } catch (error) {
       return errorText(error);
     } finally {
@@ -368,37 +345,14 @@ export class ServiceVersions {
   }
 
   #flawOfStack(next: Genesis): string | null {
-    const [open, place] = [this.#runningEpoch, this.#versionIndexOf(next)];
-    const version = place === open?.place ? open.version : this.#line[place];
+    const [open, place] = [this.#runningEpoch, this.#own.indexOf(next)];
+    const version = place === open?.place ? open.version : this.#own.line[place];
     return open && version ? flawOfStack(version, open.genesis, next) : null;
   }
 
   /** Such a change needs no new service, whose `initial` could set variables that the running service reads. */
   #keepsRules(before: ServiceLevels, next: ServiceLevels): boolean {
     if (before.featureLevel === next.featureLevel) return true;
-    return !this.#sharedState && !hostingOf(this.#runningEpoch?.made ?? {}).changesRules(before, next);
-  }
-
-  #createService(place: number): Service {
-    const program = this.#program;
-    return isInstance(program) ? program : present(lineOf(program)[place], "a version").create();
-  }
-
-  /** The index of the version that runs in an epoch, or -1. */
-  #versionIndexOf({ service }: Genesis): number {
-    const id = service ?? this.#options.assumed;
-    return id === undefined ? 0 : this.#ids.findIndex((each) => isSameService(each, id));
-  }
-
-  #versionAt(place: number): string {
-    return present(this.versions[place], "a version").version;
-  }
-
-  #missingVersionError({ service }: Genesis, subject: string): ConfigurationError {
-    return missingVersionError(this.#program, service ?? this.#options.assumed ?? null, subject);
-  }
-
-  #downgradeReason(place: number, running: OpenEpoch): string {
-    return downgradeReason(this.#versionAt(place), this.#versionAt(running.place));
+    return !this.#sharedState && !changesRules(before, next);
   }
 }

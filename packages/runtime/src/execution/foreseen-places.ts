@@ -4,7 +4,7 @@ import type { EpochTerms } from "../program/epoch-terms.ts";
 import { isInstance, type Program } from "../program/program.ts";
 import { keptServiceLevel } from "../program/service-level.ts";
 import { resultOrCause } from "../realm/realm-program.ts";
-import { hostingOf, sourceOf } from "../rule-sets/placement.ts";
+import { fitsEverywhere, hostingOf, isBeforeRealm, sourceOf } from "../rule-sets/placement.ts";
 import { flawOfRaise } from "./stack-check.ts";
 
 /** The fields of the same names in a `MachineReport`. */
@@ -42,14 +42,10 @@ function sharesGlobals(version: Program): boolean {
   return typeof modules !== "string" && modules[0]?.sharesGlobals === true;
 }
 
-function isBeforeRealm(version: Program, serviceLevel?: number): boolean {
-  return hostingOf(version).isBeforeRealm(version, serviceLevel);
-}
-
 /** A version that needs the realm runs there or not at all. A replica that serves cannot wait for a run of the program. */
 function mayNotFit(version: Program, serviceLevel?: number, canWait = true): boolean {
   if (isInstance(version)) return version.state.view !== undefined;
-  const [source, hosting] = [sourceOf(version), hostingOf(version)];
-  if (source === undefined || hosting.needsRealm(version)) return false;
-  return (!canWait && source.needsRun?.()) || !hosting.fitsEverywhere(source, version, serviceLevel);
+  const source = sourceOf(version);
+  if (source === undefined || hostingOf(version).needsRealm(version)) return false;
+  return (!canWait && source.needsRun?.()) || !fitsEverywhere(source, version, serviceLevel);
 }

@@ -19,6 +19,16 @@ import {
   untaggedUpgradeOf,
 } from "./released/hosting.ts";
 
+// biome-ignore lint/performance/noBarrelFile: this file is the only way into `released`.
+export {
+  changesRules,
+  fitsEverywhere,
+  flawOfData,
+  isBeforeRealm,
+  takesStaleIndexes,
+  takesUnfitData,
+} from "./released/hosting.ts";
+
 const isCurrent = ({ rules }: Pick<Service, "rules">): boolean =>
   serviceRulesOf(undefined, rules).currentRules;
 

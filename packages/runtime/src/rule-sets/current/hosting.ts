@@ -17,8 +17,7 @@ import { usePortablePowers } from "../../determinism/portable/portable-powers.ts
 import { useEnvironment } from "../../loading/first-environment.ts";
 import { flawOfEncoding } from "../../loading/source-encoding.ts";
 import { type Scope, setPortable } from "../../program/command-scope.ts";
-import type { EpochTerms } from "../../program/epoch-terms.ts";
-import { isSameService, type Program } from "../../program/program.ts";
+import { isSameService } from "../../program/program.ts";
 import type { ProgramModule } from "../../program/version-file/program-module.ts";
 import { programsIn } from "../../program/version-file/succession.ts";
 import {
@@ -28,7 +27,6 @@ import {
   resultOrCause,
 } from "../../realm/realm-program.ts";
 import { RealmService } from "../../realm/realm-service.ts";
-import type { DataCheck, TriedChange } from "../conversions/data-check.ts";
 
 /** Gives the same list at each call. Throws if the modules are not known. */
 export interface ModuleSource {
@@ -75,22 +73,10 @@ export interface Hosting {
     levels: ServiceLevels,
     wanted?: ServiceId,
   ): Placed | string | undefined;
-  /** Whether a version that does not need the realm will be there on every machine. */
-  fitsEverywhere(source: ModuleSource, version: ServiceVersion, serviceLevel?: number): boolean;
-  /** Whether a version stays outside the realm until `destiny upgrade --enter-realm`. */
-  isBeforeRealm(version: Program, serviceLevel?: number): boolean;
   /** Selects the process's time zone and arithmetic. */
   useBuiltIns(levels: ServiceLevels, named?: RulesName): void;
-  /** Whether a raise of the feature level can give the running version other rules. */
-  changesRules(before: ServiceLevels, next: ServiceLevels): boolean;
-  /** Whether the version starts although a stored index does not match its key function. */
-  takesStaleIndexes(levels: ServiceLevels): boolean;
   guardOf(levels: ServiceLevels, options: GuardOptions, log: HostLog): VersionGuard;
   listenerOf(log: HostLog): GuardListener;
-  /** Whether an upgrade to the version goes ahead although stored data does not fit. */
-  takesUnfitData(version: ServiceVersion): boolean;
-  /** Continues the check of the data for an upgrade from `epoch`. Returns why the upgrade cannot go ahead, or null. */
-  checkData(check: DataCheck, change: TriedChange, epoch: EpochTerms, log: HostLog): string | null;
 }
 
 /** The levels of a version that comes into force at the newest feature level. */
@@ -155,15 +141,11 @@ export const CURRENT_HOSTING: Hosting = {
       Service: RealmService,
     };
   },
-  fitsEverywhere: () => false,
-  isBeforeRealm: () => false,
   useBuiltIns() {
     setPortable(true);
     usePortablePowers();
     useUtc();
   },
-  changesRules: () => false,
-  takesStaleIndexes: () => false,
   guardOf: (_, { allow, onCaught, runner }) => ({
     scope: "guarded service",
     enter: runGuarded,
@@ -171,8 +153,6 @@ export const CURRENT_HOSTING: Hosting = {
       setGuardPolicy({ ...STRICT_POLICY, allow, onCaught, runner: hasEqualCaches ? undefined : runner }),
   }),
   listenerOf: (log) => ({ onCaught: caughtWarner(log), flawAt: () => null }),
-  takesUnfitData: () => false,
-  checkData: (check, change) => check.resume(change),
 };
 
 /** The modules that a program's newest version and the one before it need; undefined if all are needed. */

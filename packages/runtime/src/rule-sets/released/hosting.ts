@@ -2,17 +2,18 @@
 
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { rulesInForce } from "@destiny/core/service/interface/service-rules";
+import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { HostLog } from "@destiny/system/host-log";
 import { useUtc } from "../../determinism/guard/determinism-guard.ts";
 import { runGuarded } from "../../determinism/guard/guarded-invocation.ts";
 import { usePortablePowers } from "../../determinism/portable/portable-powers.ts";
 import { inScope, setPortable } from "../../program/command-scope.ts";
 import { type EpochTerms, parametersOf } from "../../program/epoch-terms.ts";
-import { isInstance, STORE_PROGRAM } from "../../program/program.ts";
+import { isInstance, type Program, STORE_PROGRAM } from "../../program/program.ts";
 import { resultOrCause } from "../../realm/realm-program.ts";
 import { CallUpgrade } from "../conversions/call-upgrade.ts";
-import { collectionsOf } from "../conversions/data-check.ts";
+import { collectionsOf, type DataCheck, type TriedChange } from "../conversions/data-check.ts";
 import {
   CURRENT_HOSTING,
   flawOfAllowed,
@@ -42,19 +43,12 @@ export const EARLIER_HOSTING: Hosting = {
   needsRealm: (version) =>
     rulesInForce(NEW_VERSION, version.rules).strictLoading && flawOfAllowed(version) === undefined,
   place: (...given) => loaded().placeEarlier(...given),
-  fitsEverywhere: (...given) => loaded().fitsEverywhere(...given),
-  isBeforeRealm(version, serviceLevel) {
-    if (version === STORE_PROGRAM || (isInstance(version) && version.state.view === undefined)) return false;
-    return !rulesInForce({ ...NEW_VERSION, serviceLevel }, version.rules).serviceRealm;
-  },
   useBuiltIns(levels, named) {
     const { portableBuiltIns, guardedCommands } = rulesInForce(levels, named);
     setPortable(portableBuiltIns);
     if (portableBuiltIns) usePortablePowers();
     if (guardedCommands) useUtc();
   },
-  changesRules: (before, next) => !(rulesOf(before).guardedCommands && rulesOf(next).separateSteps),
-  takesStaleIndexes: (levels) => !rulesOf(levels).checkedIndexes,
   guardOf(levels, given, log) {
     const rules = rulesInForce(levels, given.rules);
     const options = { onOtherNodeEnv: nodeEnvWarner((message) => log("warn", message, {})), ...given };
@@ -72,15 +66,6 @@ export const EARLIER_HOSTING: Hosting = {
     const uses = new ResourceUses(log);
     const options = { onUse: uses.note, onCaught: uses.noteCaught };
     return { ...options, flawAt: (levels, rules) => uses.flawAt(rulesInForce(levels, rules)) };
-  },
-  takesUnfitData,
-  checkData(check, change, epoch, log) {
-    if (!takesUnfitData(change.next)) return CURRENT_HOSTING.checkData(check, change, epoch, log);
-    // Such an upgrade must not wait, so it gets one slice of the check, and only a warning.
-    const why = rulesOf(parametersOf(epoch)).serviceRealm ? check.resume(change) : null;
-    check.end();
-    if (why !== null) log("warn", "stored data does not fit the next version", { why });
-    return null;
   },
 };
 
@@ -115,14 +100,47 @@ class UntaggedUpgrade extends CallUpgrade {
   }
 }
 
-function takesUnfitData(version: ServiceVersion): boolean {
+/** Whether a version that does not need the realm will be there on every machine. */
+export const fitsEverywhere: typeof InRealm.fitsEverywhere = (source, version, serviceLevel) =>
+  flawOfAllowed(version) === undefined && loaded().fitsEverywhere(source, version, serviceLevel);
+
+/** Whether a version stays outside the realm until `destiny upgrade --enter-realm`. */
+export function isBeforeRealm(version: Program, serviceLevel?: number): boolean {
+  if (version === STORE_PROGRAM || (isInstance(version) && version.state.view === undefined)) return false;
+  return !rulesInForce({ ...NEW_VERSION, serviceLevel }, version.rules).serviceRealm;
+}
+
+/** Whether a raise of the feature level can give the running version other rules. */
+export const changesRules = (before: ServiceLevels, next: ServiceLevels): boolean =>
+  !(rulesOf(before).guardedCommands && rulesOf(next).separateSteps);
+
+/** Whether a version starts although a stored index does not match its key function. */
+export const takesStaleIndexes = (levels: ServiceLevels): boolean => !rulesOf(levels).checkedIndexes;
+
+/** Continues the check of the data for an upgrade from `epoch`. Returns why the upgrade cannot go ahead, or null. */
+export function flawOfData(
+  check: DataCheck,
+  change: TriedChange,
+  epoch: EpochTerms,
+  log: HostLog,
+): string | null {
+  if (!takesUnfitData(change.next)) return check.resume(change);
+  // Such an upgrade must not wait, so it gets one slice of the check, and only a warning.
+  const why = rulesOf(parametersOf(epoch)).serviceRealm ? check.resume(change) : null;
+  check.end();
+  if (why !== null) log("warn", "stored data does not fit the next version", { why });
+  return null;
+}
+
+/** Whether an upgrade to the version goes ahead although stored data does not fit. */
+export function takesUnfitData(version: ServiceVersion): boolean {
   const hasSchema = [...collectionsOf(version).values()].some(({ schema }) => schema !== undefined);
   return !(hasSchema || rulesInForce(NEW_VERSION, version.rules).fitData);
 }
 
 /**
  * Whether the program may be one of an earlier release: its version came into force below feature level 7, or no
- * module names the rules "0.7". Such a program might never finish loading in the newest realm, whose clock stands.
+ * module names the rules "0.7". Programs of 0.7.0 depend on this exact test (docs/adr/service-realm.md).
  */
 export function mayBeReleased(source: ModuleSource, epoch: EpochTerms): boolean {
   const levels = parametersOf(epoch);

@@ -77,7 +77,7 @@ export const placeEarlier: Hosting["place"] = (source, version, levels, wanted) 
   return { program, place, rules: compiled, Service: EarlierService, hasNativeMethods };
 };
 
-/** As `Hosting.fitsEverywhere`. */
+/** Whether a version fits the realm on every machine. */
 export function fitsEverywhere(
   source: ModuleSource,
   version: ServiceVersion,
