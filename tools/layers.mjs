@@ -188,11 +188,12 @@ export const operatorFolderMayImport = inOrder([
   "editing",
 ]);
 
-/** For each package, the only files that may import a folder `released`. */
+/** The only files that may import a folder `released`. One entry for a whole package would join its layers in a circle. */
 export const releasedSeams = {
   core: [
-    ...["service/choose-behaviour", "service/collections/collections-state"],
-    ...["checkpointer", "state-forms", "transfer-base"].map((name) => `replica/checkpoints/${name}`),
+    "service/choose-behaviour",
+    "service/collections/collections-state",
+    "replica/checkpoints/state-forms",
   ],
   signer: ["journal/journal-record", "journal/journal-scan"],
   client: ["reads/unanimous/bundle-sender", "session/requests/request-signer", "session/sending/submissions"],

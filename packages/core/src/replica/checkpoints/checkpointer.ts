@@ -20,7 +20,6 @@ import { Checkpoints } from "./checkpoints.ts";
 import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./forms/state-form.ts";
 import { isTreeOnDisk, TreeForm } from "./forms/tree-form.ts";
 import { type ProvenEntry, proveEntry } from "./proven-entry.ts";
-import { FlatForm } from "./released/flat-form.ts";
 import { StateForms, type StateFormsOptions } from "./state-forms.ts";
 import type { Collecting } from "./transfer/collecting.ts";
 import { Snapshots } from "./transfer/snapshots.ts";
@@ -222,7 +221,7 @@ export class Checkpointer {
 
   /** Loads the saved state, directly after construction. Throws DecodeError if the state is invalid. */
   restore({ seq, pages, older = [] }: RestoredCheckpoint): void {
-    const isFlat = this.#forms.current instanceof FlatForm && !isTreeOnDisk(pages);
+    const isFlat = !(this.#forms.current instanceof TreeForm || isTreeOnDisk(pages));
     const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#forms.restoreTree(seq, pages);
     for (const each of isFlat && this.#forms.isTree(seq) ? [] : older) {
       const form = this.#forms.isTree(each.seq) ? this.#forms.current : this.#forms.flat();

@@ -30,7 +30,7 @@ export interface StateFormsOptions extends StateParts {
 export class StateForms {
   readonly #options: StateFormsOptions;
   readonly #nodes: HotNodes;
-  #current: StateForm;
+  #current: TreeForm | FlatForm;
   /** The tree that is being filled ahead of `treeFrom`. */
   #nextForm: TreeForm | null = null;
 
@@ -40,7 +40,7 @@ export class StateForms {
     this.#current = this.isTree(0) ? new TreeForm(nodes, options) : this.flat();
   }
 
-  get current(): StateForm {
+  get current(): TreeForm | FlatForm {
     return this.#current;
   }
 

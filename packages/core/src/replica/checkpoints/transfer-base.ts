@@ -5,7 +5,6 @@ import type { NodeStore } from "../../state-tree/node-store.ts";
 import type { Anchor } from "../../wire/peers/anchor.ts";
 import type { Hash } from "../../wire/value.ts";
 import { TreeForm } from "./forms/tree-form.ts";
-import { FlatForm } from "./released/flat-form.ts";
 import type { StateForms } from "./state-forms.ts";
 import type { Collecting } from "./transfer/collecting.ts";
 import { indexLeft } from "./transfer/left-nodes.ts";
@@ -44,7 +43,7 @@ export class TransferBase {
     const { hash, store, nodes, forms } = this.#options;
     const form = forms.current;
     if (before === null) this.#checkpoint = { seq, root: form instanceof TreeForm ? form.saved : null };
-    if (form instanceof FlatForm && !forms.isTreeAt(anchor)) return form.collect(anchor, before);
+    if (!(form instanceof TreeForm || forms.isTreeAt(anchor))) return form.collect(anchor, before);
     const ids = this.takeOrphanIds();
     const left = { ids, found: indexLeft(store, ids, hash) };
     return new TreeCollecting({ anchor, before, nodes, own: this.#checkpoint?.root ?? null, left });
