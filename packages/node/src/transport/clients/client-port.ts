@@ -1,4 +1,3 @@
-import { constants } from "node:crypto";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
@@ -10,6 +9,7 @@ import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Countdown } from "@destiny/system/time/running-time";
 import { Listener } from "../mesh/listener.ts";
 import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
+import { contextOptions } from "../mesh/tls.ts";
 import { EpochServer } from "./epoch-server.ts";
 import {
   BACKFILL_PROTOCOL,
@@ -145,15 +145,7 @@ const ALL_PROTOCOLS = [EPOCH_PROTOCOL, ...FOLLOWING_PROTOCOLS, ...PROTOCOLS_WITH
  */
 function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOptions {
   return {
-    cert: options.certPem,
-    key: options.keyPem,
-    // Without `ca`, Node would parse all its root certificates.
-    ca: [],
-    minVersion: "TLSv1.3",
-    maxVersion: "TLSv1.3",
-    ciphers: "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256",
-    honorCipherOrder: true,
-    secureOptions: constants.SSL_OP_NO_TICKET,
+    ...contextOptions(options),
     handshakeTimeout: limits.handshakeTimeoutMillis,
     ALPNProtocols: options.epochs === undefined ? PROTOCOLS_WITHOUT_EPOCHS : ALL_PROTOCOLS,
   };

@@ -21,7 +21,7 @@ export const KEEPING_PROTOCOL = "destiny/4";
 export const PROTOCOLS: readonly string[] = [KEEPING_PROTOCOL, FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, PROTOCOL];
 
 /** TLS 1.3 alone, AES-128-GCM first, no tickets, and no authority. */
-function contextOptions(options: MeshOptions): SecureContextOptions {
+export function contextOptions(options: Pick<MeshOptions, "certPem" | "keyPem">): SecureContextOptions {
   return {
     cert: options.certPem,
     key: options.keyPem,
