@@ -1,13 +1,12 @@
 // A cluster on this machine, for as long as a client runs.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createClientKey } from "@destiny/node/configuration/key-files";
-import { type ClusterPlan, initCluster } from "@destiny/operator/init/init-cluster";
-import { LocalCluster, type LocalClusterOptions } from "@destiny/operator/local/local-cluster";
+import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
+import type { LocalClusterOptions } from "@destiny/operator/local/local-cluster";
+import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 
 interface Plan extends Pick<ClusterPlan, "replicas" | "service"> {
   /** Makes the founding data from the id of the founder's key. */
@@ -20,25 +19,14 @@ export async function runCluster(
   options: LocalClusterOptions,
   client: URL,
 ): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), "destiny-example-"));
+  const temporary = new TemporaryCluster();
   try {
-    const key = join(folder, "founder.key");
-    const founding = foundedBy?.(createClientKey(key));
-    const { directory } = await initCluster(
-      { ...plan, founding, directory: join(folder, "cluster") },
-      console.error,
-    );
-    const cluster = new LocalCluster(directory, options);
+    const key = join(temporary.folder, "founder.key");
+    const cluster = await temporary.found({ ...plan, founding: foundedBy?.(createClientKey(key)) }, options);
     await cluster.start();
-    try {
-      const running = spawn(process.execPath, [fileURLToPath(client), join(directory, "client.json"), key], {
-        stdio: "inherit",
-      });
-      [process.exitCode] = await once(running, "exit");
-    } finally {
-      await cluster.stop();
-    }
+    const args = [fileURLToPath(client), join(cluster.directory, "client.json"), key];
+    [process.exitCode] = await once(spawn(process.execPath, args, { stdio: "inherit" }), "exit");
   } finally {
-    await rm(folder, { recursive: true });
+    await temporary.remove();
   }
 }

@@ -2,11 +2,12 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { costRows, inEachBuild, takeTurns } from "../../lab/benchmarks/cluster/against.ts";
+import { BenchCluster } from "../../lab/benchmarks/cluster/bench-cluster.ts";
 import { rounded, sumOf } from "../../lab/benchmarks/cluster/statistics.ts";
-import { CountedCluster, type Counts } from "../../lab/benchmarks/counts/counted-cluster.ts";
 import { parseLoad } from "../../lab/benchmarks/counts/loads.ts";
+import { COUNTING, type Counts, WorkCounter } from "../../lab/benchmarks/counts/work-counter.ts";
 import { renewedPages } from "../../lab/benchmarks/tables/speed-page.ts";
 
 // A busy machine makes smaller batches, takes longer, and reaches a checkpoint in another load. So these have budgets of their own,
@@ -70,16 +71,18 @@ function ownWork({ withoutIdle, commands, decisions, seconds, hasCheckpoint }: C
   };
 }
 
+const PLAN = { protocol: "destiny", replicas: 3, nodeOptions: COUNTING };
+
 describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
-  let cluster: CountedCluster | undefined;
+  let counter: WorkCounter;
   beforeAll(async () => {
-    cluster = await CountedCluster.start({ protocol: "destiny", replicas: 3 });
+    const cluster = await BenchCluster.start(PLAN);
+    counter = new WorkCounter(cluster);
+    return cluster.stop;
   });
-  afterAll(() => cluster?.stop());
 
   test.for(BUDGETS)("stays within its budgets under the load $load", async (budget, { annotate }) => {
-    if (cluster === undefined) throw new Error("the cluster has not started");
-    const counted = await cluster.count(parseLoad(budget.load), budget.rounds);
+    const counted = await counter.count(parseLoad(budget.load), budget.rounds);
     const counts = ownWork(counted);
     await annotate(
       JSON.stringify(counts, (_, value) => (typeof value === "number" ? rounded(value) : value)),
@@ -93,8 +96,7 @@ describe.runIf(process.platform === "linux")("a cluster with the defaults of des
   test.runIf(IS_FULL_RUN).for(GATEWAY_BUDGETS)(
     "has a verifying gateway within its budget under $load",
     async (budget) => {
-      if (cluster === undefined) throw new Error("the cluster has not started");
-      const { gateway } = await cluster.count(parseLoad(budget.load), 8);
+      const { gateway } = await counter.count(parseLoad(budget.load), 8);
       const calls = sumOf(gateway.map((each) => each.calls));
       expect(calls).toBeGreaterThan(0);
       expect(calls).toBeLessThanOrEqual(budget.calls);
@@ -106,10 +108,11 @@ test.runIf(process.platform === "linux").for(SERVICES)(
   "$name stays within its budgets",
   async ({ budgets }, { annotate }) => {
     const { program } = parseLoad(budgets[0]?.load ?? "");
-    const cluster = await CountedCluster.start({ protocol: "destiny", replicas: 3, program });
+    const cluster = await BenchCluster.start({ ...PLAN, program });
+    const counter = new WorkCounter(cluster);
     onTestFinished(() => cluster.stop());
     for (const { load, ...budget } of budgets) {
-      const counted = await cluster.count(parseLoad(load));
+      const counted = await counter.count(parseLoad(load));
       const found: Record<string, number> = { ...counted.steps, ...counted.withoutIdle };
       const counts: Record<string, number> = { ...counted.steps, ...ownWork(counted) };
       await annotate(JSON.stringify({ load, ...counts }));

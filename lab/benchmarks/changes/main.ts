@@ -1,8 +1,5 @@
 // How long clients wait while the members of a cluster change.
 import { randomInt } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { whole } from "@destiny/cli/options/options";
 import { protocolOption } from "@destiny/cli/options/replica-options";
@@ -11,7 +8,8 @@ import { connect } from "@destiny/client/client";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { present } from "@destiny/core/kernel/invariant";
 import { memberOf } from "@destiny/node/genesis/epoch";
-import { LocalCluster } from "@destiny/operator/local/local-cluster";
+import type { LocalCluster } from "@destiny/operator/local/local-cluster";
+import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 import { Command } from "commander";
 import { KEYS_MAX, makeFilledCluster, VALUE_BYTES } from "../export/filled-cluster.ts";
 
@@ -48,17 +46,14 @@ await new Command("npm run bench -- changes")
 
 async function run(options: Options): Promise<void> {
   const { keys, replicas, protocol } = options;
-  const folder = mkdtempSync(join(tmpdir(), "destiny-changes-"));
+  const temporary = new TemporaryCluster();
   try {
-    const { directory } = await makeFilledCluster(
-      { replicas, protocol, directory: join(folder, "cluster") },
-      keys,
-    );
-    const cluster = new LocalCluster(directory);
+    await makeFilledCluster({ replicas, protocol, directory: temporary.directory }, keys);
+    const cluster = temporary.open();
     await cluster.start();
-    await underLoad(cluster, options, () => measure(cluster, options)).finally(() => cluster.stop());
+    await underLoad(cluster, options, () => measure(cluster, options));
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    await temporary.remove();
   }
 }
 

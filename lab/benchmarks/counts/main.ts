@@ -3,12 +3,13 @@
 import { whole } from "@destiny/cli/options/options";
 import { formatTable, printJson, printLine } from "@destiny/cli/output/print";
 import { Command, Option } from "commander";
+import { BenchCluster } from "../cluster/bench-cluster.ts";
 import { runToEnd } from "../cluster/command.ts";
 import { measuredCommit } from "../cluster/commit.ts";
 import { rounded, sumOf } from "../cluster/statistics.ts";
-import { CountedCluster, type Counts, type CountsRecord, type Work } from "./counted-cluster.ts";
 import { parseLoad } from "./loads.ts";
 import { type FunctionCalls, stepsTable } from "./steps.ts";
+import { COUNTING, type Counts, type CountsRecord, type Work, WorkCounter } from "./work-counter.ts";
 
 const ABOUT = `
 A load is CLIENTSxBUNDLE, or CALL-CONNECTIONS for the gateway: 1x1, 64x1, 16x200, put-64, get-64, local-get-1. Values have 512 bytes.
@@ -57,17 +58,12 @@ async function run(names: readonly string[], options: Options): Promise<void> {
     );
   if (program !== undefined && (hasExternalSigners || checkout !== undefined))
     throw new Error("pay and orders cannot be counted with --external-signers or --build");
-  const cluster = await CountedCluster.start({
-    protocol,
-    replicas,
-    hasExternalSigners,
-    checkout,
-    share,
-    program,
-  });
+  const plan = { protocol, replicas, hasExternalSigners, checkout, share, program };
+  const cluster = await BenchCluster.start({ ...plan, nodeOptions: COUNTING });
+  const counter = new WorkCounter(cluster);
   const counted = new Map<string, Counts>();
-  for (const load of loads) counted.set(load.name, await cluster.count(load, options.rounds));
-  const idlePerSecond = await cluster.idleWork();
+  for (const load of loads) counted.set(load.name, await counter.count(load, options.rounds));
+  const idlePerSecond = await counter.idleWork();
   cluster.stop();
 
   if (options.json) return printJson(recordOf(counted, idlePerSecond));

@@ -1,14 +1,13 @@
 // What a state costs that grows: memory, restarts, lost disks, checkpoints.
-import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatTable, note, printJson, printLine } from "@destiny/cli/output/print";
 import { type Client, connect } from "@destiny/client/client";
 import { encodePut } from "@destiny/core/key-value/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { HOT_BYTES_MAX } from "@destiny/core/state-tree/hot-nodes";
-import { initCluster } from "@destiny/operator/init/init-cluster";
-import { LocalCluster } from "@destiny/operator/local/local-cluster";
+import type { LocalCluster } from "@destiny/operator/local/local-cluster";
+import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 import { Command, InvalidArgumentError } from "commander";
 import { memoryOf, processorSecondsOf, writtenTo } from "./linux-counters.ts";
 
@@ -133,13 +132,9 @@ function describe({ putsPerSecond, longestMillis }: Load): string {
 }
 
 async function measure(keys: number, minutes: number): Promise<Row> {
-  const folder = mkdtempSync(join(tmpdir(), "destiny-state-"));
-  const { directory } = await initCluster(
-    { replicas: REPLICAS, directory: join(folder, "cluster") },
-    () => undefined,
-  );
-  for (let id = 0; id < REPLICAS; id += 1) setSmallCache(join(directory, `replica-${id}`, "replica.json"));
-  const cluster = new LocalCluster(directory);
+  const temporary = new TemporaryCluster();
+  const cluster = await temporary.found({ replicas: REPLICAS });
+  for (let id = 0; id < REPLICAS; id += 1) setSmallCache(join(cluster.replicaDirectory(id), "replica.json"));
   try {
     await cluster.start();
     const client = await connect({ cluster: cluster.description, deadlineMillis: 120_000 });
@@ -169,8 +164,7 @@ async function measure(keys: number, minutes: number): Promise<Row> {
       senderPeakMB: memoryOf(pidOf(cluster, SENDER)).peakMB,
     };
   } finally {
-    await cluster.stop();
-    rmSync(folder, { recursive: true, force: true });
+    await temporary.remove();
   }
 }
 

@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { startAll } from "@destiny/cli/cluster/start-all";
 import { Failure } from "@destiny/cli/output/failure";
 import { note } from "@destiny/cli/output/print";
@@ -8,9 +5,10 @@ import type { Progress } from "@destiny/cli/output/progress";
 import { allLinked } from "@destiny/cli/wan/all-linked";
 import { LocalWan } from "@destiny/cli/wan/local-wan";
 import { type ClusterPlan, initCluster } from "@destiny/operator/init/init-cluster";
-import { LocalCluster } from "@destiny/operator/local/local-cluster";
+import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import type { Placement } from "@destiny/operator/local/placement";
 import { describeExit, type Exit, type ReplicaProcess } from "@destiny/operator/local/replica-process";
+import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 
 export interface ThrowawayPlan {
   readonly replicas: number;
@@ -44,30 +42,31 @@ export async function withThrowawayCluster<T>(
   scene: { readonly signal: AbortSignal; readonly progress: Progress },
   work: (scene: ThrowawayScene) => Promise<T>,
 ): Promise<T> {
-  const parent = mkdtempSync(join(tmpdir(), "destiny-"));
+  const temporary = new TemporaryCluster();
   try {
-    const result = await runIn(join(parent, "cluster"), plan, scene, work);
-    rmSync(parent, { recursive: true, force: true });
+    const result = await runIn(temporary, plan, scene, work);
+    await temporary.remove();
     return result;
   } catch (error) {
     scene.progress.clear();
     if (scene.signal.aborted || !(error instanceof Error)) {
-      rmSync(parent, { recursive: true, force: true });
+      await temporary.remove();
       throw error;
     }
-    throw new Failure(`${error.message}: logs are in ${parent}/cluster/replica-*/replica.log`, {
+    throw new Failure(`${error.message}: logs are in ${temporary.directory}/replica-*/replica.log`, {
       cause: error,
     });
   }
 }
 
 async function runIn<T>(
-  directory: string,
+  temporary: TemporaryCluster,
   plan: ThrowawayPlan,
   { signal, progress }: { readonly signal: AbortSignal; readonly progress: Progress },
   work: (scene: ThrowawayScene) => Promise<T>,
 ): Promise<T> {
   const { replicas, protocol, parameters, schemes, runtimeOptions, service } = plan;
+  const { directory } = temporary;
   progress.stage(`making keys for ${replicas} replicas`);
   await initCluster(
     { directory, replicas, protocol, parameters, schemes, service: service?.id },
@@ -78,7 +77,7 @@ async function runIn<T>(
   const lost = ({ id }: ReplicaProcess, exit: Exit): void =>
     ended.abort(new Failure(`replica ${id} was lost (${describeExit(exit)})`));
   const wan = plan.placement && (await LocalWan.open(plan.placement, directory));
-  const cluster = new LocalCluster(directory, {
+  const cluster = temporary.open({
     wanRelayPort: wan?.port,
     runtimeOptions,
     service: service?.module,

@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { type Client, connect } from "@destiny/client/client";
@@ -8,9 +7,10 @@ import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { StatusReport } from "@destiny/node/observability/status-report";
-import { type ClusterPlan, initCluster } from "@destiny/operator/init/init-cluster";
-import { LocalCluster } from "@destiny/operator/local/local-cluster";
+import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
+import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { describeExit, LOG_FILE } from "@destiny/operator/local/replica-process";
+import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { until } from "../until.ts";
 
@@ -39,39 +39,31 @@ export interface TestPlan extends Partial<ClusterPlan> {
 export class TestCluster {
   readonly local: LocalCluster;
   readonly n: number;
-  readonly #folder: string;
+  readonly #temporary: TemporaryCluster;
   readonly #clients: Client[] = [];
-  readonly #lost: string[] = [];
+  readonly #lost: string[];
   readonly #stopped = new Set<ReplicaId>();
 
-  private constructor(folder: string, directory: string, plan: TestPlan) {
-    const { program, module: service, runtimeOptions = [] } = plan;
-    this.#folder = folder;
-    this.local = new LocalCluster(directory, {
-      program,
-      service,
-      runtimeOptions: [...LATE_OPTIMISATION, ...runtimeOptions],
-      onLost: ({ id, logPath }, exit) => {
-        const log = readFileSync(logPath, "utf8").slice(-2_000);
-        this.#lost.push(`replica ${id} ${describeExit(exit)}: ${log}`);
-      },
-    });
-    this.n = this.local.genesis.replicas.length;
+  private constructor(temporary: TemporaryCluster, local: LocalCluster, lost: string[]) {
+    this.#temporary = temporary;
+    this.local = local;
+    this.#lost = lost;
+    this.n = local.genesis.replicas.length;
   }
 
   /** Makes a cluster without starting it. */
   static async make(plan: TestPlan = {}): Promise<TestCluster> {
-    const { checkpointPeriod = 16, program: _, module: __, runtimeOptions: ___, ...rest } = plan;
-    const folder = mkdtempSync(join(tmpdir(), "destiny-e2e-"));
-    const parameters = { checkpointPeriod, ...plan.parameters };
-    const full = { replicas: CLUSTER_SIZE, directory: join(folder, "cluster"), ...rest, parameters };
-    try {
-      const { directory } = await initCluster(full, () => undefined);
-      return new TestCluster(folder, directory, plan);
-    } catch (error) {
-      rmSync(folder, { recursive: true, force: true });
-      throw error;
-    }
+    const { checkpointPeriod = 16, program, module: service, runtimeOptions = [], ...rest } = plan;
+    const full = { replicas: CLUSTER_SIZE, ...rest, parameters: { checkpointPeriod, ...plan.parameters } };
+    const [temporary, lost] = [new TemporaryCluster(), [] as string[]];
+    const local = await temporary.found(full, {
+      program,
+      service,
+      runtimeOptions: [...LATE_OPTIMISATION, ...runtimeOptions],
+      onLost: ({ id, logPath }, exit) =>
+        lost.push(`replica ${id} ${describeExit(exit)}: ${readFileSync(logPath, "utf8").slice(-2_000)}`),
+    });
+    return new TestCluster(temporary, local, lost);
   }
 
   /** Makes a cluster and starts these replicas, or all. */
@@ -195,9 +187,7 @@ export class TestCluster {
   async close(): Promise<void> {
     await this.closeClients();
     for (const id of this.#stopped) this.resume(id);
-    await Promise.all([...this.local.processes.keys()].map((id) => this.local.kill(id)));
-    await this.local.stop();
-    rmSync(this.#folder, { recursive: true, force: true });
+    await this.#temporary.remove();
     if (this.#lost.length > 0) throw new Error(this.#lost.join("\n"));
   }
 }

@@ -5,17 +5,18 @@ import { toHex } from "@destiny/core/wire/hex";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { writeClientKey } from "@destiny/node/configuration/key-files";
-import { type ClusterPlan, initCluster } from "@destiny/operator/init/init-cluster";
+import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import { urlOf } from "@destiny/operator/local/fetch-status";
-import { LocalCluster } from "@destiny/operator/local/local-cluster";
+import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { describeExit } from "@destiny/operator/local/replica-process";
 import { formatReport, withoutRepeats } from "@destiny/operator/local/service-reports";
+import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 import { connect } from "../connect.ts";
 import type { Connection } from "../connection.ts";
 import { badArgument, DestinyError, toDestinyError } from "../errors.ts";
+import { CleanupProcess } from "./cleanup-process.ts";
 import { planOf } from "./cluster-plan.ts";
 import type { ClusterOptions, TestCluster } from "./cluster-types.ts";
-import { TemporaryFolder } from "./temporary-folder.ts";
 import { TestIssuers } from "./test-issuers.ts";
 import { testId, testSeed } from "./test-keys.ts";
 import { testUser, type UserOptions } from "./test-users.ts";
@@ -50,8 +51,9 @@ function explain(error: unknown): unknown {
 
 class RunningCluster implements TestCluster {
   db!: Connection;
-  readonly #folder = new TemporaryFolder();
-  readonly directory = join(this.#folder.path, "cluster");
+  readonly #temporary = new TemporaryCluster();
+  readonly #cleanup = new CleanupProcess(this.#temporary.folder);
+  readonly directory = this.#temporary.directory;
   /** The connections, by the name of their client or the key of their user. `db` has the empty name. */
   readonly #connections = new Map<string, Promise<Connection>>();
   /** Describes each replica that has ended by itself. */
@@ -62,9 +64,9 @@ class RunningCluster implements TestCluster {
   #stopped: Promise<void> | undefined;
 
   async start(plan: Omit<ClusterPlan, "directory">): Promise<this> {
-    await initCluster({ ...plan, directory: this.directory, drawsSealingKeys: true }, () => undefined);
-    this.#local = new LocalCluster(this.directory, {
-      onSpawn: (spawned) => this.#folder.watch(spawned),
+    const withKeys = { ...plan, drawsSealingKeys: true };
+    this.#local = await this.#temporary.found(withKeys, {
+      onSpawn: (spawned) => this.#cleanup.watch(spawned),
       onReport: withoutRepeats((report) => {
         // Tests cause errors on purpose, so an error whose text the caller gets is not shown.
         const text = formatReport(report.isTold === true ? { ...report, error: undefined } : report);
@@ -105,7 +107,7 @@ class RunningCluster implements TestCluster {
 
   keyFile(name: string): string {
     this.#running();
-    const path = join(this.#folder.path, `${testId(name)}.key`);
+    const path = join(this.#temporary.folder, `${testId(name)}.key`);
     if (!existsSync(path)) writeClientKey(path, toHex(testSeed(name)));
     return path;
   }
@@ -135,16 +137,9 @@ class RunningCluster implements TestCluster {
   }
 
   async #stop(): Promise<void> {
-    const local = this.#local;
     this.#stopping.abort(new DestinyError("CLOSED", "the test cluster was stopped"));
-    try {
-      await Promise.allSettled([...this.#connections.values()].map(async (each) => (await each).close()));
-      // The data is deleted, so no replica needs a graceful stop.
-      await Promise.all([...(local?.processes.keys() ?? [])].map((id) => local?.kill(id)));
-    } finally {
-      await local?.stop();
-      await this.#folder.remove();
-    }
+    await Promise.allSettled([...this.#connections.values()].map(async (each) => (await each).close()));
+    await this.#temporary.remove().finally(() => this.#cleanup.finish());
     if (this.#lost.length > 0) throw new Error(`during the test, ${this.#lost.join("; ")}`);
   }
 

@@ -3,7 +3,7 @@ import type { Profiler } from "node:inspector";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StatusReport } from "@destiny/node/observability/status-report";
-import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
+import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import type { Clients } from "../cluster/clients.ts";
 import { type InputOutput, inputOutputOf } from "../cluster/processes.ts";
 import { sumOf } from "../cluster/statistics.ts";
@@ -63,7 +63,12 @@ interface Period {
 
 const PROBE = new URL("./probe.mjs", import.meta.url).href;
 /** Each task of V8's threads and each marking step wakes the event loop by a write. One garbage collection would add thousands of them. */
-const NODE_OPTIONS = ["--import", PROBE, "--single-threaded", "--no-incremental-marking"];
+export const COUNTING: readonly string[] = [
+  "--import",
+  PROBE,
+  "--single-threaded",
+  "--no-incremental-marking",
+];
 const PROBE_MILLIS_MAX = 60_000;
 /** The time that backups get for their work after the last reply. */
 const SETTLE_MILLIS = 250;
@@ -77,17 +82,13 @@ const lineStarts = new Map<string, readonly number[]>();
 /** The results of {@link fileAt}. */
 const files = new Map<string, string>();
 
-/** A cluster whose replicas count every call of a JavaScript function. Counting makes them several times slower. Linux only. */
-export class CountedCluster {
+/** Counts every call of a function in a cluster with the `nodeOptions` {@link COUNTING}, which make it several times slower. Linux only. */
+export class WorkCounter {
   readonly #cluster: BenchCluster;
   #idle: Work | undefined;
 
-  private constructor(cluster: BenchCluster) {
+  constructor(cluster: BenchCluster) {
     this.#cluster = cluster;
-  }
-
-  static async start(plan: ClusterPlan): Promise<CountedCluster> {
-    return new CountedCluster(await BenchCluster.start({ ...plan, nodeOptions: NODE_OPTIONS }));
   }
 
   /** Counts the work while each client of the load sends `rounds` requests. */
@@ -128,10 +129,6 @@ export class CountedCluster {
     const periods = [await rest(), await rest()];
     this.#idle = workOf((count) => Math.min(...periods.map(({ seconds, work }) => work[count] / seconds)));
     return this.#idle;
-  }
-
-  stop(): void {
-    this.#cluster.stop();
   }
 
   async #during(action: () => Promise<void>): Promise<Period> {

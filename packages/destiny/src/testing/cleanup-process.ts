@@ -1,8 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ReplicaProcess } from "@destiny/operator/local/replica-process";
 
@@ -12,19 +9,15 @@ const CLEANUP = new URL(
   import.meta.url,
 );
 
-/**
- * The folder of a test cluster. If this process dies, a process of its own kills the replicas and deletes the
- * folder.
- */
-export class TemporaryFolder {
-  readonly path: string = mkdtempSync(join(tmpdir(), "destiny-test-"));
+/** A process that kills a test cluster's replicas and deletes its folder if this process dies. */
+export class CleanupProcess {
   readonly #cleanup: ChildProcess;
   readonly #cleanupEnded: Promise<unknown>;
   readonly #replicas = new Set<number>();
 
-  constructor() {
+  constructor(folder: string) {
     // The child leads a process group of its own, so that it outlives a signal to the test runner's group.
-    this.#cleanup = spawn(process.execPath, [fileURLToPath(CLEANUP), this.path], {
+    this.#cleanup = spawn(process.execPath, [fileURLToPath(CLEANUP), folder], {
       stdio: ["pipe", "ignore", "ignore"],
       detached: true,
       env: { ...process.env, NODE_OPTIONS: "" },
@@ -46,9 +39,8 @@ export class TemporaryFolder {
   }
 
   /** Kills the replicas that still run, and deletes the folder. */
-  async remove(): Promise<void> {
+  async finish(): Promise<void> {
     this.#cleanup.stdin?.end();
     await this.#cleanupEnded;
-    rmSync(this.path, { recursive: true, force: true });
   }
 }
