@@ -3,20 +3,19 @@
 export type { Receipt, VerifiedReceipt } from "@destiny/client/evidence/receipt";
 export type { ReceiptOutcome } from "@destiny/client/evidence/receipt-contents";
 export type { SigningKey } from "@destiny/client/keys/signing-key";
+export type { Disclosure, VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
+export { type AttachmentOptions, attachment } from "@destiny/core/service/calling/attachment";
 export { command, internal, query } from "@destiny/core/service/calling/checked-function";
 export type {
   CallingUser,
   CommandContext,
   Context,
+  Erasure,
   NamedCaller,
   NamedCommandContext,
   QueryContext,
   RisingId,
-  Erasure,
 } from "@destiny/core/service/calling/context";
-export { type AttachmentOptions, attachment } from "@destiny/core/service/calling/attachment";
-export type { AttachmentAccess } from "@destiny/core/service/defining/attachment-access";
-export type { Attachment } from "@destiny/core/wire/attachments";
 export { type EventKind, event } from "@destiny/core/service/calling/event-kinds";
 export { type SealedSchema, sealed } from "@destiny/core/service/calling/sealed";
 export {
@@ -28,6 +27,7 @@ export {
   type IndexedDeclaration,
 } from "@destiny/core/service/collections/collection";
 export { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
+export type { AttachmentAccess } from "@destiny/core/service/defining/attachment-access";
 export {
   type ContextOf,
   defineModel,
@@ -58,6 +58,7 @@ export type {
 } from "@destiny/core/service/values/declared/sealed-value";
 export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/values/refusal";
 export type { StandardSchema } from "@destiny/core/service/values/standard-schema";
+export type { Attachment } from "@destiny/core/wire/attachments";
 export type { Call, Proven } from "./call.ts";
 export type { ConnectedUser } from "./connected-user.ts";
 export type { Connection } from "./connection.ts";
@@ -67,5 +68,6 @@ export { DestinyError, type ErrorCode } from "./errors.ts";
 export type { EventOptions } from "./events.ts";
 export type { CursorQueries, LiveQueries, LiveQuery, LiveSnapshot } from "./live/types.ts";
 export type { AnyProof, Proof } from "./proof.ts";
+export type { Opened, Sealing, SealOptions } from "./sealed/types.ts";
 export type * from "./store/index.ts";
 export type { CallOptions } from "./transport.ts";

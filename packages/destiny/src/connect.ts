@@ -2,12 +2,14 @@ import { fileURLToPath } from "node:url";
 import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
+import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
+import { type KeyOpener, openKeyring } from "@destiny/client/sealed/key-opener";
 import { type ClusterSource, describeCluster } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
-import { toDestinyError } from "./errors.ts";
+import { DestinyError, toDestinyError } from "./errors.ts";
 import { CONNECT_OPTIONS, checkConnectOptions, openConnection } from "./open-connection.ts";
-import { openReceipt, type ReceiptOptions } from "./receipt.ts";
+import { openReceipt, type ReceiptOptions, rethrowInvalid } from "./receipt.ts";
 
 /** What `connect` may be told. All have defaults. */
 export interface ConnectOptions extends CommonOptions {
@@ -17,14 +19,16 @@ export interface ConnectOptions extends CommonOptions {
    * Processes may share a key. Without it, the client makes one of its own, for clusters that admit anyone.
    */
   readonly key?: string | URL | Uint8Array | SigningKey;
+  /** The file with the organisation's sealing keys. The connection opens all that is sealed for them, for any role. */
+  readonly sealingKey?: string | URL | undefined;
 }
 
 /** Connects to a cluster. Rejects with a `DestinyError` if it cannot be reached in time. */
 export async function connect(source?: ClusterSource, options: ConnectOptions = {}): Promise<Connection> {
-  checkConnectOptions(options, CONNECT_OPTIONS);
-  const { key, ...common } = options;
+  checkConnectOptions(options, { ...CONNECT_OPTIONS, sealingKey: true });
+  const { key, sealingKey, ...common } = options;
   const cluster = await describeCluster(source);
-  return openConnection({ cluster, key: await readKey(key) }, common);
+  return openConnection({ cluster, key: await readKey(key), opener: await readOpener(sealingKey) }, common);
 }
 
 /**
@@ -34,6 +38,17 @@ export async function connect(source?: ClusterSource, options: ConnectOptions = 
  */
 export async function verifyProof(proof: AnyProof, source?: ClusterSource): Promise<boolean> {
   return proofHolds(proof, await describeCluster(source));
+}
+
+/**
+ * What a disclosure of `db.disclose` proves, offline: the content of one sealed value in a receipt. Rejects with
+ * `BAD_RECEIPT` if anything in the disclosure was changed.
+ */
+export async function verifyDisclosure(
+  disclosure: unknown,
+  source?: ClusterSource,
+): Promise<VerifiedDisclosure> {
+  return checkDisclosure(disclosure, await describeCluster(source)).catch(rethrowInvalid);
 }
 
 /**
@@ -55,6 +70,24 @@ async function readKey(key: ConnectOptions["key"]): Promise<Uint8Array | Signing
   const { readClientKey } = await import("@destiny/node/configuration/key-files");
   try {
     return readClientKey(key instanceof URL ? fileURLToPath(key) : key);
+  } catch (error) {
+    throw toDestinyError(error);
+  }
+}
+
+async function readOpener(file: ConnectOptions["sealingKey"]): Promise<KeyOpener | undefined> {
+  if (file === undefined) return undefined;
+  const path = file instanceof URL ? fileURLToPath(file) : file;
+  // The error for a missing file would show the key.
+  if (typeof path !== "string" || path.includes("AGE-SECRET-KEY-"))
+    throw new DestinyError(
+      "BAD_CONFIGURATION",
+      'sealingKey must be the path of a file, such as "sealing.key"',
+    );
+  const { readSealingFile } = await import("@destiny/node/configuration/sealing-file");
+  try {
+    const { organisation, identities } = readSealingFile(path);
+    return (await openKeyring(identities)).openerFor({ organisation, roles: "all" });
   } catch (error) {
     throw toDestinyError(error);
   }

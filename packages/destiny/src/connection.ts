@@ -1,11 +1,15 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import type { Receipt } from "@destiny/client/evidence/receipt";
+import type { Disclosure } from "@destiny/client/sealed/disclosure";
 import { bytesOf } from "@destiny/client/store/parse-transaction";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/key-value/key-value";
 import { encodePutCommand } from "@destiny/core/key-value/plain-operations";
+import type { SealedSchema } from "@destiny/core/service/calling/sealed";
 import type { DefinedService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { ExpectedLabel, Sealed, SealedGrant } from "@destiny/core/service/values/declared/sealed-value";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "./call.ts";
@@ -16,6 +20,8 @@ import { type EventOptions, eventStream, serviceEvents } from "./events.ts";
 import { cursorHandle } from "./live/cursor-handle.ts";
 import { liveHandles } from "./live/live-handles.ts";
 import type { CursorQueries, LiveQueries } from "./live/types.ts";
+import { Sealer } from "./sealed/sealer.ts";
+import type { Opened, Sealing, SealOptions } from "./sealed/types.ts";
 import { CALL_NAMES } from "./store/option-names.ts";
 import { Store } from "./store/store.ts";
 import type { PutOptions } from "./store/types.ts";
@@ -35,7 +41,8 @@ const text: Reading<string | undefined> = { encoding: "text", decode: decodeText
  * together. Every answer is verified. Whatever goes wrong on the way is tried again until the call's time is
  * up.
  */
-export class Connection extends Store {
+export class Connection extends Store implements Sealing {
+  readonly #sealer: Sealer;
   readonly #transport: Transport;
   #liveHandleOf: ((service: unknown) => unknown) | undefined;
   protected readonly openEvents: OpenEvents = (options) => eventStream(this.#transport, options);
@@ -44,6 +51,7 @@ export class Connection extends Store {
   constructor(transport: Transport) {
     super();
     this.#transport = transport;
+    this.#sealer = new Sealer(transport.sealing);
   }
 
   /** What a service sees as `caller`: the client's public key in hexadecimal, or the id of its user. */
@@ -138,6 +146,50 @@ export class Connection extends Store {
     return handle as CursorQueries<Queries>;
   }
 
+  seal<Input, Content>(
+    schema: SealedSchema<Input, Content>,
+    content: NoInfer<Input>,
+    options: SealOptions,
+  ): Promise<Sealed<Content>> {
+    return this.#sealer.seal(schema, content, options);
+  }
+
+  open<Input, Content>(
+    schema: SealedSchema<Input, Content>,
+    value: Sealed<NoInfer<Content>>,
+    expected: ExpectedLabel,
+  ): Promise<Content> {
+    return this.#sealer.open(schema, value, expected);
+  }
+
+  tryOpen<Input, Content>(
+    schema: SealedSchema<Input, Content>,
+    value: Sealed<NoInfer<Content>>,
+    expected: ExpectedLabel,
+  ): Promise<Opened<Content>> {
+    return this.#sealer.tryOpen(schema, value, expected);
+  }
+
+  grant<Input, Content>(
+    schema: SealedSchema<Input, Content>,
+    value: Sealed<NoInfer<Content>>,
+    options: SealOptions,
+  ): Promise<SealedGrant> {
+    return this.#sealer.grant(schema, value, options);
+  }
+
+  disclose(value: Sealed, receipt: Receipt): Promise<Disclosure> {
+    return this.#sealer.disclose(value, receipt);
+  }
+
+  /**
+   * For a program that calls a service without its definition: rejects if the running version has a sealed value
+   * where this argument has none. The argument is not sent.
+   */
+  checkSealed(name: string, argument: unknown): Promise<void> {
+    return this.#sealer.check(name, argument);
+  }
+
   /** Has an operation executed that is neither of the store nor of a defined service. */
   execute<T>(prepare: () => Operation, reading: Reading<T>, options?: CallOptions): Call<T> {
     const checkAndPrepare = (): Operation => {
@@ -149,6 +201,7 @@ export class Connection extends Store {
 
   /** Ends the connection. Calls that have not settled reject with the code `CLOSED`. */
   close(): Promise<void> {
+    this.#sealer.close();
     return this.#transport.close();
   }
 

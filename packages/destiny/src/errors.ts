@@ -15,6 +15,7 @@ import {
   SupersededError,
   UnlistedError,
 } from "@destiny/client/client-errors";
+import { SealedError } from "@destiny/client/sealed/sealed-error";
 import { type UserErrorReason, UserRefusedError } from "@destiny/client/users/user-errors";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readRefusal } from "@destiny/core/key-value/refusal";
@@ -91,8 +92,15 @@ export type ErrorCode =
    * changed.
    */
   | "ACCESS_DENIED"
-  /** The command or query requires a role that the caller lacks. The message names it. Nothing has changed. */
+  /**
+   * The command or query requires a role that the caller lacks, or a sealed value is for other readers. The message
+   * names them. Nothing has changed.
+   */
   | "FORBIDDEN"
+  /** A sealed value is damaged, does not fit its schema, or belongs to another field, entry or writer. */
+  | "BAD_SEALED_VALUE"
+  /** A reader's organisation has no sealing key, or the connection has no way to open sealed values. */
+  | "NO_SEALING_KEY"
   /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
   | "LEASE_NOT_FOUND"
   /**
@@ -122,7 +130,7 @@ export type ErrorCode =
   | "NO_RECEIPT"
   /** The gateway or the identity provider has refused or ended a sign-in. The message says why. */
   | "SIGN_IN_REFUSED"
-  /** `verifyReceipt` was given a changed receipt, a receipt of another cluster, or no receipt. */
+  /** `verifyReceipt` was given a changed receipt, a receipt of another cluster, or no receipt; or a disclosure is false. */
   | "BAD_RECEIPT"
   /**
    * The reply has no proof, as in a cluster with plain replies. After `withProof()` the command has executed.
@@ -234,6 +242,7 @@ function describe(error: unknown): Described | undefined {
   if (error instanceof UnlistedError) return describeRefused({ code: RefusalCode.NotAdmitted });
   if (error instanceof ReadRefusedError) return [READ_CODES.get(error.code) ?? "REFUSED", ""];
   if (error instanceof OperationFailedError) return describeFailed(error);
+  if (error instanceof SealedError) return [SEALED_CODES[error.reason], ""];
   return OTHERS.find(([type]) => error instanceof type)?.[1];
 }
 
@@ -275,6 +284,12 @@ const READ_CODES: ReadonlyMap<ReadRefusal, ErrorCode> = new Map([
   [ReadRefusal.Unsupported, "UNSUPPORTED"],
   [ReadRefusal.Forbidden, "ACCESS_DENIED"],
 ]);
+
+const SEALED_CODES = {
+  forbidden: "FORBIDDEN",
+  invalid: "BAD_SEALED_VALUE",
+  "no-key": "NO_SEALING_KEY",
+} as const;
 
 const OTHERS: readonly (readonly [new (...args: never) => Error, Described])[] = [
   [ConnectError, ["UNREACHABLE", ". Is the cluster running, and is its client.json up to date?"]],

@@ -1,4 +1,5 @@
 import type { Client } from "@destiny/client/calls/client";
+import { sealingAccessOf } from "@destiny/client/calls/client-sealing";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import { signOut } from "@destiny/client/calls/open-user";
@@ -13,6 +14,7 @@ import { AGE_MILLIS_MAX, saltOf, saltOfCaller } from "@destiny/client/idempotenc
 import type { SigningKey } from "@destiny/client/keys/signing-key";
 import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import { signVouches } from "@destiny/client/proofs/vouched-reply";
+import type { KeyOpener } from "@destiny/client/sealed/key-opener";
 import { callerOf } from "@destiny/client/users/client-key";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { toHex } from "@destiny/core/wire/hex";
@@ -46,11 +48,12 @@ export const CONNECT_OPTIONS: OptionNames<
 /** What an environment adds: how it reaches the replicas, and the key. */
 type Surroundings = Pick<ClientOptions, "cluster" | "links"> & {
   readonly key?: Uint8Array | SigningKey | undefined;
+  readonly opener?: KeyOpener | undefined;
 };
 
 /** Connects a client of the cluster. Rejects with a {@link DestinyError}. */
 export async function openConnection(
-  { key, ...surroundings }: Surroundings,
+  { key, opener, ...surroundings }: Surroundings,
   options: CommonOptions,
 ): Promise<Connection> {
   const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis, onEpoch, onWarning } = options;
@@ -75,7 +78,11 @@ export async function openConnection(
       isOrdered: options.ordered !== false,
       rules: client.rules,
     });
-    return new Connection({ ...transport, execute });
+    return new Connection({
+      ...transport,
+      execute,
+      sealing: sealingAccessOf(client, { opener, timeoutMillis, hasFacts: () => client.rules().sealingKeys }),
+    });
   } catch (error) {
     if (error instanceof RangeError)
       throw new DestinyError("BAD_CONFIGURATION", error.message, { cause: error });

@@ -99,12 +99,13 @@ export async function openReceipt(
   options: ReceiptOptions = {},
 ): Promise<VerifiedReceipt> {
   checkOptionNames(options, { service: true }, badArgument);
-  try {
-    return checkVersion(await checkReceipt(receipt, cluster), options);
-  } catch (error) {
-    if (!(error instanceof InvalidReceiptError)) throw error;
-    throw new DestinyError("BAD_RECEIPT", error.message, { cause: error });
-  }
+  return checkVersion(await checkReceipt(receipt, cluster).catch(rethrowInvalid), options);
+}
+
+/** Throws the error of an invalid receipt as users see it. */
+export function rethrowInvalid(error: unknown): never {
+  if (!(error instanceof InvalidReceiptError)) throw error;
+  throw new DestinyError("BAD_RECEIPT", error.message, { cause: error });
 }
 
 function checkVersion(receipt: VerifiedReceipt, { service }: ReceiptOptions): VerifiedReceipt {

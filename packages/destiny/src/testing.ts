@@ -14,10 +14,12 @@ import { revealFrames } from "@destiny/runtime/determinism/output/hidden-stacks"
 import { Connection } from "./connection.ts";
 import type { Calls, Service } from "./define-service.ts";
 import { badArgument, DestinyError, toDestinyError } from "./errors.ts";
+import type { Sealing } from "./sealed/types.ts";
 import type { ClusterOptions, TestCluster } from "./testing/cluster-types.ts";
 import { loadVersion } from "./testing/load-version.ts";
 import { testId, testNames } from "./testing/test-keys.ts";
 import { type Ran, TestReplica } from "./testing/test-replica.ts";
+import { testSealing } from "./testing/test-sealing.ts";
 import { type ReadonlyState, readonlyState } from "./testing/test-state.ts";
 import { testUser, testUserId, type UserOptions } from "./testing/test-users.ts";
 import type { Transport } from "./transport.ts";
@@ -105,6 +107,11 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
    */
   as(key: string): Calls<Commands> & Calls<Queries>;
   /**
+   * Seals and opens values as the caller that `client` or `user` has returned. Every organisation has a key. A user
+   * opens what its roles allow, and a client all that is for its name.
+   */
+  sealing(caller: object): Omit<Sealing, "disclose">;
+  /**
    * Moves the clock forward, runs each scheduled command that is due at its own time, and returns those
    * commands in order.
    */
@@ -158,6 +165,7 @@ function testedOn<Commands, Queries, Events, State>(
   service: Service<Commands, Queries, Events, State>,
 ): TestedService<Commands, Queries, Events, State> {
   return {
+    sealing: connectionOf,
     upgrade(next, options) {
       checkOptionNames(options, UPGRADE_OPTIONS, badArgument);
       const steps = checkSteps(options?.steps);
@@ -174,13 +182,13 @@ function testedOn<Commands, Queries, Events, State>(
     get conversions() {
       return replica.conversions;
     },
-    client: (name) => service(new Connection(transportTo(replica, testId(name)))),
+    client: (name) => bind(service, transportTo(replica, testId(name))),
     user(name, options) {
       const user = testUser(name, options, service.describe?.().roles);
-      return service(new Connection(transportTo(replica, testUserId(name, options), user)));
+      return bind(service, transportTo(replica, testUserId(name, options), user));
     },
     as(key) {
-      if (typeof key === "string" && key !== "") return service(new Connection(transportTo(replica, key)));
+      if (typeof key === "string" && key !== "") return bind(service, transportTo(replica, key));
       throw badArgument('as takes the name or the id of a caller, such as as("alice")');
     },
     advance: (millis) =>
@@ -199,6 +207,21 @@ function testedOn<Commands, Queries, Events, State>(
       })) as TestEvent<Events>[];
     },
   };
+}
+
+const connections = new WeakMap<object, Connection>();
+
+function bind<Bound extends object>(service: (db: Connection) => Bound, transport: Transport): Bound {
+  const db = new Connection(transport);
+  const calls = service(db);
+  connections.set(calls, db);
+  return calls;
+}
+
+function connectionOf(caller: object): Connection {
+  const db = connections.get(caller);
+  if (db === undefined) throw badArgument("sealing takes what client() or user() has returned");
+  return db;
 }
 
 function start(service: ServiceVersion, options: TestOptions): TestReplica {
@@ -241,6 +264,7 @@ function checkMillis(name: string, millis: number): number {
 function transportTo(replica: TestReplica, key: string, user?: User): Transport {
   return {
     id: key,
+    sealing: testSealing(user?.organisation ?? replica.clientNames[key] ?? key, user),
     async execute({ bytes }) {
       if (bytes.length > LIMITS.operationBytesMax) {
         throw badArgument(`the call has ${bytes.length} bytes, and may have ${LIMITS.operationBytesMax}`);

@@ -5,6 +5,7 @@ import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { SealingAccess } from "@destiny/client/sealed/sealing-access";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
 import type { ReceiptOption } from "@destiny/client/session/requests/receipt-option";
+import { UnsealedError } from "@destiny/core/service/values/declared/outgoing";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { type Answer, Call } from "./call.ts";
 import type { ConnectedUser } from "./connected-user.ts";
@@ -184,6 +185,7 @@ export function checked(prepare: () => Operation): Operation {
   try {
     return prepare();
   } catch (error) {
+    if (error instanceof UnsealedError) throw new DestinyError("BAD_ARGUMENT", error.message);
     if (!(error instanceof TypeError)) throw error;
     throw new DestinyError("BAD_ARGUMENT", `${error.message}: pass what JSON can say`, { cause: error });
   }

@@ -103,7 +103,10 @@ async function checkedJob(
   const versions =
     saved?.open.length === 0 ? [] : versionsOf(saved?.versions ?? [target.service.version], options, target);
   const schema = saved?.command === command ? saved.schema : schemaOf(target, options);
-  const argument = new Argument(schema);
+  const argument = new Argument(
+    schema,
+    target.service.functions.find((each) => each.name === command)?.sealed,
+  );
   const kept = earlier?.command === command ? earlier.choice?.identity : undefined;
   const identity = options.identity ? identityOf(options.identity, argument.row, options) : (kept ?? []);
   const file = await checkFile(path, argument, options, reporter);

@@ -2,6 +2,8 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import type { AnyProof } from "@destiny/client/evidence/proof";
 import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { ReceiptOutcome } from "@destiny/client/evidence/receipt-contents";
+import type { VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
+import { isSealed } from "@destiny/core/service/values/declared/sealed-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { formatPairs } from "./print.ts";
 import { unicodeEscape } from "./user-text.ts";
@@ -41,6 +43,19 @@ export function describeReceipt(receipt: VerifiedReceipt, cluster: ClusterDescri
     ["cluster", receipt.cluster],
   ]);
   return `The receipt is valid. ${signers(cluster)}\n${rows}`;
+}
+
+/** Describes a valid disclosure as text, and then its receipt without the encrypted bytes. */
+export function describeDisclosure(disclosure: VerifiedDisclosure, cluster: ClusterDescription): string {
+  const { content, name, entry, writer, path, receipt } = disclosure;
+  const rows = formatPairs([
+    ["content", printableJson(content)],
+    ["sealed as", `${printableJson(name)} of the entry ${printableJson(entry)}`],
+    ["writer", printableJson(writer)],
+    ["place", `${printableJson(path.join("."))} in the receipt`],
+  ]);
+  const short = JSON.stringify(receipt, (_, value) => (isSealed(value) ? `(sealed ${value.name})` : value));
+  return `The disclosure is valid.\n${rows}\n\n${describeReceipt(JSON.parse(short), cluster)}`;
 }
 
 function describeCaller({ caller, organisation, user, roles = [] }: VerifiedReceipt): string {

@@ -25,16 +25,19 @@ export function textOfLabel({ name, entry, writer, readers }: SealedLabel): stri
   return JSON.stringify({ name, entry, writer, readers: ordered });
 }
 
+/** Throws unless a writer's label has the right form and size. */
+export function checkedLabel(label: SealedLabel): SealedLabel {
+  if (isLabel(label) && encodeUtf8(textOfLabel(label)).length <= LABEL_BYTES_MAX) return label;
+  const { entryLengthMax, readersMax } = SEALED_LIMITS;
+  throw new SealedError(
+    "invalid",
+    `entry must be a text of up to ${entryLengthMax} characters, and readers a list of 1 to ${readersMax} objects such as { organisation: "acme", role: "buyer" }`,
+  );
+}
+
 /** Encrypts for the readers of a label. */
 export async function encrypterFor(label: SealedLabel, keys: PublicKeys): Promise<Encrypter> {
-  const body = isLabel(label) ? encodeUtf8(textOfLabel(label)) : undefined;
-  if (body === undefined || body.length > LABEL_BYTES_MAX) {
-    const { entryLengthMax, readersMax } = SEALED_LIMITS;
-    throw new SealedError(
-      "invalid",
-      `entry must be a text of up to ${entryLengthMax} characters, and readers a list of 1 to ${readersMax} objects such as { organisation: "acme", role: "buyer" }`,
-    );
-  }
+  const body = encodeUtf8(textOfLabel(checkedLabel(label)));
   const age = await loadAge();
   const encrypter = new age.Encrypter();
   encrypter.addRecipient({ wrapFileKey: () => [new age.Stanza([LABEL_STANZA], body)] });

@@ -26,12 +26,6 @@ export interface Keyring {
   openerFor(user?: Parameters<typeof mayRead>[1]): KeyOpener;
 }
 
-/** The secret keys in the text of a key file of age. */
-export function identitiesIn(text: string): string[] {
-  const lines = text.split("\n").map((line) => line.trim());
-  return lines.filter((line) => line !== "" && !line.startsWith("#"));
-}
-
 /** Takes secret keys that begin with `AGE-SECRET-KEY-1`, and tries them in this order. */
 export async function openKeyring(identities: readonly string[]): Promise<Keyring> {
   const age = await loadAge();

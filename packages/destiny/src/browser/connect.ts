@@ -4,13 +4,14 @@ import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
 import { mayLackHostKeys } from "@destiny/client/reads/unanimous/released/missing-host-keys";
+import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
 import { CONNECT_OPTIONS, checkConnectOptions, openConnection } from "../open-connection.ts";
 import { fetchCluster, parseCluster } from "../parse-cluster.ts";
-import { openReceipt, type ReceiptOptions } from "../receipt.ts";
+import { openReceipt, type ReceiptOptions, rethrowInvalid } from "../receipt.ts";
 import { GatewayLinks } from "./gateway-links.ts";
 
 const NO_HOST_KEYS =
@@ -66,6 +67,17 @@ export async function connect(source: ClusterSource, options: ConnectOptions): P
  */
 export async function verifyProof(proof: AnyProof, source: ClusterSource): Promise<boolean> {
   return proofHolds(proof, await describeCluster(source));
+}
+
+/**
+ * What a disclosure of `db.disclose` proves, offline: the content of one sealed value in a receipt. Rejects with
+ * `BAD_RECEIPT` if anything in the disclosure was changed.
+ */
+export async function verifyDisclosure(
+  disclosure: unknown,
+  source: ClusterSource,
+): Promise<VerifiedDisclosure> {
+  return checkDisclosure(disclosure, await describeCluster(source)).catch(rethrowInvalid);
 }
 
 /**

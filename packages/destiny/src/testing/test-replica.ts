@@ -82,6 +82,7 @@ export interface Ran extends Ended {
  */
 export class TestReplica {
   readonly events: ServiceEvent[] = [];
+  readonly clientNames: ClientNames;
   readonly #runner: OperationRunner;
   readonly #founding: Json | undefined;
   readonly #realm: boolean | undefined;
@@ -97,6 +98,7 @@ export class TestReplica {
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
   constructor(version: ServiceVersion, { founding, now, names, realm }: TestSetup) {
+    this.clientNames = names;
     this.#now = now;
     this.#founding = founding;
     this.#realm = realm;

@@ -1,6 +1,7 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/evidence/receipt";
+import { checkDisclosure, looksLikeDisclosure } from "@destiny/client/sealed/disclosure";
 import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
 import { ExportError } from "@destiny/node/host/export/format";
 import { looksLikeExport, readExportFile } from "@destiny/operator/export/export-file";
@@ -13,7 +14,13 @@ import { jsonOption } from "../../options/options.ts";
 import { EXIT, Failure, UsageError } from "../../output/failure.ts";
 import { invocation } from "../../output/invocation.ts";
 import { formatPairs, inMegabytes, printJson, printLine } from "../../output/print.ts";
-import { describeProof, describeReceipt, factsOfProof, printableJson } from "../../output/verdict.ts";
+import {
+  describeDisclosure,
+  describeProof,
+  describeReceipt,
+  factsOfProof,
+  printableJson,
+} from "../../output/verdict.ts";
 
 const EXAMPLES = `
 Examples:
@@ -21,7 +28,7 @@ Examples:
   destiny get greeting --proof --dir cluster | destiny verify - --dir cluster
   destiny verify backup.destiny --connect client.json
 
-The file holds the JSON of call.withReceipt(), of a proof from call.withProof(), or of destiny get --proof, or is an export. No replica is asked:
+The file holds the JSON of call.withReceipt() or db.disclose(), of a proof from call.withProof(), or of destiny get --proof, or is an export. No replica is asked:
 only the cluster's client.json is trusted. Exit status 0 if the file is valid, also for the receipt of a refused call; 1 if it is not
 valid; 2 if the file or the cluster's description cannot be read.`;
 
@@ -50,7 +57,7 @@ async function verify(file: string | undefined, options: VerifyOptions): Promise
   const cluster = findCluster(options);
   if (file !== undefined && looksLikeExport(file)) return verifyExport(file, cluster, options.json === true);
   const json = await read(file);
-  const verdict = await (looksLikeReceipt(json) ? judgeReceipt(json, cluster) : judgeProof(json, cluster));
+  const verdict = await judge(json, cluster);
   if (options.json) {
     const printed = verdict.valid ? { valid: true, ...verdict.facts } : verdict;
     invocation().stdout.write(`${printableJson(printed, 2)}\n`);
@@ -69,15 +76,26 @@ async function read(file: string | undefined): Promise<unknown> {
   return parseJson(await readInput(invocation().stdin, "standard input"), "standard input");
 }
 
-async function judgeReceipt(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
+async function judge(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
   try {
-    const receipt = await checkReceipt(json, cluster);
-    const words = describeReceipt(receipt, await signersOf(json, cluster));
-    return { valid: true, facts: { type: "receipt", ...receipt }, words };
+    if (looksLikeDisclosure(json)) return await judgeDisclosure(json, cluster);
+    return await (looksLikeReceipt(json) ? judgeReceipt(json, cluster) : judgeProof(json, cluster));
   } catch (error) {
     if (error instanceof InvalidReceiptError) return { valid: false, reason: error.message };
     throw error;
   }
+}
+
+async function judgeReceipt(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
+  const receipt = await checkReceipt(json, cluster);
+  const words = describeReceipt(receipt, await signersOf(json, cluster));
+  return { valid: true, facts: { type: "receipt", ...receipt }, words };
+}
+
+async function judgeDisclosure(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
+  const disclosure = await checkDisclosure(json, cluster);
+  const words = describeDisclosure(disclosure, await signersOf(Object(json).receipt, cluster));
+  return { valid: true, facts: { type: "disclosure", ...disclosure }, words };
 }
 
 async function judgeProof(json: unknown, cluster: ClusterDescription): Promise<Verdict> {

@@ -71,11 +71,12 @@ async function call(name: string, json: string | undefined, options: CallOptions
   try {
     // Only the service knows which names are queries. Trying a command first is safe: an unknown one changes
     // nothing.
-    const answered = await useConnection(options, (db) =>
-      send(db, OperationKind.Command).catch((error: unknown) =>
+    const answered = await useConnection(options, async (db) => {
+      if (json !== undefined) await db.checkSealed(name, words[1]);
+      return send(db, OperationKind.Command).catch((error: unknown) =>
         isUnknown(error) ? send(db, OperationKind.Query) : Promise.reject(error),
-      ),
-    );
+      );
+    });
     await writeJson(options.json ? answered : answered.result, 2);
   } catch (error) {
     const cause = (error as Error).cause;

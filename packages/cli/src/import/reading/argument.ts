@@ -1,3 +1,4 @@
+import { plainValueIn, type SealedPlace } from "@destiny/core/service/values/declared/sealed-places";
 import type { JsonSchema } from "@destiny/core/service/values/standard-schema";
 import { fromJSONSchema, type ZodType } from "zod";
 import { UsageError } from "../../output/failure.ts";
@@ -16,9 +17,11 @@ export class Argument {
   readonly #schema: JsonSchema;
   /** The members that lead to the list; undefined if the command takes one row. */
   readonly #listPath: readonly string[] | undefined;
+  readonly #sealed: readonly SealedPlace[] | undefined;
   #validator: ZodType | undefined;
 
-  constructor(schema: JsonSchema) {
+  constructor(schema: JsonSchema, sealed?: readonly SealedPlace[]) {
+    this.#sealed = sealed;
     const whole = new Shape(schema);
     const [name, ...others] = whole.memberNames;
     const member = name !== undefined && others.length === 0 ? whole.member(name) : undefined;
@@ -43,12 +46,21 @@ export class Argument {
   /** What the schema has against a row. */
   issuesOf(row: unknown): Issue[] {
     this.#validator ??= validatorOf(this.#schema);
-    const argument = this.#listPath?.reduce<unknown>((list, name) => ({ [name]: list }), [row]) ?? row;
+    const argument = this.#argumentOf(row);
     const depth = this.#listPath === undefined ? 0 : this.#listPath.length + 1;
     return (this.#validator.safeParse(argument).error?.issues ?? []).map(({ code, path, message }) => ({
       path: path.slice(depth),
       message: code === "invalid_format" ? this.#formatMessage(path.slice(depth), message) : message,
     }));
+  }
+
+  /** Why a row must not be sent, even if its other members are left to the service. */
+  plainValueOf(row: unknown): string | undefined {
+    return this.#sealed && plainValueIn(this.#sealed, this.#argumentOf(row));
+  }
+
+  #argumentOf(row: unknown): unknown {
+    return this.#listPath?.reduce<unknown>((list, name) => ({ [name]: list }), [row]) ?? row;
   }
 
   #formatMessage(path: Issue["path"], otherwise: string): string {

@@ -57,7 +57,7 @@ export async function checkFile(
   let [count, all, wrong, lastFitting, lastWrong] = [0, 0, 0, 0, 0];
   const check = (row: Row): string => {
     const json = JSON.stringify(row.value ?? null);
-    const mistakes = mistakesOf(row, json);
+    const mistakes = mistakesOf(row, json, argument);
     const issues = mistakes.length > 0 || options.typesOnly ? [] : argument.issuesOf(row.value);
     mistakes.push(
       ...issues.slice(0, SHOWN_MAX).map(({ path, message }) => ({ column: table.columnOf(path), message })),
@@ -95,8 +95,10 @@ async function openTable(file: SourceFile, { row }: Argument, options: ReadingOp
   );
 }
 
-function mistakesOf({ mistakes }: Row, json: string): Mistake[] {
+function mistakesOf({ mistakes, value }: Row, json: string, argument: Argument): Mistake[] {
   if (mistakes.length > 0) return [...mistakes];
+  const plain = argument.plainValueOf(value);
+  if (plain !== undefined) return [{ message: plain }];
   // A short row cannot be nested too deeply, and JSON escapes a lone surrogate.
   if (json.length <= 128 && !/\\ud|__proto__/.test(json)) return [];
   const bytes = Buffer.from(json);

@@ -10,6 +10,7 @@ export const ReadTopic = {
   Unanimous: 9,
   Live: 12,
   Versions: 13,
+  Sealing: 15,
 } as const;
 export type ReadTopic = (typeof ReadTopic)[keyof typeof ReadTopic];
 

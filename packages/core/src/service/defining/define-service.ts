@@ -1,4 +1,3 @@
-import { attachmentQueries } from "./attachment-access.ts";
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import type {
@@ -27,6 +26,8 @@ import {
 import { CustomState, PlainState } from "../plain-state/whole-states.ts";
 import { setupRulesAt } from "../storage/held-state.ts";
 import { decodeJson } from "../values/canonical-json.ts";
+import { hasDeclarations } from "../values/declared/declared-schema.ts";
+import { checkOutgoing } from "../values/declared/outgoing.ts";
 import { countSize } from "../values/function-guard.ts";
 import { encodeWrapped } from "../values/plain-data.ts";
 import { checkRefusals } from "../values/refusal.ts";
@@ -39,6 +40,7 @@ import { contractAfter, inPlaceOf, withoutConversions } from "../versions/in-pla
 import { withReversions } from "../versions/reversion.ts";
 import { unchangedSince } from "../versions/routes.ts";
 import { checkSuccession, type ServiceVersion } from "../versions/versions.ts";
+import { attachmentQueries } from "./attachment-access.ts";
 import { declaredRoles } from "./declared-roles.ts";
 import type { AnyDefinition, CollectionsDefinition, Holding, ServiceDefinition } from "./definition.ts";
 import { describeService } from "./describe-service.ts";
@@ -190,8 +192,8 @@ function serviceOf(
   checkSuccession(version);
   return {
     ...version,
-    command: (name, ...args) => encodeCall(name, args),
-    query: (name, ...args) => encodeCall(name, args),
+    command: (name, ...args) => encodeCall(name, args, commands),
+    query: (name, ...args) => encodeCall(name, args, queries),
     decode: (_name, result) => decodeJson(result) as never,
     describe: () => describeService(id, parts),
   };
@@ -215,8 +217,13 @@ function checkMembers(definition: AnyDefinition): void {
 /**
  * Encodes a call as `[name, args]`. An argument that is undefined is left out, because JSON cannot hold it.
  */
-function encodeCall(name: string, args: readonly unknown[]): Uint8Array {
-  return encodeWrapped(args.length === 1 && args[0] === undefined ? [name] : [name, ...args], ["argument"]);
+function encodeCall(name: string, args: readonly unknown[], functions: Contract["commands"]): Uint8Array {
+  const call = encodeWrapped(args.length === 1 && args[0] === undefined ? [name] : [name, ...args], [
+    "argument",
+  ]);
+  const schema = hasDeclarations() ? functions.get(name)?.schema : undefined;
+  if (schema !== undefined) checkOutgoing(schema, call);
+  return call;
 }
 
 function functionsOf(functions: Readonly<Record<string, AnyFunction>>): Map<string, FunctionParts> {

@@ -8,6 +8,7 @@ import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { sealingSource } from "./sealing-source.ts";
 
 /** The answer of a {@link descriptionSource}, which is sent as JSON. */
 export interface DescribedService {
@@ -24,14 +25,16 @@ export function descriptionQuestion(epoch: number): Uint8Array {
   return new Writer(4).u32(epoch).finish();
 }
 
-/** Adds to the options of one epoch's replica the source that describes the service. */
+/** Adds to the options of one epoch's replica the sources that describe the service. */
 export function withDescription<Options extends Pick<ReplicaOptions, "service" | "readSources">>(
   options: Options,
   genesis: Genesis,
 ): Options {
-  if (!rulesOf(parametersOf(genesis)).certifiedDescriptions) return options;
+  const rules = rulesOf(parametersOf(genesis));
+  if (!rules.certifiedDescriptions) return options;
   const source = descriptionSource(options.service, genesis.epoch ?? 0);
-  return { ...options, readSources: [...(options.readSources ?? []), source] };
+  const sealing = rules.sealingKeys ? [sealingSource(options.service, genesis)] : [];
+  return { ...options, readSources: [...(options.readSources ?? []), source, ...sealing] };
 }
 
 /**

@@ -32,7 +32,7 @@ export {
 };
 
 /** A module may import these functions for its clients. */
-const CLIENT_FUNCTIONS = ["connect", "verifyProof", "verifyReceipt"];
+const CLIENT_FUNCTIONS = ["connect", "verifyProof", "verifyReceipt", "verifyDisclosure"];
 
 const definitions = new WeakMap<object, AnyDefinition>();
 

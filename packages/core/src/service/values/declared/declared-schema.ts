@@ -31,7 +31,9 @@ export interface DeclaredSchema<Value> {
     readonly types?: { readonly input: Value; readonly output: Value } | undefined;
   };
   /** For Zod. */
-  readonly _zod: Record<ZodMember | "isst", OfLibrary> & { input: Value; output: Value };
+  readonly _zod: Record<ZodMember | "isst", OfLibrary> & { input: Value; output: Value } & Partial<
+      Record<"optin" | "optout" | "values" | "propValues", undefined>
+    >;
   /** This and the following members are for Valibot. */
   readonly kind: "schema";
   readonly type: "destiny";

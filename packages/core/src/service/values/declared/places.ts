@@ -4,8 +4,8 @@ import { type Declaration, hasDeclarations, watchDeclared } from "./declared-sch
 
 /** Where a schema has a declared schema. */
 export interface Place {
-  /** The names of members. Null stands for every item of a list, or every member of a record. */
-  readonly path: readonly (string | null)[];
+  /** A text names a member. A list stands for all items or members but those that it names. */
+  readonly path: readonly (string | readonly string[])[];
   /** Whether the schema is known to refuse a value that lacks a named member of the path. */
   readonly isRequired: boolean;
   readonly declaration: Declaration;
@@ -15,7 +15,13 @@ type Part = readonly [path: Place["path"], schema: unknown, isRequired: boolean]
 
 interface ArkMorph {
   readonly path: readonly unknown[];
-  readonly node: StandardSchema & { readonly rawIn?: { isUnknown(): boolean } };
+  readonly node: ArkNode;
+}
+
+interface ArkNode extends StandardSchema {
+  readonly rawIn?: { isUnknown(): boolean };
+  readonly flatMorphs?: readonly ArkMorph[];
+  readonly structure?: { readonly requiredKeys: readonly unknown[] };
 }
 
 /** A lazy schema may make new schemas without end. */
@@ -38,7 +44,7 @@ export function placesOf(root: StandardSchema): Place[] {
 }
 
 /** ArkType hides another library's schema in a morph of `unknown`. */
-function isLeaf(schema: ArkMorph["node"]): boolean {
+function isLeaf(schema: ArkNode): boolean {
   const { vendor } = schema["~standard"];
   return vendor === "destiny" || (vendor === "arktype" && schema.rawIn?.isUnknown() === true);
 }
@@ -63,12 +69,11 @@ function isLazy(schema: StandardSchema): boolean {
 
 function partsOf(schema: StandardSchema): Part[] {
   const { vendor } = schema["~standard"];
-  if (vendor === "arktype") return (Object(schema).flatMorphs ?? []).map(arkPart);
+  if (vendor === "arktype") return arkParts(Object(schema));
   // Zod's definitions and Valibot's schemas have the same structure under different names.
   const def = Object(vendor === "zod" ? Object(schema)._zod?.def : schema);
   const members = Object.entries(def.shape ?? def.entries ?? def.items ?? {});
-  const items = [def.element, def.item, def.valueType, def.value];
-  const others = [def.catchall, def.rest];
+  const items = [def.element, def.item, def.valueType, def.value, def.catchall, def.rest];
   const lazy = isLazy(schema) ? attempt(() => def.getter()) : undefined;
   const wrapped = [
     def.innerType,
@@ -83,17 +88,17 @@ function partsOf(schema: StandardSchema): Part[] {
   ];
   return [
     ...members.map(([name, part]): Part => [[name], part, true]),
-    ...[...items, ...others].map((part): Part => [[null], part, true]),
+    ...items.map((part): Part => [[members.map(([name]) => name)], part, true]),
     ...wrapped.flat().map((part): Part => [[], part, false]),
   ];
 }
 
-function arkPart({ path, node }: ArkMorph): Part {
-  return [
-    path.map((step) => (typeof step === "string" || typeof step === "number" ? `${step}` : null)),
+function arkParts({ flatMorphs = [], structure }: ArkNode): Part[] {
+  return flatMorphs.map(({ path, node }) => [
+    path.map((step) => (typeof step === "string" || typeof step === "number" ? `${step}` : [])),
     node,
-    false,
-  ];
+    path.length === 1 && isLeaf(node) && structure?.requiredKeys.includes(path[0]) === true,
+  ]);
 }
 
 /** A user's function may throw for a value that no client would send. */

@@ -6,10 +6,21 @@ import { isSealed } from "./sealed-value.ts";
 export interface SealedPlace {
   /** The name in the declaration. */
   readonly name: string;
-  /** The names of members. Null stands for every item of a list, or every member of a record. */
-  readonly path: readonly (string | null)[];
+  /** A text names a member. A list stands for all items or members but those that it names. */
+  readonly path: readonly (string | readonly string[])[];
   /** Whether an argument without this value is known to be refused. */
   readonly isRequired: boolean;
+}
+
+/** What the replicas of one epoch certify for a client that writes sealed values. */
+export interface SealingFacts {
+  /** The name that the list of clients gives the client's key. */
+  readonly name?: string | undefined;
+  /** All that a client may call. Empty if no argument has a sealed value. */
+  readonly functions: readonly {
+    readonly name: string;
+    readonly sealed?: readonly SealedPlace[] | undefined;
+  }[];
 }
 
 /** The places of a schema's sealed values. */
@@ -47,11 +58,18 @@ function pathOfPlain(
   const step = place.path[path.length];
   if ((value ?? null) === null && !place.isRequired) return undefined;
   if (step === undefined) return isSealed(value) ? undefined : path;
-  if (typeof value !== "object" || value === null)
-    return place.path.map((each, at) => path[at] ?? each ?? "*");
-  for (const key of step === null ? Object.keys(value) : [step]) {
-    const found = pathOfPlain(place, Reflect.get(value, key), [...path, key]);
+  for (const key of keysAt(step, value)) {
+    const member = Object.hasOwn(Object(value), key) ? Object(value)[key] : undefined;
+    const found = pathOfPlain(place, member, [...path, key]);
     if (found !== undefined) return found;
   }
   return undefined;
+}
+
+/** Where a list or record is missing, "*" stands for its members. */
+function keysAt(step: SealedPlace["path"][number], value: unknown): string[] {
+  if (typeof step === "string") return [step];
+  return typeof value === "object" && value !== null
+    ? Object.keys(value).filter((key) => !step.includes(key))
+    : ["*"];
 }

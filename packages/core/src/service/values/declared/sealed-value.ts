@@ -94,11 +94,12 @@ function isListOf(value: unknown, lengthMax: number, isItem: (item: unknown) => 
 /** Whether a label names a user as a reader. */
 export function mayRead(
   { readers }: SealedLabel,
-  user: { readonly organisation: string; readonly roles: readonly string[] },
+  user: { readonly organisation: string; readonly roles: readonly string[] | "all" },
 ): boolean {
   return readers.some(
     ({ organisation, role }) =>
-      organisation === user.organisation && (role === undefined || user.roles.includes(role)),
+      organisation === user.organisation &&
+      (role === undefined || user.roles === "all" || user.roles.includes(role)),
   );
 }
 

@@ -1,0 +1,205 @@
+import { plainValueIn } from "@destiny/core/service/values/declared/sealed-places";
+import { type } from "arktype";
+import * as v from "valibot";
+import { describe, expect, expectTypeOf, test, vi } from "vitest";
+import { z } from "zod";
+import { Connection } from "../connection.ts";
+import {
+  command,
+  defineService,
+  internal,
+  query,
+  type Sealed,
+  type StandardSchema,
+  sealed,
+} from "../index.ts";
+import { testService } from "../testing.ts";
+
+const Price = sealed("price", z.int().positive());
+const readers = [{ organisation: "acme", role: "buyer" }, { organisation: "globex" }];
+const entry = "7";
+const take = command(Price, () => "taken");
+
+const tenders = defineService({
+  name: "tenders",
+  rules: "0.7",
+  initial: () => ({ prices: [] as Sealed<number>[] }),
+  commands: {
+    bid: command(z.object({ id: z.string(), price: Price }), ({ prices }, { id, price }) => {
+      Price.require(price, { entry: id, readers });
+      prices.push(price);
+    }),
+    share: command(Price.grant, (state, grant) => {
+      state.prices = state.prices.map((price) => Price.addReaders(price, grant));
+    }),
+    wrapped: (state, price: Sealed<number>, context) => take(state, price, context),
+    award: ({ prices }, _, { schedule, now }) => prices.map((price) => schedule(now, "record", price)),
+    record: internal(Price, () => undefined),
+  },
+  queries: { prices: query({ result: z.array(Price) }, ({ prices }) => prices) },
+});
+
+async function afterBid() {
+  const tested = testService(tenders);
+  const acme = tested.user("ann", { organisation: "acme", roles: ["buyer"] });
+  const globex = tested.user("gus", { organisation: "globex" });
+  const initech = tested.user("ida", { organisation: "initech" });
+  const price = await tested.sealing(globex).seal(Price, 900, { entry, readers });
+  await globex.bid({ id: entry, price });
+  return { tested, acme, globex, initech, price };
+}
+
+test("a service refuses a value of another writer, entry, field or role", async () => {
+  const { tested, globex, initech, price } = await afterBid();
+  const refused = (call: Promise<unknown>, text: string) =>
+    expect(call).rejects.toMatchObject({ code: "BAD_ARGUMENT", message: expect.stringContaining(text) });
+  await refused(initech.bid({ id: entry, price }), "names the writer globex, but the caller is initech");
+  await refused(initech.wrapped(price), "names the writer globex");
+  expect(await globex.wrapped(price)).toBe("taken");
+  await refused(globex.bid({ id: "8", price }), 'belongs to the entry "7", not to "8"');
+  await refused(globex.bid({ id: entry, price: { ...price, name: "tax" } }), "not a sealed tax");
+  await refused(globex.bid({ id: entry, price: { ...price, added: [price] } }), "only a command can add");
+  for (const others of [readers.slice(1), [...readers, { organisation: "acme" }]])
+    await refused(
+      globex.bid({ id: entry, price: { ...price, readers: others } }),
+      "must be for acme (buyer) and globex",
+    );
+  await initech.award();
+  expect(tested.advance(1).map(({ error }) => error)).toEqual([undefined]);
+});
+
+test("a reader opens a value only where it belongs, also in another cluster", async () => {
+  const { price } = await afterBid();
+  const other = testService(tenders, { names: { acme: ["books"] } });
+  const db = other.sealing(other.client("books"));
+  expect(await db.open(Price, price, { entry, writer: "globex" })).toBe(900);
+  const wrong = { code: "BAD_SEALED_VALUE" };
+  await expect(db.open(Price, price, { entry: "8" })).rejects.toMatchObject(wrong);
+  await expect(db.open(Price, price, { entry, writer: "initech" })).rejects.toMatchObject(wrong);
+  await expect(db.open(sealed("tax", z.int()), price, { entry })).rejects.toMatchObject(wrong);
+  await expect(db.open(Price, price, {} as never)).rejects.toThrow("open needs the option entry");
+  await expect(other.sealing(other.user("al")).open(Price, price, { entry })).rejects.toMatchObject({
+    code: "FORBIDDEN",
+    message: "the price is sealed for acme (buyer) and globex",
+  });
+});
+
+test("bad values do not break a reader's list", async () => {
+  const { tested, acme, initech, price } = await afterBid();
+  const lax = sealed("price", z.any());
+  await expect(tested.sealing(initech).seal(Price, -1, { entry, readers })).rejects.toThrow(
+    "price: Too small",
+  );
+  const rubbish = await tested.sealing(initech).seal(lax, "cheap", { entry, readers });
+  for (const bad of [
+    rubbish,
+    { ...price, writer: "initech" },
+    { ...rubbish, sealed: price.sealed.slice(0, 40) },
+  ])
+    await initech.bid({ id: entry, price: bad });
+  const list = async () =>
+    (await acme.prices()).map((each) => tested.sealing(acme).tryOpen(Price, each, { entry }));
+  const [first, second] = [await list(), await list()];
+  const shown = (await Promise.all(first)).map(({ status, value }) => value ?? status);
+  expect(shown).toEqual([900, "invalid", "invalid", "invalid"]);
+  expect(first.every((each, at) => each === second[at])).toBe(true);
+});
+
+test("only a reader adds a reader, and only so often", async () => {
+  const { tested, acme, initech, price } = await afterBid();
+  const further = { entry, readers: [{ organisation: "initech" }] };
+  await expect(tested.sealing(initech).grant(Price, price, further)).rejects.toMatchObject({
+    code: "FORBIDDEN",
+  });
+  const grant = await tested.sealing(acme).grant(Price, price, further);
+  await expect(initech.share({ ...grant, writer: "initech" })).rejects.toThrow("initech is no reader");
+  await expect(acme.share({ ...grant, entry: "8" })).rejects.toThrow("belongs to the entry");
+  await acme.share(grant);
+  const [shared = price] = await initech.prices();
+  expect(Price.readersOf(shared)).toEqual([...readers, ...further.readers]);
+  expect(await tested.sealing(initech).open(Price, shared, { entry, writer: "globex" })).toBe(900);
+  for (let grants = 1; grants < 16; grants += 1) await acme.share(grant);
+  await expect(acme.share(grant)).rejects.toThrow("16 grants");
+});
+
+const SCHEMAS = {
+  zod: z.object({ id: z.string(), price: Price, lots: z.array(z.object({ price: z.optional(Price) })) }),
+  valibot: v.object({ id: v.string(), price: Price, lots: v.array(v.object({ price: v.optional(Price) })) }),
+  arktype: type({ id: "string", price: Price, lots: type({ "price?": Price }).array() }),
+};
+
+test("each library infers the type of a sealed member", () => {
+  expectTypeOf<z.input<typeof SCHEMAS.zod>["price"]>().toEqualTypeOf<Sealed<number>>();
+  expectTypeOf<v.InferOutput<typeof SCHEMAS.valibot>["price"]>().toEqualTypeOf<Sealed<number>>();
+  expectTypeOf<typeof SCHEMAS.arktype.infer.price>().toExtend<Sealed<number>>();
+  expectTypeOf<Sealed<string>>().not.toExtend<Sealed<number>>();
+  expect(z.toJSONSchema(SCHEMAS.zod.partial()).properties).toMatchObject({
+    price: { description: "A sealed price" },
+  });
+});
+
+describe.each(Object.entries(SCHEMAS))("with %s", (_, schema: StandardSchema) => {
+  const service = defineService({
+    ...{ name: "lots", rules: "0.7", initial: () => ({}) },
+    commands: { bid: command(schema, (_state, argument) => argument) },
+    queries: { ask: query(schema, () => 1) },
+  });
+
+  test("the service checks the writer of each nested value", async () => {
+    const { price } = await afterBid();
+    const globex = testService(service).user("gus", { organisation: "globex" });
+    const argument = { id: entry, price, lots: [{}, { price }] };
+    expect(await globex.bid(argument)).toEqual(argument);
+    expect(plainValueIn(service.describe?.().functions[0]?.sealed, argument)).toBeUndefined();
+    const lots = [{ price: { ...price, writer: "acme" } }];
+    await expect(globex.bid({ ...argument, lots })).rejects.toThrow("names the writer acme");
+  });
+
+  test("a plain value does not leave the client", async () => {
+    const { price } = await afterBid();
+    const execute = vi.fn();
+    const db = new Connection({ id: "", execute, close: async () => undefined });
+    for (const argument of [
+      { id: entry, price: 900, lots: [] },
+      { id: 7, price, lots: [{}, { price: 900 }] },
+      { id: entry, price: { ...price, plain: 900 }, lots: [] },
+      { id: entry, price: { ...price, sealed: "900" }, lots: [] },
+      { id: entry, prise: 900, lots: [] },
+      900,
+    ]) {
+      const refusal = {
+        code: "BAD_ARGUMENT",
+        message: expect.stringMatching(/sealed price.*Nothing was sent/),
+      };
+      await expect(service(db).bid(argument)).rejects.toMatchObject(refusal);
+      await expect(service(db).ask(argument)).rejects.toMatchObject(refusal);
+      expect(() => service.command("bid", argument)).toThrow("Nothing was sent");
+      expect(plainValueIn(service.describe?.().functions[0]?.sealed, argument)).toBeDefined();
+    }
+    expect(execute).not.toHaveBeenCalled();
+  });
+});
+
+const Tree: z.ZodType = z.object({ price: z.optional(Price), parts: z.lazy(() => z.array(Tree)) });
+const plainOrSealed = z.discriminatedUnion("kind", [
+  z.object({ kind: z.literal("none") }),
+  z.object({ kind: z.literal("bid"), price: Price }),
+]);
+
+test.each<[string, StandardSchema, unknown, unknown]>([
+  ["a recursive schema", Tree, { parts: [] }, { parts: [{ price: 900, parts: [] }] }],
+  ["a union", plainOrSealed, { kind: "none" }, { kind: "none", price: 900 }],
+  ["a union with a text", z.union([z.literal("none"), z.object({ price: Price })]), "none", 900],
+  ["a record", z.record(z.string(), z.nullable(Price)), { a: null }, { a: 900 }],
+  ["further members", z.object({ id: z.string() }).catchall(Price), { id: "7" }, { id: "7", a: 900 }],
+  ["a tuple", v.tuple([v.string(), v.nullable(Price)]), ["a", null], ["a", 900]],
+  ["a fallback", z.nullable(Price).catch(null), null, 900],
+])("a plain value is found in %s", (_, schema, good, bad) => {
+  const service = defineService({
+    name: "one",
+    initial: () => ({}),
+    commands: { bid: command(schema, () => 1) },
+  });
+  expect(() => service.command("bid", good)).not.toThrow();
+  expect(() => service.command("bid", bad)).toThrow("Nothing was sent");
+});
