@@ -145,10 +145,10 @@ export const nodeFolderMayImport = {
 
 /** The subfolders of the node's folders, lowest first. A subfolder imports only those before it, and none of the files beside it. */
 export const nodeSubfolders = {
-  store: ["checks", "file", "log", "state", "audit", "released"],
+  store: ["checks", "file", "log", "state", "audit", "attachments", "released"],
   transport: ["mesh", "clients"],
   process: ["released", "facts", "gateway"],
-  host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
+  host: ["driver", "replay", "signer", "history", "export", "attachments", "epochs", "setup", "backfill"],
 };
 
 /** The table for parts of which each imports only those before it. */

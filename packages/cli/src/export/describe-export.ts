@@ -1,8 +1,9 @@
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { toHex } from "@destiny/core/wire/hex";
-import type { OnProgress } from "@destiny/operator/export/export-reader";
+import type { ExportFacts, OnProgress } from "@destiny/operator/export/export-reader";
 import type { ExportHead } from "@destiny/operator/export/header-check";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
+import { formatBytes } from "@destiny/system/files/format-bytes";
 import { invocation } from "../output/invocation.ts";
 import { inMegabytes } from "../output/print.ts";
 import { Progress } from "../output/progress.ts";
@@ -10,13 +11,23 @@ import { Progress } from "../output/progress.ts";
 const TERMINAL_MILLIS = 100;
 const LOG_MILLIS = 5_000;
 
+type Described = ExportHead & Pick<ExportFacts, "attachments">;
+
 /** What an export holds, for `--json`. */
-export function factsOfExport({ cluster, epoch, slot, survivor, genesis }: ExportHead): object {
-  return { cluster, epoch, slot, certified: survivor === null, survivor, service: genesis.service ?? null };
+export function factsOfExport({ cluster, epoch, slot, survivor, genesis, attachments }: Described): object {
+  return {
+    cluster,
+    epoch,
+    slot,
+    certified: survivor === null,
+    survivor,
+    service: genesis.service ?? null,
+    attachments,
+  };
 }
 
 /** What an export holds and who vouches for it, as rows for `formatPairs`. */
-export function rowsOfExport(head: ExportHead): [string, string][] {
+export function rowsOfExport(head: Described): [string, string][] {
   const { cluster, epoch, slot, survivor, genesis, genesisDigest } = head;
   const unproven: [string, string] = [
     "settings",
@@ -31,9 +42,17 @@ export function rowsOfExport(head: ExportHead): [string, string][] {
     ["cluster", `${cluster} ("${genesis.name}")`],
     ["service", isSameService(service, KEY_VALUE) ? "the key-value store" : describeService(service)],
     ["state", `up to slot ${slot}, in epoch ${epoch}`],
+    ...attachmentRowsOf(head),
     ["proof", proof],
     ...(toHex(genesisDigest) === cluster ? [] : [unproven]),
   ];
+}
+
+function attachmentRowsOf({ attachments }: Described): [string, string][] {
+  if (attachments === undefined) return [];
+  const { count, bytes, absent } = attachments;
+  const lack = absent === 0 ? "" : `; LACKS ${absent} more that the state lists`;
+  return [["attachments", `${count}, of ${formatBytes(bytes)}${lack}`]];
 }
 
 /**

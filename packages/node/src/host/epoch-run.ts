@@ -199,6 +199,11 @@ export class EpochRun {
     this.expect(this.#nextEpoch);
     driver.start();
     const { replica } = driver;
+    disk.attachments.enter({
+      ...{ epoch, self, driver, hostSeed: configuration.secrets.hostSeed },
+      attachments: replica instanceof Replica ? replica.attachments : undefined,
+      roomBytes: () => this.diskSpace?.roomBytes,
+    });
     if (!(replica instanceof Replica)) return;
     this.#checkPrepared(replica);
     await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);

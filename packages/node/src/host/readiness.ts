@@ -18,6 +18,7 @@ import {
 } from "../configuration/replica-configuration.ts";
 import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
+import { riskToAttachments } from "./attachments/attachment-readiness.ts";
 import type { EpochRun } from "./epoch-run.ts";
 import { type DescribedChange, nextOf } from "./epochs/change-finder.ts";
 import { membersToProbe } from "./epochs/members-to-probe.ts";
@@ -158,7 +159,8 @@ export class Readiness {
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
     const unreached = (await this.#whyNoLinks(own)) ?? (await whyNotListening(listeners, shared.openSocket));
     if (unreached !== null || this.#isStopped) return unreached ?? CHECKING_REASON;
-    return (await this.#checkService(next)) ?? own;
+    const change = { epoch, next, required, ownKey: configuration.self.hostKey };
+    return riskToAttachments(shared.disk.attachments, change) ?? (await this.#checkService(next)) ?? own;
   }
 
   /** Why the service is not ready; null if it is. The replica serves between the slices of a long check. */

@@ -44,6 +44,7 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
         : undefined,
     store: disk.store.statistics(),
     disk: run.diskSpace,
+    attachments: disk.attachments.status,
     held: driver.held,
     misbehaviour: refusals.counts,
   };

@@ -337,7 +337,11 @@ export class RunningNode implements RunningReplica {
     const backfill = this.#backfillServer.accept.bind(this.#backfillServer);
     const open = await openClientPort(
       configuration,
-      { epochs: this.epochs, backfill },
+      {
+        ...{ epochs: this.epochs, backfill },
+        transfers: (socket, admitted) =>
+          this.#disk ? this.#disk.attachments.server.accept(socket, admitted) : socket.destroy(),
+      },
       {
         report: (peer, reason) => {
           if (reason !== "client-handshake" || performance.now() > this.#ignoreHandshakesUntil)

@@ -1,6 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../observability/status-report.ts";
+import { attachmentWarningsOf } from "./attachment-warnings.ts";
 import { conversionRemarksOf } from "./conversion-remarks.ts";
 import { disagreementRemarksOf, NO_QUORUM_REMEDY, stoppedBeyondQuorum } from "./disagreement-remarks.ts";
 import { divergences } from "./divergences.ts";
@@ -234,6 +235,7 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
     ...importWarningsOf(statuses).map(noticeRemark),
     ...timeWarningsOf(statuses).map(noticeRemark),
     ...quotaWarningsOf(statuses).map(noticeRemark),
+    ...attachmentWarningsOf(statuses).map(noticeRemark),
     ...workWarningsOf(statuses).map(noticeRemark),
     ...conversionRemarksOf(statuses).map(noticeRemark),
     ...pendingChangeRemarks(statuses),

@@ -24,6 +24,17 @@ export interface PeerStatus extends PeerStatistics {
   readonly link: LinkReport | null;
 }
 
+/** The attachments that are neither erased nor expired, and what one replica's disk lacks of them. */
+export interface AttachmentStatus {
+  readonly count: number;
+  readonly bytes: number;
+  readonly missing: number;
+  /** Those of the missing that all other members lack too. */
+  readonly lost: number;
+  /** The damaged files that this process has found. */
+  readonly damaged: number;
+}
+
 /** The status of a running replica, for operators, metrics and tests. */
 export interface NodeStatus {
   /** The position in the epoch. */
@@ -62,6 +73,7 @@ export interface NodeStatus {
   readonly gate?: GateStatus | undefined;
   readonly store: StoreStatistics;
   readonly disk?: DiskSpace | null;
+  readonly attachments?: AttachmentStatus | undefined;
   /** Number of effects that wait for the disk. */
   readonly held: number;
   /** Counts of refused input from peers, under the key "<peer> <reason>". */

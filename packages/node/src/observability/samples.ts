@@ -19,6 +19,7 @@ export type MetricsSource = Pick<
   | "limit"
   | "store"
   | "disk"
+  | "attachments"
   | "clients"
   | "gate"
   | "held"
@@ -114,6 +115,31 @@ const HOST_READINGS: readonly Reading<MetricsSource>[] = [
     "limited_by_processor",
     "1 while the main thread is busy and links are not the limit",
     ({ limit }) => Number(limit === "processor"),
+  ],
+  [
+    "attachments",
+    "Attachments that are neither erased nor expired",
+    ({ attachments }) => attachments?.count ?? 0,
+  ],
+  [
+    "attachments_bytes",
+    "Size of the attachments that are neither erased nor expired",
+    ({ attachments }) => attachments?.bytes ?? 0,
+  ],
+  [
+    "attachments_missing",
+    "Accepted attachments that this replica has yet to fetch",
+    ({ attachments }) => attachments?.missing ?? 0,
+  ],
+  [
+    "attachments_lost",
+    "Missing attachments that all other members lack too",
+    ({ attachments }) => attachments?.lost ?? 0,
+  ],
+  [
+    "attachments_damaged_total",
+    "Files of attachments that were found damaged",
+    ({ attachments }) => attachments?.damaged ?? 0,
   ],
   ["disk_bytes", "Size of the data folder's file system", ({ disk }) => disk?.totalBytes ?? Number.NaN],
   [

@@ -17,7 +17,7 @@ import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 import type { GateStatus } from "./gate-status.ts";
 import type { LinkReport, ThroughputLimit } from "./link-report.ts";
-import type { NodeStatus, SignerInForce } from "./node-status.ts";
+import type { AttachmentStatus, NodeStatus, SignerInForce } from "./node-status.ts";
 
 /** The state of a peer, as one replica sees it. */
 export interface PeerReport {
@@ -162,6 +162,8 @@ export interface StatusReport
   readonly issuers?: readonly IssuerUsage[] | undefined;
   /** The disk of the data folder; null while unknown. Absent before version 0.5.0. */
   readonly disk?: DiskSpace | null;
+  /** Absent before the first upload. */
+  readonly attachments?: AttachmentStatus | undefined;
   /** Whether the native addon is in use. Absent before version 0.3.0. */
   readonly nativeCode?: boolean;
   /** Present if the replica has stopped because it differs from its peers. */
@@ -229,6 +231,7 @@ export function statusReport(
     issuers: core.issuers,
     outsideRealm: machine.outsideRealm,
     disk: status.disk ?? null,
+    attachments: status.attachments,
     conversions: (core.conversions ?? []).map(({ failures: _, ...counts }) => counts),
     instances,
     refused: Object.fromEntries(misbehaviour),

@@ -2,14 +2,18 @@ import { randomBytes } from "node:crypto";
 import { closeSync, createReadStream, openSync, readSync, rmSync, statSync } from "node:fs";
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import type { ObjectName } from "@destiny/client/attachments/object";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
 import { ExportError, FORMAT_NAME } from "@destiny/node/host/export/format";
 import { renameDurably } from "@destiny/system/files/replace-file";
+import { writeAllAt } from "@destiny/system/files/writing";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
+import { type AttachmentSupply, sectionBytesOf, writeAttachments } from "./exported-attachments.ts";
 import {
   collectVersions,
   encodeVersions,
+  MAGIC_WITH_ATTACHMENTS,
   MAGIC_WITH_VERSIONS,
   type VersionSupply,
 } from "./exported-versions.ts";
@@ -92,6 +96,11 @@ export function checkTarget(path: string): void {
     );
 }
 
+interface SaveOptions extends ReadOptions {
+  readonly versions: VersionSupply;
+  readonly attachments: AttachmentSupply;
+}
+
 /**
  * Verifies an export while writing it under a temporary name, which only its owner can read. The file gets
  * its name when it is complete and durable. After a failure the temporary file is deleted.
@@ -99,7 +108,7 @@ export function checkTarget(path: string): void {
 export async function saveExport(
   path: string,
   chunks: AsyncIterable<Uint8Array>,
-  options: ReadOptions & { readonly versions?: VersionSupply | undefined },
+  options: SaveOptions,
 ): Promise<ExportFacts> {
   const folder = dirname(resolve(path));
   const draft = join(folder, `.${basename(path)}-${toHex(randomBytes(4))}`);
@@ -107,10 +116,14 @@ export async function saveExport(
   const removeAtExit = (): void => rmSync(draft, { force: true });
   process.once("exit", removeAtExit);
   try {
-    const state = await readExport(writtenThrough(chunks, file, path), options);
+    let names: readonly ObjectName[] = [];
+    const onAttachmentsDue = (due: typeof names): void => {
+      names = due;
+    };
+    const state = await readExport(writtenThrough(chunks, file, path), { ...options, onAttachmentsDue });
     // Version files count only if they come from `options.versions`, which trusts no single replica.
     if (state.hasVersions) throw new ExportError("it has version files, which no replica sends");
-    const facts = options.versions ? await appendVersions(state, options.versions, file, path) : state;
+    const facts = await appendAfterState(state, names, options, { file, path });
     await withWriteAdvice(
       path,
       file.sync().then(() => renameDurably(draft, path, file.fd)),
@@ -123,18 +136,36 @@ export async function saveExport(
   }
 }
 
-async function appendVersions(
-  facts: ExportFacts,
-  supply: VersionSupply,
-  file: FileHandle,
-  path: string,
+/** Appends the attachments and the version files, and names the resulting format in the first line. */
+async function appendAfterState(
+  state: ExportFacts,
+  names: readonly ObjectName[],
+  options: SaveOptions,
+  { file, path }: { readonly file: FileHandle; readonly path: string },
 ): Promise<ExportFacts> {
-  const texts = await collectVersions(facts, supply);
-  if (texts.size === 0) return facts;
-  const bytes = encodeVersions(texts);
-  await withWriteAdvice(path, file.writeFile(bytes));
-  await withWriteAdvice(path, file.write(MAGIC_WITH_VERSIONS, 0, MAGIC_WITH_VERSIONS.length, 0));
-  return { ...facts, hasVersions: true, bytes: facts.bytes + bytes.length };
+  const texts = await collectVersions(state, options.versions);
+  if (texts.size + names.length === 0) return state;
+  const total = sectionBytesOf(names);
+  const end = {
+    length: state.bytes,
+    async append(bytes: Uint8Array): Promise<void> {
+      await withWriteAdvice(path, writeAllAt(file, bytes, end.length));
+      end.length += bytes.length;
+      if (end.length - state.bytes <= total) options.onProgress?.(end.length - state.bytes, total);
+    },
+    truncate(length: number): Promise<void> {
+      end.length = length;
+      return withWriteAdvice(path, file.truncate(length));
+    },
+  };
+  const attachments =
+    names.length === 0 ? undefined : await writeAttachments(names, options.attachments, end);
+  await end.append(encodeVersions(texts));
+  await withWriteAdvice(
+    path,
+    writeAllAt(file, attachments ? MAGIC_WITH_ATTACHMENTS : MAGIC_WITH_VERSIONS, 0),
+  );
+  return { ...state, hasVersions: true, attachments, bytes: end.length };
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { ObjectName } from "@destiny/client/attachments/object";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { EpochState } from "@destiny/core/replica/state/members/epoch-state";
@@ -17,11 +18,22 @@ import {
   MAGIC,
 } from "@destiny/node/host/export/format";
 import { KEPT_BYTES_MAX } from "@destiny/runtime/upgrades/approval/kept-versions";
-import { checkVersions, decodeVersions, MAGIC_WITH_VERSIONS } from "./exported-versions.ts";
+import {
+  type AttachmentSink,
+  type ExportedAttachments,
+  readAttachments,
+  sectionBytesOf,
+} from "./exported-attachments.ts";
+import {
+  checkVersions,
+  decodeVersions,
+  MAGIC_WITH_ATTACHMENTS,
+  MAGIC_WITH_VERSIONS,
+} from "./exported-versions.ts";
 import { checkHeader, type ExportHead } from "./header-check.ts";
 import { type NodeSink, TreeCheck } from "./tree-check.ts";
 
-/** Reports progress: `done` bytes of the state are verified, out of `total`. */
+/** Reports progress: `done` bytes of the state, and then of the attachments, are verified, out of `total`. */
 export type OnProgress = (done: number, total: number) => void;
 
 /** How an export is read. */
@@ -31,6 +43,9 @@ export interface ReadOptions {
   /** Called when the header is verified. May throw to refuse the export. */
   readonly onHead?: ((head: ExportHead) => void) | undefined;
   readonly sink?: NodeSink | undefined;
+  readonly attachmentSink?: AttachmentSink | undefined;
+  /** For what a replica sends, which ends with the state: takes the attachments that must yet be added. */
+  readonly onAttachmentsDue?: ((names: readonly ObjectName[]) => void) | undefined;
   readonly onProgress?: OnProgress | undefined;
   /**
    * Whether to stop once the header and the state's members are read. Most of the tree then stays unread and
@@ -44,10 +59,12 @@ export interface ExportFacts extends ExportHead {
   /** The bytes that were read. */
   readonly bytes: number;
   readonly hasVersions: boolean;
+  /** Undefined if the state lists none, and in a preview. */
+  readonly attachments?: ExportedAttachments | undefined;
 }
 
 /**
- * Reads and verifies an export in constant memory. Throws {@link ExportError} with a clause about the export:
+ * Reads and verifies an export as a stream. Throws {@link ExportError} with a clause about the export:
  * "it ends ...".
  */
 export async function readExport(
@@ -56,26 +73,49 @@ export async function readExport(
 ): Promise<ExportFacts> {
   const queue = new ByteQueue(chunks);
   try {
-    const hasVersions = await readFirstLine(queue);
+    const format = await readFirstLine(queue);
+    const hasVersions = format > 1;
     const head = await checkHeader(await readHeader(queue), options.cluster);
     options.onHead?.(head);
     const tree = new TreeCheck(head.state, options.sink);
     await readTree(queue, tree, options);
     const final = withFinalDescription(head, tree);
-    if (options.isPreview !== true && hasVersions) await readVersions(queue, final);
-    if (options.isPreview !== true && (await queue.fill(1)))
+    if (options.isPreview === true) return { ...final, hasVersions, bytes: queue.position };
+    const attachments = await readListed(queue, tree.attachments, format, options);
+    if (hasVersions) await readVersions(queue, final);
+    if (await queue.fill(1))
       throw new ExportError(`it has been changed: it goes on after its end at byte ${queue.position}`);
-    return { ...final, hasVersions, bytes: queue.position };
+    return { ...final, hasVersions, attachments, bytes: queue.position };
   } finally {
     await queue.close();
   }
 }
 
-/** Returns whether version files follow the tree. */
-async function readFirstLine(queue: ByteQueue): Promise<boolean> {
+async function readListed(
+  queue: ByteQueue,
+  names: readonly ObjectName[],
+  format: number,
+  { onAttachmentsDue, attachmentSink, onProgress }: ReadOptions,
+): Promise<ExportedAttachments | undefined> {
+  if (onAttachmentsDue !== undefined) return void onAttachmentsDue(names);
+  if (names.length === 0 && format < 3) return undefined;
+  if (names.length === 0 || format < 3)
+    throw new ExportError("it has been changed: its first line does not fit the attachments of its state");
+  const [start, total] = [queue.position, sectionBytesOf(names)];
+  const take = async (length: number): Promise<Uint8Array> => {
+    await requireBytes(queue, length);
+    onProgress?.(queue.position - start, total);
+    return queue.take(length);
+  };
+  return await readAttachments(names, take, attachmentSink);
+}
+
+/** Returns the format's number. */
+async function readFirstLine(queue: ByteQueue): Promise<number> {
   await queue.fill(MAGIC.length);
   const line = Buffer.from(queue.take(Math.min(queue.length, MAGIC.length)));
-  if (line.equals(MAGIC_WITH_VERSIONS)) return true;
+  if (line.equals(MAGIC_WITH_VERSIONS)) return 2;
+  if (line.equals(MAGIC_WITH_ATTACHMENTS)) return 3;
   if (!line.equals(MAGIC.subarray(0, line.length))) {
     const isLater = line.toString("latin1").startsWith(FORMAT_NAME);
     throw new ExportError(
@@ -84,7 +124,7 @@ async function readFirstLine(queue: ByteQueue): Promise<boolean> {
         : "it is no export of a cluster, or its first line has been changed",
     );
   }
-  return false;
+  return 1;
 }
 
 async function readVersions(queue: ByteQueue, { epochs }: ExportHead): Promise<void> {

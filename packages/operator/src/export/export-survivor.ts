@@ -10,10 +10,12 @@ import { epochOf, firstStateOf } from "@destiny/node/genesis/epoch";
 import { ExportError, type ExportHeader, wordSubjectOf } from "@destiny/node/host/export/format";
 import { anchorIn, chainOf, treeIn } from "@destiny/node/host/export/stored-state";
 import { digestOfTree, exportChunks, type StoredTree } from "@destiny/node/host/export/tree-frames";
+import { AttachmentFiles, isDamage } from "@destiny/node/store/attachments/attachment-files";
 import type { Store } from "@destiny/node/store/store";
 import { CarriedCode } from "./carried-code.ts";
 import { checkTarget, saveExport } from "./export-file.ts";
 import type { ExportFacts, OnProgress } from "./export-reader.ts";
+import { AbsentAttachment, type AttachmentSupply } from "./exported-attachments.ts";
 import type { VersionSupply } from "./exported-versions.ts";
 import { type Execution, replayLog } from "./replay-log.ts";
 import { type StoreCopy, withStoreCopy } from "./store-copy.ts";
@@ -54,11 +56,32 @@ export function exportSurvivor(
       }
     }
     const versions = versionsIn(configuration.directory, log);
-    return saveExport(out, chunks(), { onProgress, versions }).catch((error: unknown) => {
+    const attachments = attachmentsIn(configuration.dataDirectory, { log, signal });
+    return saveExport(out, chunks(), { onProgress, versions, attachments }).catch((error: unknown) => {
       if (!(error instanceof ExportError)) throw error;
       throw new ExportError(`what ${configuration.directory} holds is refused: ${error.message}`);
     });
   });
+}
+
+function attachmentsIn(
+  dir: string,
+  { log, signal }: Pick<SurvivorOptions, "log" | "signal">,
+): AttachmentSupply {
+  const files = new AttachmentFiles(dir);
+  return {
+    log,
+    async *piecesOf(name) {
+      signal?.throwIfAborted();
+      try {
+        yield* files.pieces(name);
+      } catch (error) {
+        if (!isDamage(error))
+          throw new ConfigurationError(`an attachment cannot be read: ${errorText(error)}`);
+        throw new AbsentAttachment(`its file in ${dir} is ${files.has(name.id) ? "damaged" : "missing"}`);
+      }
+    },
+  };
 }
 
 function versionsIn(dir: string, log: SurvivorOptions["log"]): VersionSupply {

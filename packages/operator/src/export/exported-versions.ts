@@ -21,6 +21,8 @@ import type { ExportHead } from "./header-check.ts";
 
 /** The first line of an export that has version files. */
 export const MAGIC_WITH_VERSIONS: Uint8Array = Buffer.from(`${FORMAT_NAME}2\n`);
+/** The first line of an export that has attachments before its version files. */
+export const MAGIC_WITH_ATTACHMENTS: Uint8Array = Buffer.from(`${FORMAT_NAME}3\n`);
 const NAME_BYTES_MAX = 64;
 const FILES_MAX = 65_536;
 
@@ -103,7 +105,8 @@ export function readExportedVersions(path: string): VersionTexts {
     return bytes;
   };
   try {
-    if (!read(0, MAGIC_WITH_VERSIONS.length).equals(MAGIC_WITH_VERSIONS)) return new Map();
+    const line = read(0, MAGIC_WITH_VERSIONS.length);
+    if (!line.equals(MAGIC_WITH_VERSIONS) && !line.equals(MAGIC_WITH_ATTACHMENTS)) return new Map();
     const { size } = fstatSync(file);
     const length = 4 + Math.min(new Reader(read(size - 4, 4)).u32(), KEPT_BYTES_MAX, size - 4);
     return decodeVersions(read(size - length, length));

@@ -1,10 +1,12 @@
 import { randomInt } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
+import { Transfers } from "@destiny/client/attachments/transfers";
 import type { Client } from "@destiny/client/calls/client";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { extendFrom } from "@destiny/client/epochs/epoch-follower";
 import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
+import { TransferLinks } from "@destiny/client/links/transfer-links";
 import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
@@ -14,6 +16,7 @@ import { fetchVersion } from "../changes/fetch-version.ts";
 import { download, type MinimumSpeed, SourceError } from "./download.ts";
 import { checkTarget, saveExport } from "./export-file.ts";
 import type { ExportFacts, OnProgress } from "./export-reader.ts";
+import { AttachmentFetcher, UnreachedAttachment } from "./fetch-attachments.ts";
 import type { ExportHead } from "./header-check.ts";
 import { requestCheckpoint } from "./request-checkpoint.ts";
 
@@ -115,7 +118,7 @@ class ExportFetcher {
       try {
         return await this.#downloadFrom(replica, patience);
       } catch (error) {
-        const isRefused = error instanceof ExportError;
+        const isRefused = error instanceof ExportError && !(error instanceof UnreachedAttachment);
         const failure = isRefused ? new SourceError(`its export is refused: ${error.message}`) : error;
         if (!(failure instanceof SourceError)) throw error;
         this.#recordFailure(replica.id, failure);
@@ -136,16 +139,38 @@ class ExportFetcher {
   }
 
   #downloadFrom(replica: ReplicaAddress, patience: MinimumSpeed): Promise<ExportFacts> {
-    const { administrator, out, slot, signal, onProgress, log } = this.#options;
+    const {
+      administrator,
+      out,
+      slot,
+      signal,
+      onProgress,
+      log,
+      rounds = MINIMUM_SPEED_BY_ROUND,
+    } = this.#options;
     const cluster = this.#chain.current;
     const key = openEd25519().keyFromSeed(administrator);
     const chunks = download(replica, { cluster: cluster.cluster, key, slot, minimumSpeed: patience, signal });
     const versions = { log, textOf: (epoch: Genesis) => this.#versionTextOf(epoch) };
+    const [links, ended] = [new TransferLinks((id) => cluster.replicas[id]), new AbortController()];
+    const fetcher = new AttachmentFetcher({
+      ...{
+        faults: cluster.faults,
+        first: replica.id,
+        rounds,
+        signal: AbortSignal.any([signal, ended.signal]),
+      },
+      transfers: new Transfers(cluster.cluster, key, links.exchange),
+    });
     return saveExport(out, chunks, {
       cluster,
       onProgress,
       versions,
+      attachments: { log, piecesOf: (name) => fetcher.piecesOf(name) },
       onHead: (head) => this.#checkHead(head),
+    }).finally(() => {
+      ended.abort();
+      links.close();
     });
   }
 

@@ -1,14 +1,17 @@
 import { constants } from "node:fs";
 import { copyFile, open } from "node:fs/promises";
 import { setTimeout } from "node:timers/promises";
+import type { ObjectName } from "@destiny/client/attachments/object";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { savedTree } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { AttachmentFiles } from "@destiny/node/store/attachments/attachment-files";
 import { dataPath, METADATA_KEYS, nodesPath } from "@destiny/node/store/file/layout";
 import type { StoredAccount } from "@destiny/node/store/file/unit";
 import { drawSalt } from "@destiny/node/store/open-log";
 import * as opening from "@destiny/node/store/opening";
 import { Store } from "@destiny/node/store/store";
 import { syncDirectory } from "@destiny/system/files/writing";
+import type { AttachmentSink } from "./exported-attachments.ts";
 import type { NodeSink } from "./tree-check.ts";
 
 /**
@@ -16,8 +19,12 @@ import type { NodeSink } from "./tree-check.ts";
  */
 const WAITING_BYTES_MAX = 12_582_912;
 
-/** Gives all nodes of a tree to `sink`, and awaits `pace` after about a megabyte. */
-export type TreeSource = (sink: NodeSink, pace: () => Promise<void>) => Promise<unknown>;
+/** Gives all nodes of a tree to `sink` and then the attachments, and awaits `pace` after about a megabyte. */
+export type TreeSource = (
+  sink: NodeSink,
+  pace: () => Promise<void>,
+  attachments?: AttachmentSink,
+) => Promise<unknown>;
 
 /**
  * Makes the stores of a new cluster, with a tree as the checkpoint of slot 0. Replica i gets the folder at
@@ -29,19 +36,23 @@ export async function writeFirstStores(
   source: TreeSource,
 ): Promise<void> {
   if (first === undefined) return;
-  await writeFirstStore(first, { cluster, replica: 0 }, source);
+  const names = await writeFirstStore(first, { cluster, replica: 0 }, source);
   const copies = await Promise.allSettled(
-    others.map((dir, index) => copyStore(first, dir, opening.identityOf(cluster, index + 1))),
+    others.map(async (dir, index) => {
+      await copyStore(first, dir, opening.identityOf(cluster, index + 1));
+      const [from, to] = [new AttachmentFiles(first), new AttachmentFiles(dir)];
+      for (const name of names) await to.write(name.id, from.pieces(name));
+    }),
   );
   for (const copy of copies) if (copy.status === "rejected") throw copy.reason;
 }
 
-/** Makes one replica's store of a new cluster, with a tree as the checkpoint of slot 0. */
+/** Makes one replica's store of a new cluster, with a tree as the checkpoint of slot 0. Returns its attachments. */
 export async function writeFirstStore(
   dir: string,
   owner: { readonly cluster: Digest; readonly replica: number },
   source: TreeSource,
-): Promise<void> {
+): Promise<ObjectName[]> {
   let failure: Error | undefined;
   const failed = (error: Error): void => {
     failure = error;
@@ -59,7 +70,12 @@ export async function writeFirstStore(
       store.nodes.write(last, record);
       return last;
     };
-    await source(sink, () => until(() => store.statistics().pendingBytes <= WAITING_BYTES_MAX));
+    const [files, names] = [new AttachmentFiles(dir), [] as ObjectName[]];
+    const pace = (): Promise<void> => until(() => store.statistics().pendingBytes <= WAITING_BYTES_MAX);
+    await source(sink, pace, (name, pieces) => {
+      names.push(name);
+      return files.write(name.id, pieces);
+    });
     const none = new Uint8Array(0);
     store.saveCheckpoint({
       seq: 0,
@@ -68,6 +84,7 @@ export async function writeFirstStore(
       ...savedTree(none, last, { end: last + 1, dropped: [] }),
     });
     await until(() => store.loadCheckpoint() !== undefined);
+    return names;
   } finally {
     await store.close();
   }

@@ -93,7 +93,8 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
       keepsRevisions(from.genesis) && !options.newRevisions
         ? at
         : { ...at, restoredAt: timeOfRestore(options.restoredAt) },
-    source: (sink, pace) => readExportFile(file, { onHead, sink, pace, onProgress, signal }),
+    source: (sink, pace, attachmentSink) =>
+      readExportFile(file, { onHead, sink, attachmentSink, pace, onProgress, signal }),
   };
 }
 

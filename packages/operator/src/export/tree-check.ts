@@ -1,4 +1,6 @@
+import type { ObjectName } from "@destiny/client/attachments/object";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { attachmentIn, isKept } from "@destiny/core/replica/state/attachments/attachment-records";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { type ChildSummary, decodeBranch, spanOf } from "@destiny/core/state-tree/node";
 import { type Entry, entriesOf } from "@destiny/core/state-tree/page-bytes";
@@ -22,11 +24,13 @@ interface OpenBranch {
 
 /**
  * Verifies the nodes of a tree in the order of an export. Memory holds only the branches above the current
- * node.
+ * node, and the ids of attachments.
  */
 export class TreeCheck {
   /** The entries of the state that hold the roster and the pending change. */
   readonly members: Entry[] = [];
+  /** The attachments whose bytes the cluster keeps. */
+  readonly attachments: ObjectName[] = [];
   readonly #root: Pick<ChildSummary, "digest" | "depth" | "isBranch">;
   readonly #sink: NodeSink | undefined;
   readonly #openBranches: OpenBranch[] = [];
@@ -73,11 +77,19 @@ export class TreeCheck {
     return root?.children[root.ids.length];
   }
 
-  #addPage(bytes: Uint8Array): void {
+  /** The entries of one part in the next page. */
+  #entriesIn(page: Uint8Array, part: Part): Entry[] {
     const { cell, depth } = this.#childOfRoot as ChildSummary;
-    if (cell <= Part.Members && Part.Members < cell + spanOf(0, depth))
-      for (const entry of entriesOf(bytes.slice()))
-        if (entry.key[0] === Part.Members) this.members.push(entry);
+    if (part < cell || part >= cell + spanOf(0, depth)) return [];
+    return [...entriesOf(page.slice())].filter(({ key }) => key[0] === part);
+  }
+
+  #addPage(bytes: Uint8Array): void {
+    this.members.push(...this.#entriesIn(bytes, Part.Members));
+    for (const { key, value } of this.#entriesIn(bytes, Part.Attachments)) {
+      const record = attachmentIn(key.subarray(1), value);
+      if (record !== undefined && isKept(record)) this.attachments.push({ id: record.id, size: record.size });
+    }
     this.#pageBytes += bytes.length;
     let id = this.#sink?.(bytes) ?? 0;
     for (let parent = this.#openBranches.at(-1); parent !== undefined; parent = this.#openBranches.at(-1)) {

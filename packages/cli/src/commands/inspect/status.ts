@@ -4,6 +4,7 @@ import { memberOf } from "@destiny/node/genesis/epoch";
 import { historyOf } from "@destiny/node/genesis/history-readers";
 import { ownersIn } from "@destiny/node/genesis/owners";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
+import { attachmentWarningsOf } from "@destiny/node/live/attachment-warnings";
 import { clientWarningsOf } from "@destiny/node/live/client-warnings";
 import { failuresOf } from "@destiny/node/live/cluster-view";
 import { conversionRemarksOf } from "@destiny/node/live/conversion-remarks";
@@ -176,6 +177,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
       ...gateRemarksOf(reports, genesis.admission.names).map(printable),
       ...timeWarningsOf(reports),
       ...quotaWarningsOf(reports),
+      ...attachmentWarningsOf(reports),
       ...workWarningsOf(reports).map(printable),
     ])
       printLine(line);

@@ -125,7 +125,8 @@ async function verifyExport(file: string, cluster: ClusterDescription, json: boo
       readExportFile(file, { cluster, onProgress }),
     );
     if (json) return printJson({ valid: true, type: "export", ...factsOfExport(facts), bytes: facts.bytes });
-    printLine(`valid: a whole, unchanged export of this cluster, of ${inMegabytes(facts.bytes)}`);
+    const kind = facts.attachments?.absent ? "an incomplete" : "a whole, unchanged";
+    printLine(`valid: ${kind} export of this cluster, of ${inMegabytes(facts.bytes)}`);
     printLine(formatPairs(rowsOfExport(facts)));
   } catch (error) {
     if (!(json && error instanceof ExportError)) throw error;

@@ -9,6 +9,8 @@ import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 /** What a driver needs of a replica to store and serve attachments. */
 export interface ReplicaAttachments {
   readonly table: AttachmentTable;
+  /** Whether this key may call the cluster now. */
+  admits(key: Digest): boolean;
   /** Whether the caller of this key has announced the attachment, which is neither erased nor expired. */
   mayUpload(key: Digest, id: Digest): boolean;
   /** Runs the service's decision on this replica's state. Null if the key may download. */
@@ -28,6 +30,7 @@ export function attachmentsOf(
   if (table === undefined) return undefined;
   return {
     table,
+    admits: (key) => queries.admits(key),
     mayUpload(key, id) {
       const record = table.get(id);
       return record?.uploader === (users?.callerOf(key) ?? key) && !isGone(record) && queries.admits(key);

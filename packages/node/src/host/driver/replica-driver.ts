@@ -241,6 +241,11 @@ export class ReplicaDriver<R extends Driven> {
     this.#step(() => this.replica.sayReady?.(request));
   }
 
+  /** Runs an event that calls the replica. */
+  run(event: () => void): void {
+    this.#step(event);
+  }
+
   /** Passes clients' certified reads to the replica. */
   get reads(): ReadHandler {
     return {

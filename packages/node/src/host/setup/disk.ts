@@ -22,6 +22,7 @@ import { type Genesis, instanceCountOf, preambleOf } from "../../genesis/genesis
 import { bindSubsystem, canReadmit, checkOwnSigner } from "../../genesis/open-schemes.ts";
 import { dataPath } from "../../store/file/layout.ts";
 import { Store, type StoreOptions } from "../../store/store.ts";
+import { AttachmentHost } from "../attachments/attachment-host.ts";
 import { EmbeddedFolder, pastOfSigner } from "../signer/embedded-folder.ts";
 import { EmbeddedSubsystem } from "../signer/embedded-subsystem.ts";
 import { awaitOwnSigner } from "../signer/external-signer.ts";
@@ -35,11 +36,12 @@ const JOINED_AS_FILE = "joined-as";
 const DAMAGE_WARNING =
   "stored data cannot be read, and is not served to others. The replica goes on: check its disk";
 
-/** A machine's store and trusted signer, which stay open from one epoch to the next. */
+/** A machine's store, attachments and trusted signer, which stay open from one epoch to the next. */
 export interface Disk {
   readonly store: Store;
   readonly signer: TrustedSubsystem;
   readonly past: SignerPast;
+  readonly attachments: AttachmentHost;
   close(): Promise<void>;
 }
 
@@ -87,7 +89,10 @@ export async function openDisk(
     });
     parts.onStop(() => store.close());
     const { past, attach } = present(found, "the signer that the store has asked for");
-    return { store, signer: await attach(store), past, close: () => parts.stop() };
+    const { dataDirectory } = configuration;
+    const attachments = new AttachmentHost({ ...options, cluster: preamble.cluster, dataDirectory, failed });
+    parts.onStop(() => attachments.close());
+    return { store, signer: await attach(store), past, attachments, close: () => parts.stop() };
   } catch (error) {
     await parts.stop();
     throw error;

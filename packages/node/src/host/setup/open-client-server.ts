@@ -30,7 +30,7 @@ type Reporter = Pick<Refusals, "report">;
 /** Opens the port for clients, which answers questions about epochs in every role. */
 export function openClientPort(
   configuration: ReplicaConfiguration,
-  servers: Pick<ClientPortOptions, "epochs" | "backfill">,
+  servers: Pick<ClientPortOptions, "epochs" | "backfill" | "transfers">,
   refusals: Reporter,
 ): Promise<ClientPort> {
   return ClientPort.open({ ...portOptionsOf(configuration, refusals), ...servers });

@@ -1,4 +1,5 @@
 import type { TLSSocket, TlsOptions } from "node:tls";
+import { TRANSFER_PROTOCOL } from "@destiny/client/attachments/transfer-messages";
 import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
 import { CLIENT_PROTOCOLS, FOLLOWING_PROTOCOLS } from "@destiny/client/links/client-protocols";
@@ -111,6 +112,8 @@ export class ClientPort {
     } else if (protocol === EPOCH_PROTOCOL) this.#epochs?.answer(socket);
     else if (protocol === BACKFILL_PROTOCOL)
       (this.#options.backfill ?? (() => socket.destroy()))(socket, admitted);
+    else if (protocol === TRANSFER_PROTOCOL)
+      (this.#options.transfers ?? (() => socket.destroy()))(socket, admitted);
     else if (this.#receiver === undefined) this.#holdUntilServed(socket, admitted);
     else this.#receiver(socket, admitted);
   }
@@ -135,7 +138,7 @@ export class ClientPort {
   }
 }
 
-const PROTOCOLS_WITHOUT_EPOCHS = [EXPORT_PROTOCOL, BACKFILL_PROTOCOL, ...CLIENT_PROTOCOLS];
+const PROTOCOLS_WITHOUT_EPOCHS = [EXPORT_PROTOCOL, BACKFILL_PROTOCOL, TRANSFER_PROTOCOL, ...CLIENT_PROTOCOLS];
 /** The ALPN protocols in the order of preference. */
 const ALL_PROTOCOLS = [EPOCH_PROTOCOL, ...FOLLOWING_PROTOCOLS, ...PROTOCOLS_WITHOUT_EPOCHS];
 

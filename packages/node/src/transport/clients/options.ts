@@ -172,6 +172,8 @@ export interface ClientPortOptions {
   readonly epochs?: EpochSource | undefined;
   /** Takes the connections that have chosen {@link BACKFILL_PROTOCOL}, also while no replica runs. */
   readonly backfill?: ((socket: TLSSocket, admitted: () => void) => void) | undefined;
+  /** Likewise for the connections that carry attachments. */
+  readonly transfers?: ClientPortOptions["backfill"];
   /** Reports a client's fault. `client` is undefined if the connection has not completed a hello. */
   readonly report: (fault: ClientFault, client: Digest | undefined) => void;
 }

@@ -1,0 +1,166 @@
+import { randomUUID } from "node:crypto";
+import { createReadStream, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { open, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import {
+  type ByteParts,
+  CHUNK_BYTES,
+  FalseBytesError,
+  type ObjectName,
+  ObjectVerifier,
+  objectBytes,
+  pieceCount,
+  pieceOffset,
+  verifiedPieces,
+} from "@destiny/client/attachments/object";
+import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
+import type { KeeperProgress } from "@destiny/core/replica/attachments/keeper-devices";
+import { toHex } from "@destiny/core/wire/hex";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { renameInBackground } from "@destiny/system/files/replace-file";
+import { syncDirectory, syncPath } from "@destiny/system/files/writing";
+import { Draft } from "./draft.ts";
+
+const DRAFTS = "drafts";
+const DAMAGED = ".damaged";
+const PROGRESS = "progress.json";
+
+/**
+ * The folder `attachments` of a data folder. Each attachment's object is one file, `XX/ID`, so that deleting
+ * the file leaves the bytes in no other. A file gets that name when it is whole and durable.
+ */
+export class AttachmentFiles {
+  readonly #folder: string;
+  readonly #drafts = new Set<Draft>();
+
+  /** Creates nothing before the first write. */
+  constructor(dataDirectory: string) {
+    this.#folder = join(dataDirectory, "attachments");
+  }
+
+  /** Deletes the drafts of an earlier process. Call it under the data folder's lock. */
+  removeLeftDrafts(): void {
+    rmSync(join(this.#folder, DRAFTS), { recursive: true, force: true });
+  }
+
+  has(id: Digest): boolean {
+    return existsSync(this.#pathOf(id));
+  }
+
+  /** A crash may have come between a file's rename and the sync of its name. */
+  async hasDurably(id: Digest): Promise<boolean> {
+    if (!this.has(id)) return false;
+    await syncPath(dirname(this.#pathOf(id)));
+    return true;
+  }
+
+  /** Renames a damaged file, so that it counts as missing after a restart too. It may be the last copy. */
+  setAside(id: Digest): Promise<void> {
+    return renameInBackground(this.#pathOf(id), this.#pathOf(id) + DAMAGED);
+  }
+
+  /** Begins an object's file. The caller verifies what it writes, and discards the draft in the end. */
+  draft(id: Digest): Draft {
+    return this.#draftOf(this.#pathOf(id));
+  }
+
+  /** Stores a whole object, whose pieces the caller has verified. */
+  async write(id: Digest, pieces: ByteParts): Promise<void> {
+    await this.draft(id).fill(pieces);
+    await rm(this.#pathOf(id) + DAMAGED, { force: true });
+  }
+
+  /** Consecutive pieces; null if the object has no such pieces. Rejects if they are missing or damaged. */
+  async read(id: Digest, first: number, count: number): Promise<Uint8Array | null> {
+    const file = await open(this.#pathOf(id), "r");
+    try {
+      const size = contentBytesOf((await file.stat()).size);
+      const verifier = new ObjectVerifier({ id, size });
+      const read = async (from: number, to: number): Promise<Uint8Array> => {
+        const bytes = new Uint8Array(pieceOffset(size, to) - pieceOffset(size, from));
+        await file.read(bytes, 0, bytes.length, pieceOffset(size, from));
+        verifier.verify(from, bytes);
+        return bytes;
+      };
+      const isInside = first + count <= pieceCount(size);
+      if (first > 0 || !isInside) await read(0, 1);
+      return isInside ? await read(first, first + count) : null;
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** All pieces of an object. Throws if the file is missing or damaged. */
+  async *pieces(name: ObjectName): AsyncGenerator<Uint8Array> {
+    yield* verifiedPieces(name, createReadStream(this.#pathOf(name.id)));
+  }
+
+  /** Reads the whole file. Rejects after a failure that says nothing about the file, such as EMFILE. */
+  async isIntact(name: ObjectName): Promise<boolean> {
+    try {
+      for await (const _ of this.pieces(name));
+      return true;
+    } catch (error) {
+      if (isDamage(error)) return false;
+      throw error;
+    }
+  }
+
+  /** Durably deletes these objects, and their drafts. */
+  async remove(ids: Iterable<Digest>): Promise<void> {
+    const paths = new Set([...ids].map((id) => this.#pathOf(id)));
+    for (const draft of this.#drafts) if (paths.has(draft.target)) await draft.discard();
+    for (const path of paths) for (const end of ["", DAMAGED]) await rm(path + end, { force: true });
+    for (const folder of new Set([...paths].map(dirname))) if (existsSync(folder)) await syncPath(folder);
+  }
+
+  /** What {@link saveProgress} has written; undefined if that is lost or damaged. */
+  loadProgress(): KeeperProgress | undefined {
+    const saved = unlessFailing(() => JSON.parse(readFileSync(join(this.#folder, PROGRESS), "utf8")));
+    return saved?.progress && saved.checksum === checksumOf(saved.progress) ? saved.progress : undefined;
+  }
+
+  /** Records how far the files match the table. The record is in their folder, so it is lost with them. */
+  saveProgress(progress: KeeperProgress): Promise<void> {
+    const text = JSON.stringify({ progress, checksum: checksumOf(progress) });
+    return this.#draftOf(join(this.#folder, PROGRESS)).fill([Buffer.from(text)]);
+  }
+
+  /** Discards all drafts. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#drafts].map((draft) => draft.discard()));
+  }
+
+  #pathOf(id: Digest): string {
+    const name = toHex(id);
+    return join(this.#folder, name.slice(0, 2), name);
+  }
+
+  #draftOf(target: string): Draft {
+    const path = join(this.#folder, DRAFTS, randomUUID());
+    for (const folder of [this.#folder, dirname(path), dirname(target)]) {
+      if (existsSync(folder)) continue;
+      mkdirSync(folder, { mode: 0o700 });
+      syncDirectory(dirname(folder));
+    }
+    const draft: Draft = new Draft(path, target, () => this.#drafts.delete(draft));
+    this.#drafts.add(draft);
+    return draft;
+  }
+}
+
+/** Whether a read has failed because the file is missing or damaged. */
+export function isDamage(error: unknown): boolean {
+  return error instanceof FalseBytesError || ["ENOENT", "EIO", "EBADMSG"].includes(Object(error).code);
+}
+
+function checksumOf(progress: KeeperProgress): string {
+  return toHex(digestOf(Buffer.from(JSON.stringify(progress))));
+}
+
+/** The inverse of `objectBytes`. The id covers the size, so a file of a wrong length fails its verification. */
+function contentBytesOf(fileBytes: number): number {
+  const rest = fileBytes - objectBytes(0);
+  return Math.max(0, rest - Math.ceil(rest / (CHUNK_BYTES + DIGEST_BYTES)) * DIGEST_BYTES);
+}
