@@ -238,6 +238,7 @@ export const gatewayFolders = [
   "relay",
   "backend",
   "store",
+  "attachments",
   "openapi",
   "sign-in",
   "etcd",

@@ -10,6 +10,7 @@ const packages = dirname(here);
 const replaced = (name) => join(here, "src/browser/replaced", name);
 
 const MODULES = new Map([
+  ["client/src/attachments/local-files.ts", replaced("local-files.ts")],
   ["client/src/links/link-pool.ts", replaced("no-link-pool.ts")],
   ["crypto/src/bls/open.ts", replaced("open-bls.ts")],
   ["crypto/src/hash/sha256.ts", replaced("sha256.ts")],

@@ -56,6 +56,8 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   lease: async () => (await import("./commands/store/lease.ts")).leaseCommand(),
   lock: async () => (await import("./commands/store/lock.ts")).lockCommand(),
   call: async () => (await import("./commands/service/call.ts")).callCommand(),
+  upload: async () => (await import("./commands/service/upload.ts")).uploadCommand(),
+  download: async () => (await import("./commands/service/download.ts")).downloadCommand(),
   import: async () => (await import("./commands/service/import.ts")).importCommand(),
   events: async () => (await import("./commands/service/events.ts")).eventsCommand(),
   verify: async () => (await import("./commands/inspect/verify.ts")).verifyCommand(),

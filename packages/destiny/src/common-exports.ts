@@ -19,6 +19,11 @@ export type {
 export { type EventKind, event } from "@destiny/core/service/calling/event-kinds";
 export { type SealedSchema, sealed } from "@destiny/core/service/calling/sealed";
 export {
+  type SealedAttachment,
+  type SealedAttachmentSchema,
+  sealedAttachment,
+} from "@destiny/core/service/calling/sealed-attachment";
+export {
   type CollectionDeclaration,
   type CollectionOf,
   collection,
@@ -59,6 +64,14 @@ export type {
 export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/values/refusal";
 export type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 export type { Attachment } from "@destiny/core/wire/attachments";
+export type {
+  Download,
+  DownloadOptions,
+  SealedUploadOptions,
+  TransferOptions,
+  UploadOptions,
+  UploadSource,
+} from "./attachments/types.ts";
 export type { Call, Proven } from "./call.ts";
 export type { ConnectedUser } from "./connected-user.ts";
 export type { Connection } from "./connection.ts";

@@ -10,8 +10,18 @@ import type { SealedSchema } from "@destiny/core/service/calling/sealed";
 import type { DefinedService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { ExpectedLabel, Sealed, SealedGrant } from "@destiny/core/service/values/declared/sealed-value";
+import type { SealedAttachment } from "@destiny/core/service/calling/sealed-attachment";
+import type { Attachment } from "@destiny/core/wire/attachments";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { download, grantAttachment, upload } from "./attachments/transfer-calls.ts";
+import type {
+  Download,
+  DownloadOptions,
+  SealedUploadOptions,
+  UploadOptions,
+  UploadSource,
+} from "./attachments/types.ts";
 import type { Call } from "./call.ts";
 import type { ConnectedUser } from "./connected-user.ts";
 import type { EmittedEvent } from "./emitted-event.ts";
@@ -197,6 +207,29 @@ export class Connection extends Store implements Sealing {
       return prepare();
     };
     return execute(this.#transport, checkAndPrepare, reading, options);
+  }
+
+  /**
+   * Stores bytes at the replicas, outside the history. Gives the reference when enough replicas have them. The
+   * upload expires unless a command of the same caller takes the reference within an hour.
+   */
+  upload(source: UploadSource, options: SealedUploadOptions): Promise<SealedAttachment>;
+  upload(source: UploadSource, options?: UploadOptions): Promise<Attachment>;
+  upload(source: UploadSource, options?: UploadOptions): Promise<Attachment> {
+    return upload(this.#transport, source, options);
+  }
+
+  /** Reads an attachment, and opens a sealed one: `await db.download(reference).save("terms.pdf")`. */
+  download(reference: Attachment | SealedAttachment, options?: DownloadOptions): Download {
+    return download(this.#transport, reference, options);
+  }
+
+  /** Lets further readers open a sealed attachment, once a command has passed the grant to `addReaders`. */
+  grantAttachment(
+    reference: SealedAttachment,
+    options: SealOptions,
+  ): Promise<SealedGrant> {
+    return grantAttachment(this.#transport, reference, options);
   }
 
   /** Ends the connection. Calls that have not settled reject with the code `CLOSED`. */

@@ -1,3 +1,4 @@
+import { AttachmentError } from "@destiny/client/attachments/attachment-error";
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import {
   BadCursorError,
@@ -101,6 +102,8 @@ export type ErrorCode =
   | "BAD_SEALED_VALUE"
   /** A reader's organisation has no sealing key, or the connection has no way to open sealed values. */
   | "NO_SEALING_KEY"
+  /** The attachment was erased or has expired, or no command has taken it. */
+  | "NO_ATTACHMENT"
   /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
   | "LEASE_NOT_FOUND"
   /**
@@ -232,6 +235,7 @@ type Described = readonly [code: ErrorCode, advice: string, mayHaveExecuted?: bo
 function describe(error: unknown): Described | undefined {
   if (error instanceof UserRefusedError)
     return [USER_CODES[error.reason] ?? "BAD_CERTIFICATE", "", error.sent];
+  if (error instanceof AttachmentError) return [ATTACHMENT_CODES[error.reason], ""];
   if (error instanceof RemovedError) return ["NOT_ADMITTED", "", true];
   if (error instanceof DeadlineError) {
     return error.sent
@@ -277,6 +281,15 @@ const USER_CODES: Partial<Record<UserErrorReason, ErrorCode>> = {
   "too-many-keys": "LIMIT_EXCEEDED",
   "too-many-user-keys": "LIMIT_EXCEEDED",
   "too-many-changes": "LIMIT_EXCEEDED",
+  unsupported: "UNSUPPORTED",
+};
+
+const ATTACHMENT_CODES: Readonly<Record<AttachmentError["reason"], ErrorCode>> = {
+  absent: "NO_ATTACHMENT",
+  forbidden: "FORBIDDEN",
+  invalid: "BAD_ARGUMENT",
+  "too-large": "BAD_ARGUMENT",
+  timeout: "TIMEOUT",
   unsupported: "UNSUPPORTED",
 };
 

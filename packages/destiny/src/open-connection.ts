@@ -1,5 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
 import { sealingAccessOf } from "@destiny/client/calls/client-sealing";
+import { attachmentsOf } from "@destiny/client/calls/client-attachments";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import { signOut } from "@destiny/client/calls/open-user";
@@ -116,6 +117,7 @@ function transportOf(client: Client, surroundings: Surroundings, options: Common
       newest: (signal) => held.behind(readNewestEvent(client.reader, { signal })),
     },
     subscriptions: subscriptionsOf(client),
+    attachments: { timeoutMillis, client: () => attachmentsOf(client) },
     issuer: {
       id: toHex(surroundings.cluster.cluster),
       withLineage: (reply) => client.withLineage(reply),

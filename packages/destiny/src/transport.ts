@@ -1,3 +1,4 @@
+import type { AttachmentAccess } from "@destiny/client/attachments/references";
 import { resultOf } from "@destiny/client/calls/operation-result";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Subscriber } from "@destiny/client/live/subscription";
@@ -69,6 +70,7 @@ export interface Transport {
   readonly id: string;
   /** Present for a certified key. */
   readonly user?: { certificate(): ConnectedUser; signOut(): Promise<void> } | undefined;
+  readonly attachments?: { readonly timeoutMillis: number; client(): AttachmentAccess["attachments"] };
   readonly events?: EventAccess;
   readonly subscriptions?: { subscribe(operation: Uint8Array, subscriber: Subscriber): () => void };
   readonly issuer?: ReceiptIssuer;

@@ -18,6 +18,7 @@ import { subscribeRoute } from "./subscribe-route.ts";
 export const CALL_PREFIX = "/call/";
 export const OPENAPI_PATH = "/openapi.json";
 const SUBSCRIBE_PREFIX = "/subscribe/";
+const ATTACHMENTS_PATH = /^\/attachments(\/|$)/;
 const EVENTS_PATH = "/events";
 const DESCRIPTION_PATHS = ["/", "/call", OPENAPI_PATH];
 
@@ -31,6 +32,7 @@ export function isDataPath(path: string): boolean {
   return (
     isStorePath(path) ||
     path === EVENTS_PATH ||
+    ATTACHMENTS_PATH.test(path) ||
     path.startsWith(SUBSCRIBE_PREFIX) ||
     path.startsWith(`${RECEIPTS_PATH}/`)
   );
@@ -54,10 +56,14 @@ export function dataRoute(request: IncomingMessage, context: RouteContext): Prom
 
 /** Whether a repeat does no harm and needs a new answer. A repeated request for a lock goes on waiting. */
 function isRepeatable({ method }: IncomingMessage, path: string): boolean {
-  return method === "GET" || method === "HEAD" || path.startsWith("/locks/");
+  return method === "GET" || method === "HEAD" || path.startsWith("/locks/") || ATTACHMENTS_PATH.test(path);
 }
 
 function routePath(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
+  if (ATTACHMENTS_PATH.test(path))
+    return import("./attachments/attachment-routes.ts").then(({ attachmentRoute }) =>
+      attachmentRoute(request, path.replace(ATTACHMENTS_PATH, ""), context),
+    );
   return isStorePath(path) ? storeRoute(request, path, context) : otherRoute(request, path, context);
 }
 

@@ -1,5 +1,5 @@
 import type { GatewayBackend } from "./backend/backend.ts";
-import type { ServiceFacts } from "./backend/service-facts.ts";
+import { type ServiceFacts, takesAttachments } from "./backend/service-facts.ts";
 
 const KEY_ROUTES_HELP = `  PUT    /kv/KEY    sets the value to the body, any bytes up to 262080     201 new, 204 replaced
   GET    /kv/KEY    the value, as of all commands answered before          200, or 404 if there is none
@@ -13,6 +13,9 @@ const STATUS_ROUTES_HELP = `  GET    /status    how this process is, as JSON
   GET    /readyz    whether the process can serve                          200, or 503 with the reasons
 `;
 const RELAY_ROUTE_HELP = `  POST   /relay     for pages that verify answers themselves: import "destiny/browser"
+`;
+const ATTACHMENT_ROUTES_HELP = `  POST   /attachments            uploads the body, and gives its reference
+  GET    /attachments/ID?size=N  downloads an attachment
 `;
 const FURTHER_STORE_ROUTES_HELP = `  GET    /kv/KEY?revisions                   the value with its revisions, as JSON
   GET    /kv?prefix=&from=&to=&limit=&after= one page of a range; also &keysOnly and &reverse
@@ -48,7 +51,8 @@ type Traits = Pick<GatewayBackend, "isStandalone" | "token" | "tls" | "hasSignIn
 /** The response text of `GET /`. */
 export function helpText(service: ServiceFacts, { isStandalone, token, tls, hasSignIn }: Traits): string {
   const what = service.kind === "store" ? "a replicated key-value store" : formatServiceName(service);
-  const others = STATUS_ROUTES_HELP + RELAY_ROUTE_HELP;
+  const others =
+    (takesAttachments(service) ? ATTACHMENT_ROUTES_HELP : "") + STATUS_ROUTES_HELP + RELAY_ROUTE_HELP;
   const routes =
     service.kind === "store"
       ? storeRoutesHelp(service, isStandalone ? others : PROOF_ROUTE_HELP + others)

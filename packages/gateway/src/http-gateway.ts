@@ -4,6 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { RELAY_SOCKET } from "@destiny/core/wire/clients/relayed";
 import type { Address } from "@destiny/signer/connection/address";
 import { listen } from "@destiny/system/network/listen";
+import { hasSlowBody } from "./attachments/slow-bodies.ts";
 import { Acceptor } from "./http/acceptor.ts";
 import { type Answer, errorAnswer } from "./http/answer.ts";
 import type { BearerToken } from "./http/bearer-token.ts";
@@ -312,6 +313,7 @@ export class HttpGateway {
   }
 
   #onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {
+    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && hasSlowBody(socket)) return;
     const response = this.#responses.get(socket);
     const midway = response?.headersSent === true && !response.writableFinished;
     // An error response was already sent. Further input is read and discarded.

@@ -1,9 +1,10 @@
 import type { IncomingMessage } from "node:http";
+import { TRANSFER_BYTES_MAX, TRANSFER_PATH } from "@destiny/client/attachments/transfer-messages";
 import { RELAY_SOCKET } from "@destiny/core/wire/clients/relayed";
 import type { WebSocket } from "ws";
 import { type Answer, BYTES_TYPE, methodNotAllowedError } from "./http/answer.ts";
 import { readBody } from "./http/read-body.ts";
-import { pathOf, refuseQuery } from "./http/target.ts";
+import { pathOf, refuseQuery, wholeNumberOf } from "./http/target.ts";
 import { addressOf } from "./http/trusted-proxies.ts";
 import { asksForWebSocket, offeredBytes, webSocketUpgrade } from "./http/web-socket.ts";
 import type { ClientRelays, OpenRelay } from "./relay/client-relays.ts";
@@ -29,6 +30,12 @@ export async function relayRoute(request: IncomingMessage, relays: ClientRelays)
     return { status: 101, headers: {}, body: "", upgrade };
   }
   if (request.method !== "POST") throw methodNotAllowedError("POST");
+  if (path.startsWith(TRANSFER_PATH)) {
+    const replica = wholeNumberOf("replica", path.slice(TRANSFER_PATH.length)) ?? 0;
+    const sent = await readBody(request, TRANSFER_BYTES_MAX, "A request of a transfer");
+    const body = await relays.transfers.pass(replica, sent, request.socket, addressOf(request));
+    return { status: 200, headers: BYTES_TYPE, body };
+  }
   if (path !== RELAY_PATH) {
     relays.send(path.slice(RELAY_PATH.length + 1), await readBody(request, RELAYED_BYTES_MAX));
     return { status: 204, headers: {}, body: "" };

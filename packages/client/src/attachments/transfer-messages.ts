@@ -11,6 +11,8 @@ import { CHUNK_BYTES } from "./object.ts";
 
 /** The ALPN name of a connection to the client port that carries the bytes of attachments. */
 export const TRANSFER_PROTOCOL = "destiny-transfer/1";
+/** A page posts a request to this path of a gateway, followed by the replica's number. */
+export const TRANSFER_PATH = "/relay/transfer/";
 /** The most pieces in one request or answer. */
 export const PIECES_MAX = 4;
 /** The most replicas to which a `put` is passed on. */

@@ -28,7 +28,12 @@ const PATIENCE_MILLIS = 10_000;
 const NO_BYTES = new Uint8Array(0);
 
 /** Why a transfer with one replica has failed: its refusal, or what the client has observed. */
-export type TransferFault = Exclude<TransferStatus, "ok" | "complete"> | "silent" | "unreachable" | "false";
+export type TransferFault =
+  | Exclude<TransferStatus, "ok" | "complete">
+  | "silent"
+  | "unreachable"
+  | "false"
+  | "unconfirmed";
 
 const FAULT_TEXTS: Readonly<Record<TransferFault, string>> = {
   unknown: "does not know the attachment",
@@ -39,6 +44,7 @@ const FAULT_TEXTS: Readonly<Record<TransferFault, string>> = {
   silent: "did not answer in time",
   unreachable: "cannot be reached",
   false: "sent false bytes",
+  unconfirmed: "has taken the bytes, but too few replicas report them",
 };
 
 /** A transfer with one replica has failed. Another replica may succeed. */

@@ -129,6 +129,15 @@ export class Client {
     return this.#parts.key;
   }
 
+  get transfers(): ClientParts["pool"]["transfers"] {
+    return this.#parts.pool.transfers;
+  }
+
+  /** Aborts when the client closes. */
+  get lifetime(): AbortSignal {
+    return this.#lifetime.signal;
+  }
+
   /** The replica that this client believes to be its coordinator. */
   get coordinator(): ReplicaId | null {
     return this.#session.coordinator;

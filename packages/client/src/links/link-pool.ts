@@ -1,4 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Exchange } from "../attachments/transfer-messages.ts";
 import type { ClusterDescription, ReplicaAddress } from "../cluster-description.ts";
 import { EpochFollower, type PageSource } from "../epochs/epoch-follower.ts";
 import type { EpochNotice } from "../epochs/epoch-notice.ts";
@@ -10,6 +11,7 @@ import type { LinkUser } from "./link-user.ts";
 import type { OpenSocket } from "./open-socket.ts";
 import { clientContext } from "./open-tls.ts";
 import { ReplicaLink } from "./replica-link.ts";
+import { TransferLinks } from "./transfer-links.ts";
 
 /** For this long after a change of the epoch, links redial without backoff. */
 const HURRY_MILLIS = 3_000;
@@ -52,6 +54,8 @@ export interface LinkSource {
   pageSources?(): readonly PageSource[];
   /** Like `pageSources`, but only the member itself can answer. Absent if the links lead through gateways. */
   memberSources?(): readonly PageSource[];
+  /** Carries the bytes of attachments. After `doubt`, it takes another way to that replica if there is one. */
+  readonly transfers?: { readonly exchange: Exchange; doubt?(replica: ReplicaId): void };
 }
 
 /** Options of a {@link LinkPool}. Several pools of one process may share them. */
@@ -84,6 +88,7 @@ export class LinkPool implements LinkSource {
   /** When all links were first seen down, or handovers were last fetched for that reason. */
   #silencePeriodStart: number | undefined;
   #silentFetchCount = 0;
+  #transfers: TransferLinks | undefined;
 
   constructor(cluster: ClusterDescription, { epochs, locate, openSocket, times }: LinkPoolOptions = {}) {
     this.#times = times;
@@ -112,6 +117,14 @@ export class LinkPool implements LinkSource {
       send: (message) => link.send(user.client, message),
       close: () => detachClient(links, link, user.client),
     };
+  }
+
+  get transfers(): TransferLinks {
+    this.#transfers ??= new TransferLinks((replica) => {
+      const address = this.epochs.cluster.replicas[replica];
+      return address && this.#locate(address);
+    }, this.#openSocket);
+    return this.#transfers;
   }
 
   isWelcoming(replica: ReplicaId): boolean {

@@ -44,6 +44,20 @@ export async function openStream(
   }
 }
 
+/** The key of a file that must have this label. Reads only the header. */
+export async function fileKeyOfStream(
+  file: Bytes,
+  label: SealedLabel & Pick<Sealed, "added">,
+  opener: KeyOpener,
+): Promise<Uint8Array> {
+  const source = file.getReader();
+  const header = headerOf(await readHeader(source));
+  await source.cancel();
+  if (header === undefined) throw damaged(label);
+  const decrypter = await decrypterFor(label, await fileKeyOf(label, header, opener));
+  return decrypter.decryptHeader(header).catch(() => Promise.reject(damaged(label)));
+}
+
 async function readHeader(source: ReadableStreamDefaultReader<Uint8Array>): Promise<Uint8Array> {
   let start = new Uint8Array(0);
   while (start.length < SEALED_LIMITS.headerBytesMax && headerOf(start) === undefined) {

@@ -17,6 +17,7 @@ import {
 import { RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import { decodeChallenge, encodeChallenge } from "@destiny/core/wire/clients/signed-hello";
 import { GatewayRelay, type RelayEvents } from "./gateway-relay.ts";
+import { GatewayTransfers } from "./gateway-transfers.ts";
 
 const RETRY_MIN_MILLIS = 50;
 const RETRY_MAX_MILLIS = 5000;
@@ -56,6 +57,7 @@ interface Gateway {
 export class GatewayLinks {
   readonly isExclusive = true;
   readonly epochs: EpochFollower | undefined;
+  readonly transfers: GatewayTransfers;
   readonly #gateways: readonly Gateway[];
   readonly #token: string | undefined;
   readonly #paths = new Map<ReplicaId, Path>();
@@ -64,6 +66,7 @@ export class GatewayLinks {
 
   constructor(gateways: readonly string[], epochs?: EpochFollower, token?: string) {
     this.#token = token;
+    this.transfers = new GatewayTransfers(gateways, token);
     this.epochs = epochs;
     this.#gateways = gateways.map((url) => ({
       url,

@@ -1,3 +1,4 @@
+import type { Client } from "@destiny/client/calls/client";
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Receipt } from "@destiny/client/evidence/receipt";
 import type { Subscriptions } from "@destiny/client/live/subscriptions";
@@ -88,6 +89,8 @@ export interface GatewayBackend extends StatusBackend {
   /** Present if the result of `service` may be out of date. Never rejects. */
   refreshService?(): Promise<void>;
   readonly events: GatewayEvents;
+  /** The client under whose key attachments are uploaded and downloaded. */
+  readonly client?: Client;
   /** Live queries, whose results come from `reads`. */
   readonly subscriptions: Pick<Subscriptions, "subscribe">;
   /** The responses that stream events. */
@@ -104,7 +107,7 @@ export interface GatewayBackend extends StatusBackend {
 }
 
 /** The part of a backend that talks to the cluster. */
-export type DataBackend = Pick<GatewayBackend, "execute" | "reads" | "events" | "timing">;
+export type DataBackend = Pick<GatewayBackend, "execute" | "reads" | "events" | "timing" | "client">;
 
 /** What a replica's gateway offers beyond the routes for data. */
 export interface ReplicaBackend extends GatewayBackend {

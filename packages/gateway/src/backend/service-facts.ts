@@ -1,5 +1,10 @@
 import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 
+/** Whether a function of the service declares an attachment. */
+export function takesAttachments({ functions }: ServiceDescription): boolean {
+  return functions.some(({ sealed }) => sealed?.some(({ isAttachment }) => isAttachment));
+}
+
 /** What a gateway tells about the cluster's service: the body of `GET /call`. */
 export interface ServiceFacts extends ServiceDescription {
   /**

@@ -9,6 +9,7 @@ export function verifiedBackend(client: Client, isStore: () => boolean): DataBac
   const { cluster } = client.cluster;
   return {
     timing,
+    client,
     execute: (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) =>
       calls.execute(operation, { deadlineMillis, resultBytesMax, sequencing: { isUrgent } }).then(replyOf),
     reads: new VerifiedReads(calls, cluster, { timing, isStore, rules: client.rules }),

@@ -114,6 +114,10 @@ export type GatewayErrorCode =
   | "locked"
   /** The cluster was created without this feature. */
   | "unsupported"
+  /** The attachment was erased or has expired, or no command has taken it. */
+  | "no-such-attachment"
+  /** Too few replicas take or give the bytes of an attachment. The message says why. Repeat the request. */
+  | "transfer-failed"
   /** The key has no value. */
   | "no-such-key"
   /** The path is unknown. The message lists the known paths. */

@@ -115,7 +115,8 @@ function httpErrorOfRead(error: unknown): HttpError | undefined {
     : new HttpError(501, "unsupported", toSentence(error.message));
 }
 
-function toSentence(message: string): string {
+/** A message of the library as the message of an HTTP error. */
+export function toSentence(message: string): string {
   return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
 }
 

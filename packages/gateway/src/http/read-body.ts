@@ -16,10 +16,7 @@ export async function keepBody(request: IncomingMessage, bytesMax: number): Prom
  * off.
  */
 export function readBody(request: IncomingMessage, bytesMax: number, what = "A value"): Promise<Uint8Array> {
-  const encoding = request.headers["content-encoding"];
-  if (encoding !== undefined && encoding !== "identity") {
-    throw new HttpError(415, "encoded", "Send the value as it is: no Content-Encoding is understood.");
-  }
+  refuseEncoding(request);
   // Refuse a declared length above the limit before reading the body.
   if (Number(request.headers["content-length"] ?? 0) > bytesMax) throw tooLargeError(what, bytesMax);
   const kept = keptBodies.get(request);
@@ -38,6 +35,14 @@ export function readBody(request: IncomingMessage, bytesMax: number, what = "A v
     request.on("end", () => resolve(joined(chunks)));
     request.on("error", () => reject(new HttpError(400, "aborted", "The request broke off.")));
   });
+}
+
+/** Throws an {@link HttpError} for a compressed body. */
+export function refuseEncoding(request: IncomingMessage): void {
+  const encoding = request.headers["content-encoding"];
+  if (encoding !== undefined && encoding !== "identity") {
+    throw new HttpError(415, "encoded", "Send the value as it is: no Content-Encoding is understood.");
+  }
 }
 
 /** Node gives each chunk a buffer of its own, so a body of one chunk needs no copy. */

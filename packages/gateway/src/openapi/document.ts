@@ -1,5 +1,6 @@
 import type { GatewayBackend } from "../backend/backend.ts";
-import type { ServiceFacts } from "../backend/service-facts.ts";
+import { type ServiceFacts, takesAttachments } from "../backend/service-facts.ts";
+import { ATTACHMENT_PATHS } from "./attachment-paths.ts";
 import { errorResponse, mapOperations, objectOf, type Part, parameter, STRING_SCHEMA } from "./parts.ts";
 import { withReceiptPaths } from "./receipt-paths.ts";
 import { servicePaths } from "./service-paths.ts";
@@ -49,12 +50,14 @@ export function openApiDocument(
       ? "The token is an access token of the identity provider, and its user is the caller."
       : `The caller of every command sent here is the gateway's own key, ${service.caller}.`,
   ].join(" ");
-  const items = Object.entries(paths).map(([path, item]) => [
-    path,
-    mapOperations(item as Part, (operation, method) =>
-      withHeaders(operation, method !== "get" && !path.startsWith("/locks/"), needsToken),
-    ),
-  ]);
+  const items = Object.entries({ ...paths, ...(takesAttachments(service) && ATTACHMENT_PATHS) }).map(
+    ([path, item]) => [
+      path,
+      mapOperations(item as Part, (operation, method) =>
+        withHeaders(operation, method !== "get" && !/^\/(locks\/|attachments)/.test(path), needsToken),
+      ),
+    ],
+  );
   return {
     openapi: "3.1.0",
     info: { title: service.name, version: service.version, description },

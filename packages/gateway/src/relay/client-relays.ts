@@ -14,6 +14,7 @@ import { DialQueue } from "./dial-queue.ts";
 import { UNFINISHED_BYTES_MAX } from "./frame-pieces.ts";
 import { type PageChannel, Relay, type RelayHost } from "./relay.ts";
 import { RelayPlaces } from "./relay-places.ts";
+import { RelayedTransfers } from "./relayed-transfers.ts";
 
 /**
  * A welcome waits for the page's signature, and for the registration of a certified key. Heartbeats only keep a
@@ -35,6 +36,7 @@ export interface OpenRelay {
  * signed and replies carry proofs, so the gateway can delay or drop messages but not forge them.
  */
 export class ClientRelays {
+  readonly transfers: RelayedTransfers;
   readonly #cluster: ClusterDescription;
   readonly #relays = new Map<string, Relay>();
   readonly #host: RelayHost;
@@ -46,6 +48,7 @@ export class ClientRelays {
     room: number = Number.POSITIVE_INFINITY,
   ) {
     this.#cluster = cluster;
+    this.transfers = new RelayedTransfers(new LinkPool(cluster, { epochs, locate }).transfers.exchange);
     this.#host = {
       places: new RelayPlaces(room),
       dials: new DialQueue(),

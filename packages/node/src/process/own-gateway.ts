@@ -198,6 +198,7 @@ function createBackend(
   });
   const backend: ReplicaBackend = {
     ...given,
+    client,
     reads,
     subscriptions: new Subscriptions(client, (query, millis) => reads.read(query, millis, null)),
     execute: async (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) => {

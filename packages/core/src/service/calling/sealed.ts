@@ -45,19 +45,29 @@ export function sealed<Input, Content>(
   content: StandardSchema<Input, Content>,
 ): SealedSchema<Input, Content> {
   countSize(SIZE_STEPS.definition);
-  if (typeof name !== "string" || !/^[\w .-]{1,64}$/.test(name))
-    throw new TypeError(
-      'the first argument of sealed() must be a name such as "price": up to 64 ASCII letters, digits, spaces and the signs . _ -',
-    );
+  checkSealedName(name, "sealed");
   checkSchema(content, "the second argument of sealed()");
   return {
     ...schemaOf<Sealed<Content>>(name, "db.seal"),
-    ...{ name, content, grant: schemaOf<SealedGrant>(grantNameOf(name), "db.grant") },
+    ...{ name, content, grant: grantSchemaOf(name, "db.grant") },
     // New functions, so that a service cannot keep anything on an object that outlives its modules.
     require: (value, expected) => requireLabel(value, expected),
     addReaders: (value, grant) => addReaders(value, grant),
     readersOf: (value) => readersOf(value),
   };
+}
+
+/** Throws a TypeError unless this can be the name in a label. */
+export function checkSealedName(name: string, maker: string): void {
+  if (typeof name !== "string" || !/^[\w .-]{1,64}$/.test(name))
+    throw new TypeError(
+      `the first argument of ${maker}() must be a name such as "price": up to 64 ASCII letters, digits, spaces and the signs . _ -`,
+    );
+}
+
+/** The schema of the grants for what is sealed under this name. */
+export function grantSchemaOf(name: string, maker: string): DeclaredSchema<SealedGrant> {
+  return schemaOf(grantNameOf(name), maker);
 }
 
 function schemaOf<Value>(name: string, maker: string): DeclaredSchema<Value> {
@@ -73,14 +83,18 @@ function schemaOf<Value>(name: string, maker: string): DeclaredSchema<Value> {
   });
 }
 
-function requireLabel(value: SealedGrant, expected: ExpectedLabel): void {
+type Labelled = Omit<Sealed, "sealed">;
+
+/** Implements `require`. */
+export function requireLabel(value: Labelled, expected: ExpectedLabel): void {
   const names = { entry: true, writer: true, readers: true } as const;
   checkOptionNames(expected, names, (message) => new TypeError(`require: ${message}`));
   const mismatch = mismatchOf(value, expected);
   if (mismatch !== undefined) throw new InvalidArguments(mismatch);
 }
 
-function addReaders<Content>(value: Sealed<Content>, grant: SealedGrant): Sealed<Content> {
+/** Implements `addReaders`. */
+export function addReaders<Value extends Labelled>(value: Value, grant: SealedGrant): Value {
   const { name, entry, added = [] } = value;
   if (grant.name !== grantNameOf(name)) throw new InvalidArguments(`this is no grant for a sealed ${name}`);
   requireLabel(grant, { entry });
@@ -91,7 +105,8 @@ function addReaders<Content>(value: Sealed<Content>, grant: SealedGrant): Sealed
   return { ...value, added: [...added, grant] };
 }
 
-function readersOf(value: Sealed): SealedReader[] {
+/** Implements `readersOf`. */
+export function readersOf(value: Labelled): SealedReader[] {
   return [value, ...(value.added ?? [])].flatMap(({ readers }) => readers.map((reader) => ({ ...reader })));
 }
 

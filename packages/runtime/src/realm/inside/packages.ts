@@ -4,6 +4,7 @@ import { attachment } from "@destiny/core/service/calling/attachment";
 import { command, internal, query } from "@destiny/core/service/calling/checked-function";
 import { event } from "@destiny/core/service/calling/event-kinds";
 import { sealed } from "@destiny/core/service/calling/sealed";
+import { sealedAttachment } from "@destiny/core/service/calling/sealed-attachment";
 import { collection } from "@destiny/core/service/collections/collection";
 import { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
 import { type AnyDefinition, buildService } from "@destiny/core/service/defining/define-service";
@@ -58,7 +59,7 @@ const defineService = (definition: AnyDefinition): ServiceVersion => define(defi
 export const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
   destiny: {
     ...{ collection, command, defineService, event, internal, query, refusal, serve },
-    ...{ defineModel, duplicateKey, indexBuilding, sealed, attachment },
+    ...{ defineModel, duplicateKey, indexBuilding, sealed, sealedAttachment, attachment },
     ...Object.fromEntries(CLIENT_FUNCTIONS.map((name) => [name, () => refuseAction(`${name}()`)])),
     revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
       define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),

@@ -2,7 +2,7 @@ import type { StandardSchema } from "../standard-schema.ts";
 import { placesOf } from "./places.ts";
 import { isSealed } from "./sealed-value.ts";
 
-/** Where an argument has a sealed value, as plain data. */
+/** Where an argument has a sealed value or an attachment, as plain data. */
 export interface SealedPlace {
   /** The name in the declaration. */
   readonly name: string;
@@ -10,6 +10,8 @@ export interface SealedPlace {
   readonly path: readonly (string | readonly string[])[];
   /** Whether an argument without this value is known to be refused. */
   readonly isRequired: boolean;
+  /** Whether the value is the reference to an attachment. The name is then "attachment". */
+  readonly isAttachment?: true;
 }
 
 /** What the replicas of one epoch certify for a client that writes sealed values. */
@@ -23,13 +25,15 @@ export interface SealingFacts {
   }[];
 }
 
-/** The places of a schema's sealed values. */
+/** The places of a schema's sealed values and attachments. */
 export function sealedPlacesOf(schema: StandardSchema): SealedPlace[] {
   const places = new Map<string, SealedPlace>();
   for (const { declaration, path, isRequired } of placesOf(schema)) {
-    const name = declaration.kind === "sealed" ? declaration.sealed?.name : undefined;
+    const isAttachment = declaration.kind === "attachment";
+    const name = isAttachment ? "attachment" : declaration.sealed?.name;
     const key = JSON.stringify([name, path]);
-    if (name !== undefined && !places.has(key)) places.set(key, { name, path, isRequired });
+    if (name !== undefined && !places.has(key))
+      places.set(key, { name, path, isRequired, ...(isAttachment && { isAttachment }) });
   }
   return [...places.values()];
 }
@@ -44,10 +48,15 @@ export function plainValueIn(
 ): string | undefined {
   for (const place of places ?? []) {
     const path = pathOfPlain(place, argument, []);
+    const wanted = place.isAttachment ? "the reference to an attachment" : `a sealed ${place.name}`;
     if (path !== undefined)
-      return `${path.join(".") || "the argument"} must be a sealed ${place.name}, because every replica would keep a plain value`;
+      return `${path.join(".") || "the argument"} must be ${wanted}, because every replica would keep a plain value`;
   }
   return undefined;
+}
+
+function fits({ isAttachment }: SealedPlace, value: unknown): boolean {
+  return isAttachment ? /^[0-9a-f]{64}$/.test(Object(value).attachment) : isSealed(value);
 }
 
 function pathOfPlain(
@@ -57,7 +66,7 @@ function pathOfPlain(
 ): readonly string[] | undefined {
   const step = place.path[path.length];
   if ((value ?? null) === null && !place.isRequired) return undefined;
-  if (step === undefined) return isSealed(value) ? undefined : path;
+  if (step === undefined) return fits(place, value) ? undefined : path;
   for (const key of keysAt(step, value)) {
     const member = Object.hasOwn(Object(value), key) ? Object(value)[key] : undefined;
     const found = pathOfPlain(place, member, [...path, key]);

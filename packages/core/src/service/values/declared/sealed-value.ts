@@ -71,6 +71,11 @@ export function isSealed(value: unknown): value is Sealed {
   return isEnvelope(value, 1) && isListOf(added, SEALED_LIMITS.grantsMax, (each) => isEnvelope(each, 0));
 }
 
+/** Whether a value has the form of a sealed value without its file, as a sealed attachment's label does. */
+export function isAttachmentLabel(value: unknown): boolean {
+  return isLabel(value) && !("sealed" in value) && isSealed({ ...value, sealed: FILE_START });
+}
+
 function isEnvelope(value: unknown, furtherMembers: number): boolean {
   const { sealed } = Object(value);
   if (typeof sealed !== "string" || sealed.length > SEALED_LIMITS.fileLengthMax || !isLabel(value))

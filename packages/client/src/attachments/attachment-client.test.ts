@@ -1,0 +1,172 @@
+import { randomBytes } from "node:crypto";
+import { REAL_TIMING } from "@destiny/system/time/running-time";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { AttachmentClient, type TransferOptions } from "./attachment-client.ts";
+import { contentOfBytes } from "./content.ts";
+import { CHUNK_BYTES, type ObjectName, ObjectVerifier, pieceCount } from "./object.ts";
+import {
+  decodeTransferRequest,
+  type Exchange,
+  encodeTransferAnswer,
+  type TransferRequest,
+} from "./transfer-messages.ts";
+import { Transfers } from "./transfers.ts";
+
+beforeAll(() => void vi.useFakeTimers());
+afterAll(() => void vi.useRealTimers());
+
+const LIMITS = { timeoutMillis: 30_000 };
+const KEY = { publicKey: new Uint8Array(32), sign: () => new Uint8Array(64) };
+type Conduct = (honest: () => Uint8Array, request: TransferRequest) => Uint8Array | Promise<Uint8Array>;
+
+/** Four replicas that share one store, and a client that prefers replica 0. */
+class Bed {
+  readonly objects = new Map<string, { verifier: ObjectVerifier; pieces: Map<number, Uint8Array> }>();
+  readonly requests: (TransferRequest & { replica: number })[] = [];
+  readonly lifetime = new AbortController();
+  conducts: Conduct[] = [];
+
+  readonly exchange: Exchange = (replica, bytes, signal) =>
+    new Promise((resolve, reject) => {
+      const request = decodeTransferRequest(bytes);
+      this.requests.push({ ...request, replica });
+      signal.addEventListener("abort", reject);
+      const honest = (): Uint8Array => this.answer(request);
+      Promise.resolve(this.conducts[replica]?.(honest, request) ?? honest()).then(resolve, reject);
+    });
+
+  readonly client = new AttachmentClient({
+    timing: REAL_TIMING,
+    lifetime: this.lifetime.signal,
+    transfers: new Transfers("c".repeat(32), KEY, this.exchange),
+    order: () => [0, 1, 2, 3],
+    faulty: () => 1,
+    announce: async (name) => {
+      const object = this.objects.get(name.id) ?? { verifier: new ObjectVerifier(name), pieces: new Map() };
+      this.objects.set(name.id, object);
+      return object.pieces.size === pieceCount(name.size);
+    },
+  });
+
+  answer({ kind, id, first, count, bytes }: TransferRequest): Uint8Array {
+    const object = this.objects.get(id);
+    if (object === undefined) return encodeTransferAnswer("unknown");
+    if (kind === "get") {
+      const pieces = Array.from({ length: count }, (_, at) => object.pieces.get(first + at) ?? Buffer.of());
+      return encodeTransferAnswer("ok", Buffer.concat(pieces));
+    }
+    for (const [at, piece] of object.verifier.verify(first, bytes).entries())
+      object.pieces.set(first + at, piece);
+    return encodeTransferAnswer("ok");
+  }
+
+  upload(bytes: Uint8Array, options?: Partial<TransferOptions>): Promise<ObjectName> {
+    return this.client.upload(contentOfBytes(bytes), "text/plain", { ...LIMITS, ...options });
+  }
+
+  async download(name: ObjectName, options?: Partial<TransferOptions>): Promise<Buffer> {
+    const parts = [];
+    for await (const part of this.client.download(name, { ...LIMITS, ...options })) parts.push(part);
+    return Buffer.concat(parts);
+  }
+}
+
+/** Lets time pass until the promise settles. */
+async function settled<T>(promise: Promise<T>): Promise<T> {
+  const outcomes: unknown[] = [];
+  void Promise.allSettled([promise]).then((outcome) => outcomes.push(outcome));
+  while (outcomes.length === 0) await vi.advanceTimersByTimeAsync(50);
+  return promise;
+}
+
+const stalls: Conduct = () => new Promise(() => undefined);
+const forbids: Conduct = () => encodeTransferAnswer("forbidden");
+const FAULTS: Record<string, Conduct> = {
+  stalls,
+  forbids,
+  denies: () => encodeTransferAnswer("unknown"),
+  "hangs up": () => Promise.reject(new Error("reset")),
+  "sends rubbish": () => Uint8Array.of(200),
+  "only claims success": () => encodeTransferAnswer("complete"),
+  "changes a byte": (honest) => honest().map((byte, at) => (at === 9 ? byte ^ 1 : byte)),
+};
+
+test.each([0, 1, CHUNK_BYTES, CHUNK_BYTES + 1, 40 * CHUNK_BYTES])(
+  "%i bytes return, with progress",
+  async (size) => {
+    const [bed, bytes, up, down] = [new Bed(), randomBytes(size), vi.fn(), vi.fn()];
+    const name = await bed.upload(bytes, { onProgress: up });
+    expect(bytes.equals(await bed.download(name, { onProgress: down }))).toBe(true);
+    for (const report of [up, down]) expect(report).toHaveBeenLastCalledWith({ bytes: size, total: size });
+    expect(bed.requests.length === 2).toBe(size <= CHUNK_BYTES);
+  },
+);
+
+test.each(Object.entries(FAULTS))("a replica that %s midway is passed over", async (_, fault) => {
+  const conducts: Conduct[] = [(honest, request) => (request.first < 3 ? honest() : fault(honest, request))];
+  const [up, down, bytes] = [Object.assign(new Bed(), { conducts }), new Bed(), randomBytes(6 * CHUNK_BYTES)];
+  expect(bytes.equals(await settled(up.download(await settled(up.upload(bytes)))))).toBe(true);
+  const name = await down.upload(bytes);
+  down.conducts = conducts;
+  expect(bytes.equals(await settled(down.download(name)))).toBe(true);
+  expect(down.requests.find(({ replica }) => replica === 1)?.first).toBe(3);
+});
+
+test("many transfers wait for a silent replica only once, and later ones leave it out", async () => {
+  const [bed, start] = [Object.assign(new Bed(), { conducts: [stalls] }), performance.now()];
+  await settled(Promise.all(Array.from({ length: 50 }, () => bed.upload(randomBytes(30_000)))));
+  expect(performance.now() - start).toBeLessThan(5_000);
+  await bed.upload(randomBytes(9));
+  expect(bed.requests.at(-1)).toMatchObject({ replica: 1, onward: [2, 3] });
+});
+
+test("a refusal needs n − f replicas, and no other that serves", async () => {
+  const bed = new Bed();
+  const name = await bed.upload(Buffer.from("Ann"));
+  await expect(bed.download({ ...name, id: "x".repeat(32) })).rejects.toMatchObject({ reason: "absent" });
+  await expect(bed.download({ ...name, size: 2 })).rejects.toMatchObject({ reason: "invalid" });
+  bed.conducts = [forbids, forbids, forbids];
+  expect(String(await bed.download(name))).toBe("Ann");
+  bed.conducts = [forbids, forbids, forbids, stalls];
+  await expect(settled(bed.download(name))).rejects.toMatchObject({ reason: "forbidden" });
+  bed.conducts = [forbids, forbids, stalls, stalls];
+  await expect(settled(bed.download(name))).rejects.toThrow(/no progress.*1 refuses.*2 did not answer/);
+});
+
+test("a signal and the client's end give a waiting transfer up", async () => {
+  const [bed, own] = [Object.assign(new Bed(), { conducts: [stalls] }), new AbortController()];
+  const upload = bed.upload(randomBytes(9), { signal: own.signal });
+  const download = bed.download({ id: "x".repeat(32), size: 9 });
+  await vi.advanceTimersByTimeAsync(10);
+  own.abort("enough");
+  await expect(upload).rejects.toBe("enough");
+  bed.lifetime.abort("closed");
+  await expect(download).rejects.toBe("closed");
+  expect(bed.requests).toHaveLength(2);
+});
+
+test.each([
+  { uploads: 1, links: 1, roundTrip: 2 },
+  { uploads: 1, links: 4, roundTrip: 160 },
+  { uploads: 20, links: 4, roundTrip: 40 },
+])(
+  "on 20 Mbit/s, uploads use most of a link and keep its queue short: %j",
+  async ({ uploads, links, roundTrip }) => {
+    const [bed, start, freeAt, waits] = [new Bed(), performance.now(), Array(links).fill(0), [0]];
+    const [total, bytesPerMilli] = [20_000_000, 2_500];
+    bed.conducts[0] = (honest, { bytes }) => {
+      let at = performance.now();
+      for (const [link, free] of freeAt.entries()) {
+        waits.push(free - at);
+        at = Math.max(at, free) + bytes.length / bytesPerMilli;
+        freeAt[link] = at;
+      }
+      return new Promise((resolve) => setTimeout(resolve, at + roundTrip - performance.now(), honest()));
+    };
+    await settled(
+      Promise.all(Array.from({ length: uploads }, () => bed.upload(new Uint8Array(total / uploads)))),
+    );
+    expect(total / bytesPerMilli / (performance.now() - start)).toBeGreaterThan(0.75);
+    expect(Math.max(...waits)).toBeLessThan(200);
+  },
+);

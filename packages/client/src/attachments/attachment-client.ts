@@ -1,0 +1,141 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { pause } from "@destiny/system/time/waits";
+import { type Content, chunksOf } from "./content.ts";
+import { describeContent, type ObjectName, ObjectVerifier } from "./object.ts";
+import { onAbort } from "./on-abort.ts";
+import { type Members, ReplicaRounds, type TransferLimits } from "./replica-rounds.ts";
+import { ONWARD_MAX } from "./transfer-messages.ts";
+import { type ReadableObject, TransferError, type Transfers } from "./transfers.ts";
+
+/** The pauses before each question whether an attachment is available. Then another replica gets the bytes. */
+const POLL_MILLIS = [0, 15, 30, 60, 120, 250, 500, 1_000];
+
+/** How far an upload or a download is. The bytes of a sealed attachment are counted as they are stored. */
+interface TransferProgress {
+  readonly bytes: number;
+  readonly total: number;
+}
+
+/** Of one upload or download. */
+export interface TransferOptions extends TransferLimits {
+  readonly onProgress?: ((progress: TransferProgress) => void) | undefined;
+}
+
+type Announcement = ObjectName & { readonly type: string };
+
+/** What uploads and downloads need of a client. */
+export interface AttachmentPort extends Members {
+  readonly transfers: Transfers;
+  /** Aborts when the client closes. */
+  readonly lifetime: AbortSignal;
+  /** Has the announcement executed, perhaps again. Gives the cluster's proven word whether it is available. */
+  announce(announcement: Announcement, limits: TransferLimits): Promise<boolean>;
+}
+
+/** Uploads and downloads. A replica that refuses, stalls or lies is passed over for another. */
+export class AttachmentClient {
+  readonly #port: AttachmentPort;
+  readonly #suspects = new Map<ReplicaId, number>();
+
+  constructor(port: AttachmentPort) {
+    this.#port = port;
+  }
+
+  /** Resolves when a command can take the attachment. */
+  async upload(content: Content, type: string, given: TransferOptions): Promise<ObjectName> {
+    const { options, release } = this.#whileOpen(given);
+    try {
+      options.onProgress?.({ bytes: 0, total: content.size });
+      const { id, size, head } = await describeContent(chunksOf(content, options.signal));
+      await this.#port.announce({ id, size, type }, options);
+      await this.#deliver({ id, size, type, head, read: content.read }, options);
+      return { id, size };
+    } finally {
+      release();
+    }
+  }
+
+  /** Gives the content's verified chunks. Another replica continues where one has failed. */
+  async *download(name: ObjectName, given: TransferOptions): AsyncGenerator<Uint8Array> {
+    const { options, release } = this.#whileOpen(given);
+    let bytes: number | undefined;
+    try {
+      for await (const piece of this.#pieces(name, options)) {
+        options.signal?.throwIfAborted();
+        bytes = bytes === undefined ? 0 : bytes + piece.length;
+        options.onProgress?.({ bytes, total: name.size });
+        // A piece is a view of a frame, whose buffer may hold other bytes.
+        if (bytes > 0) yield new Uint8Array(piece);
+      }
+    } finally {
+      release();
+    }
+  }
+
+  async *#pieces(name: ObjectName, limits: TransferLimits): AsyncGenerator<Uint8Array> {
+    const [rounds, verifier] = [
+      new ReplicaRounds(this.#port, this.#suspects, limits),
+      new ObjectVerifier(name),
+    ];
+    for (let from = 0; ; ) {
+      const replica = await rounds.next();
+      try {
+        for await (const piece of this.#port.transfers.get(replica, name, {
+          ...rounds.attempt,
+          from,
+          verifier,
+        })) {
+          yield piece;
+          from += 1;
+          rounds.onProgress();
+        }
+        return void this.#suspects.delete(replica);
+      } catch (error) {
+        rounds.onFailure(replica, error);
+      }
+    }
+  }
+
+  async #deliver(object: Announcement & ReadableObject, options: TransferOptions): Promise<void> {
+    const rounds = new ReplicaRounds(this.#port, this.#suspects, options);
+    const taken = new Map<ReplicaId, number>();
+    const onTaken = (replica: ReplicaId, bytes: number): void => {
+      if (bytes <= (taken.get(replica) ?? 0)) return;
+      if (bytes > Math.max(...taken.values())) options.onProgress?.({ bytes, total: object.size });
+      taken.set(replica, bytes);
+      rounds.onProgress();
+    };
+    for (;;) {
+      const replica = await rounds.next();
+      const attempt = { ...rounds.attempt, onward: rounds.fresh.slice(0, ONWARD_MAX) };
+      try {
+        for await (const bytes of this.#port.transfers.put(replica, object, attempt)) onTaken(replica, bytes);
+        if (await this.#becomesAvailable(object, options)) return void this.#suspects.delete(replica);
+        throw new TransferError(replica, "unconfirmed");
+      } catch (error) {
+        rounds.onFailure(replica, error);
+      }
+    }
+  }
+
+  async #becomesAvailable(announcement: Announcement, limits: TransferLimits): Promise<boolean> {
+    for (const millis of POLL_MILLIS) {
+      if (millis > 0) await pause(this.#port.timing, millis);
+      if (await this.#port.announce(announcement, limits)) return true;
+    }
+    return false;
+  }
+
+  #whileOpen(given: TransferOptions): { options: TransferOptions; release(): void } {
+    const own = new AbortController();
+    const stops = [given.signal, this.#port.lifetime].map((each) =>
+      onAbort(each, () => own.abort(each?.reason)),
+    );
+    const release = (): void => {
+      for (const stop of stops) stop();
+      // Requests to a replica that was passed over may still be waiting.
+      own.abort();
+    };
+    return { options: { ...given, signal: own.signal }, release };
+  }
+}

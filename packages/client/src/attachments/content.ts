@@ -1,0 +1,77 @@
+import { CHUNK_BYTES } from "./object.ts";
+import { onAbort } from "./on-abort.ts";
+
+/** Bytes that can be read more than once: for their digest, and for each replica that gets them. */
+export interface Content {
+  readonly size: number;
+  readonly read: (start: number, end: number) => Promise<Uint8Array>;
+  /** Frees a temporary copy. */
+  readonly close?: () => Promise<void>;
+}
+
+export function contentOfBytes(bytes: Uint8Array): Content {
+  return { size: bytes.length, read: async (start, end) => bytes.subarray(start, end) };
+}
+
+export function contentOfBlob(blob: Blob): Content {
+  const read: Content["read"] = async (start, end) =>
+    new Uint8Array(await blob.slice(start, end).arrayBuffer());
+  return { size: blob.size, read };
+}
+
+/** Reads from the start. A Blob's own stream is not used, because Node reads all of a file ahead. */
+export async function* chunksOf({ size, read }: Content, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < size; at += CHUNK_BYTES) {
+    signal?.throwIfAborted();
+    yield await read(at, Math.min(size, at + CHUNK_BYTES));
+  }
+}
+
+/** A stream that reads only on demand. */
+export function streamOf<Part>(parts: AsyncIterable<Part>): ReadableStream<Part> {
+  const iterator = parts[Symbol.asyncIterator]();
+  return new ReadableStream<Part>(
+    {
+      async pull(controller) {
+        const { done, value } = await iterator.next();
+        if (done) controller.close();
+        else controller.enqueue(value);
+      },
+      cancel: async () => void (await iterator.return?.()),
+    },
+    { highWaterMark: 0 },
+  );
+}
+
+/** Iterates over a stream, which not every browser can. The signal also ends a read that waits. */
+export async function* partsOf<Part>(
+  stream: ReadableStream<Part>,
+  signal?: AbortSignal,
+): AsyncGenerator<Part> {
+  const reader = stream.getReader();
+  const cancel = (): void => void reader.cancel().catch(() => undefined);
+  const forget = onAbort(signal, cancel);
+  try {
+    for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value;
+    signal?.throwIfAborted();
+  } finally {
+    forget();
+    cancel();
+  }
+}
+
+/** Collects through a `Response`, which lets a browser keep a large Blob on its disk. */
+export async function blobOf(parts: AsyncIterable<Uint8Array>, type: string): Promise<Blob> {
+  // A browser would replace the source's error by its own.
+  const errors: unknown[] = [];
+  async function* untilError(): AsyncGenerator<Uint8Array> {
+    try {
+      yield* parts;
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  const blob = await new Response(streamOf(untilError())).blob();
+  if (errors.length > 0) throw errors[0];
+  return blob.slice(0, blob.size, type);
+}

@@ -1,0 +1,55 @@
+// A page has `destiny/browser/replaced/local-files.ts` in place of this module.
+import { randomUUID } from "node:crypto";
+import { type FileHandle, open, realpath, rm, stat, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { Writer } from "@destiny/core/wire/writer";
+import { renameDurably } from "@destiny/system/files/replace-file";
+import { type Content, contentOfBytes } from "./content.ts";
+
+const IN_MEMORY_BYTES_MAX = 262_144;
+
+/** Keeps a stream for several reads. A long one goes to a file without a name, which no crash leaves behind. */
+export async function spool(parts: AsyncIterable<Uint8Array>): Promise<Content> {
+  const start = new Writer();
+  let file: FileHandle | undefined;
+  let size = 0;
+  try {
+    for await (const part of parts) {
+      size += part.length;
+      if (file === undefined && size > IN_MEMORY_BYTES_MAX) {
+        const path = join(tmpdir(), `destiny-upload-${randomUUID()}`);
+        file = await open(path, "wx+", 0o600);
+        await rm(path);
+        await file.writeFile(start.finish());
+      }
+      await (file?.writeFile(part) ?? start.raw(part));
+    }
+  } catch (error) {
+    await file?.close();
+    throw error;
+  }
+  return file === undefined ? contentOfBytes(start.finish()) : contentOfFile(file, size);
+}
+
+function contentOfFile(file: FileHandle, size: number): Content {
+  const read: Content["read"] = async (start, end) => {
+    const { buffer, bytesRead } = await file.read(new Uint8Array(end - start), 0, end - start, start);
+    return buffer.subarray(0, bytesRead);
+  };
+  return { size, read, close: () => file.close() };
+}
+
+/** Writes a file, which gets its name only when it is whole. A pipe or a device is written directly. */
+export async function saveAs(name: string, parts: AsyncIterable<Uint8Array>): Promise<void> {
+  const former = await stat(name).catch(() => undefined);
+  if (former?.isFile() === false) return writeFile(name, parts);
+  const path = former === undefined ? name : await realpath(name);
+  const unfinished = join(await realpath(dirname(path)), `destiny-${randomUUID()}.part`);
+  try {
+    await writeFile(unfinished, parts, { flag: "wx", flush: true, mode: former?.mode ?? 0o666 });
+    renameDurably(unfinished, path);
+  } finally {
+    await rm(unfinished, { force: true });
+  }
+}

@@ -1,0 +1,139 @@
+// Between what users have and what replicas store: sources, references and sealing.
+import {
+  isAttachmentLabel,
+  isLabel,
+  type Sealed,
+  type SealedGrant,
+  type SealedLabel,
+} from "@destiny/core/service/values/declared/sealed-value";
+import { ATTACHMENT_LIMITS, type Attachment, flawOfUpload } from "@destiny/core/wire/attachments";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { toDigest } from "@destiny/core/wire/reader";
+import { type PublicKeys, textOfLabel } from "../sealed/age-file.ts";
+import { SealedError } from "../sealed/sealed-error.ts";
+import type { SealingAccess } from "../sealed/sealing-access.ts";
+import { fileKeyOfStream, openStream, sealStream } from "../sealed/streams.ts";
+import { sealGrant } from "../sealed/values.ts";
+import type { AttachmentClient, TransferOptions } from "./attachment-client.ts";
+import { AttachmentError } from "./attachment-error.ts";
+import { type Content, chunksOf, partsOf, streamOf } from "./content.ts";
+import { spool } from "./local-files.ts";
+
+/** The way to a cluster's attachments, and to the keys of sealed ones. */
+export interface AttachmentAccess {
+  readonly attachments: Pick<AttachmentClient, "upload" | "download">;
+  readonly sealing?: SealingAccess | undefined;
+}
+
+/** The reference to a plain or a sealed attachment. */
+export type Reference = Attachment & { readonly label?: SealedLabel & Pick<Sealed, "added"> };
+
+type Seal = Omit<SealedLabel, "writer">;
+type Source = Content | AsyncIterable<Uint8Array>;
+
+interface Upload extends TransferOptions {
+  readonly type: string;
+  readonly seal?: Seal | undefined;
+}
+
+/** Uploads bytes, sealed or as they are. */
+export async function uploadSource(
+  access: AttachmentAccess,
+  source: Source,
+  options: Upload,
+): Promise<Reference> {
+  const { type, seal, signal } = options;
+  checkUpload("size" in source ? source.size : 0, type);
+  const sealed = seal && (await labelAndKeys(seal, access.sealing));
+  const plain = "size" in source ? chunksOf(source) : limited(source);
+  const stored = sealed ? limited(partsOf(await sealStream(streamOf(plain), ...sealed), signal)) : plain;
+  const content = "size" in source && !sealed ? source : await spool(stored);
+  try {
+    const { id, size } = await access.attachments.upload(content, type, options);
+    return { attachment: toHex(id), size, type, ...(sealed && { label: sealed[0] }) };
+  } finally {
+    await content.close?.();
+  }
+}
+
+/** Throws an {@link AttachmentError} for what the replicas would refuse. */
+export function checkUpload(size: number, type: string): void {
+  const flaw = flawOfUpload({ size, type });
+  if (flaw !== null)
+    throw new AttachmentError(size > ATTACHMENT_LIMITS.bytesMax ? "too-large" : "invalid", flaw);
+}
+
+/** Completes a label with its writer, and finds its readers' keys. */
+async function labelAndKeys(
+  seal: Seal,
+  sealing: SealingAccess | undefined,
+): Promise<[SealedLabel, PublicKeys]> {
+  if (sealing === undefined) throw new SealedError("no-key", "only the library and destiny gateway can seal");
+  const label = { ...seal, writer: await sealing.writer() };
+  if (!isLabel(label))
+    throw new AttachmentError(
+      "invalid",
+      'sealing needs a name, an entry as text, and readers such as [{ "organisation": "acme", "role": "buyer" }]',
+    );
+  return [
+    JSON.parse(textOfLabel(label)),
+    await sealing.publicKeys(label.readers.map((each) => each.organisation)),
+  ];
+}
+
+async function* limited(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
+  const { bytesMax } = ATTACHMENT_LIMITS;
+  let size = 0;
+  for await (const part of parts) {
+    if (!(part instanceof Uint8Array))
+      throw new AttachmentError("invalid", "a stream must give bytes: open it without an encoding");
+    size += part.length;
+    if (size > bytesMax) throw new AttachmentError("too-large", `an attachment may have ${bytesMax} bytes`);
+    yield part;
+  }
+}
+
+/** Returns the value if it has the form of a reference. Otherwise throws an {@link AttachmentError}. */
+export function checkReference(value: unknown): Reference {
+  const { attachment, size, type, label } = Object(value);
+  const isSize = Number.isInteger(size) && size >= 0 && size <= ATTACHMENT_LIMITS.bytesMax;
+  const isId = typeof attachment === "string" && /^[0-9a-f]{64}$/.test(attachment);
+  if (isId && isSize && typeof type === "string" && (label === undefined || isAttachmentLabel(label)))
+    return value as Reference;
+  throw new AttachmentError(
+    "invalid",
+    "a reference is an object with attachment (64 hexadecimal digits), size and type, as an upload gives it",
+  );
+}
+
+/** Gives an attachment's verified bytes, opened if the reference has a label. */
+export async function* downloadReference(
+  { attachments, sealing }: AttachmentAccess,
+  { attachment, size, label }: Reference,
+  options: TransferOptions,
+): AsyncGenerator<Uint8Array> {
+  const stored = attachments.download({ id: toDigest(fromHex(attachment)), size }, options);
+  if (label === undefined) return yield* stored;
+  yield* partsOf(await openStream(streamOf(stored), label, openerOf(sealing)), options.signal);
+}
+
+/** Seals the key of a sealed attachment for further readers. */
+export async function grantReference(
+  access: AttachmentAccess,
+  { label, ...plain }: Reference,
+  readers: Seal["readers"],
+  options: TransferOptions,
+): Promise<SealedGrant> {
+  if (label === undefined) throw new AttachmentError("invalid", "the attachment is not sealed");
+  const stored = streamOf(downloadReference(access, plain, options));
+  const fileKey = await fileKeyOfStream(stored, label, openerOf(access.sealing));
+  return sealGrant(fileKey, ...(await labelAndKeys({ ...label, readers }, access.sealing)));
+}
+
+function openerOf(sealing: SealingAccess | undefined): NonNullable<SealingAccess["opener"]> {
+  if (sealing?.opener !== undefined) return sealing.opener;
+  throw new SealedError(
+    "no-key",
+    "the attachment is sealed: opening it needs a reader's sealing key, or a sign-in at a reader's gateway",
+  );
+}

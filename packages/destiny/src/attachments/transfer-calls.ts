@@ -1,0 +1,145 @@
+import {
+  blobOf,
+  contentOfBlob,
+  contentOfBytes,
+  partsOf,
+  streamOf,
+} from "@destiny/client/attachments/content";
+import { saveAs } from "@destiny/client/attachments/local-files";
+import { harmlessType, UNKNOWN_TYPE } from "@destiny/client/attachments/media-types";
+import {
+  type AttachmentAccess,
+  checkReference,
+  downloadReference,
+  grantReference,
+  type Reference,
+  uploadSource,
+} from "@destiny/client/attachments/references";
+import { SealedError } from "@destiny/client/sealed/sealed-error";
+import { checkOptionNames } from "@destiny/core/kernel/options";
+import { mismatchOf, type SealedGrant } from "@destiny/core/service/values/declared/sealed-value";
+import { unlessMalformed } from "@destiny/core/wire/reader";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { Writer } from "@destiny/core/wire/writer";
+import { badArgument, DestinyError, toDestinyError } from "../errors.ts";
+import type { Transport } from "../transport.ts";
+import type {
+  Download,
+  DownloadOptions,
+  SealedUploadOptions,
+  TransferOptions,
+  UploadSource,
+} from "./types.ts";
+
+const TRANSFER_NAMES = { onProgress: true, signal: true, timeoutMillis: true } as const;
+
+/** As `Connection.upload`. */
+export async function upload(
+  transport: Transport,
+  source: UploadSource,
+  options: Partial<SealedUploadOptions> = {},
+): Promise<Reference> {
+  try {
+    checkOptionNames(options, { ...TRANSFER_NAMES, type: true, seal: true }, badArgument);
+    const { access, timeoutMillis } = prepare(transport, options);
+    const ownType = typeof source === "string" ? "text/plain" : source instanceof Blob && source.type;
+    const type = options.type || ownType || UNKNOWN_TYPE;
+    const seal = options.seal === undefined ? undefined : labelOf(options.seal);
+    return await uploadSource(access, bytesOf(source, options), { ...options, timeoutMillis, type, seal });
+  } catch (error) {
+    throw toDestinyError(error);
+  }
+}
+
+function labelOf(seal: SealedUploadOptions["seal"]): Parameters<typeof uploadSource>[2]["seal"] {
+  const name = typeof seal?.as === "string" ? seal.as : seal?.as?.name;
+  if (typeof name === "string") return { name, entry: seal.entry, readers: seal.readers };
+  throw badArgument("seal must be { as, entry, readers }, where as is the result of sealedAttachment()");
+}
+
+function bytesOf(source: UploadSource, { signal }: TransferOptions): Parameters<typeof uploadSource>[1] {
+  if (typeof source === "string") return contentOfBytes(new TextEncoder().encode(source));
+  if (source instanceof Uint8Array) return contentOfBytes(source);
+  if (source instanceof ArrayBuffer) return contentOfBytes(new Uint8Array(source));
+  if (source instanceof Blob) return contentOfBlob(source);
+  if (source instanceof ReadableStream) return partsOf(source, signal);
+  if (Symbol.asyncIterator in Object(source)) return partsOf(streamOf(source), signal);
+  throw badArgument("upload takes text, bytes, a Blob, a File or a stream");
+}
+
+/** As `Connection.download`. */
+export function download(
+  transport: Transport,
+  reference: Reference,
+  options: DownloadOptions = {},
+): Download {
+  const parts = (): AsyncGenerator<Uint8Array> => partsOfReference(transport, reference, options);
+  const bytes = async (): Promise<Uint8Array> => {
+    const out = new Writer(0);
+    for await (const part of parts()) out.reserve(reference.size - out.length).raw(part);
+    return out.finish();
+  };
+  return {
+    [Symbol.asyncIterator]: parts,
+    bytes,
+    text: async () => textOf(await bytes()),
+    blob: () => blobOf(parts(), harmlessType(String(reference?.type))),
+    stream: () => streamOf(parts()),
+    save: (name) => saveAs(name, parts()),
+  };
+}
+
+async function* partsOfReference(
+  transport: Transport,
+  reference: Reference,
+  options: DownloadOptions,
+): AsyncGenerator<Uint8Array> {
+  try {
+    checkOptionNames(options, { ...TRANSFER_NAMES, expect: true }, badArgument);
+    const { access, timeoutMillis } = prepare(transport, options);
+    checkExpected(reference, options.expect);
+    yield* downloadReference(access, reference, { ...options, timeoutMillis });
+  } catch (error) {
+    throw toDestinyError(error);
+  }
+}
+
+/** As `Connection.grantAttachment`. */
+export async function grantAttachment(
+  transport: Transport,
+  reference: Reference,
+  options: Omit<SealedUploadOptions["seal"], "as">,
+): Promise<SealedGrant> {
+  try {
+    checkOptionNames(options, { entry: true, readers: true }, badArgument);
+    const { access, timeoutMillis } = prepare(transport, {});
+    checkExpected(reference, { entry: options?.entry });
+    return await grantReference(access, reference, options.readers, { timeoutMillis });
+  } catch (error) {
+    throw toDestinyError(error);
+  }
+}
+
+function checkExpected(reference: Reference, expected: DownloadOptions["expect"]): void {
+  checkOptionNames(expected, { entry: true, writer: true, readers: true }, badArgument);
+  const { label } = checkReference(reference);
+  const mismatch = expected && (label ? mismatchOf(label, expected) : "the attachment is not sealed");
+  if (mismatch !== undefined) throw new SealedError("invalid", mismatch);
+}
+
+function textOf(bytes: Uint8Array): string {
+  const text = unlessMalformed(() => decodeUtf8(bytes));
+  if (text !== null) return text;
+  throw new DestinyError("NOT_TEXT", "the attachment is no text in UTF-8: read it with bytes()");
+}
+
+function prepare(
+  { attachments, sealing }: Transport,
+  options: TransferOptions,
+): { access: AttachmentAccess; timeoutMillis: number } {
+  if (attachments === undefined) throw new DestinyError("UNSUPPORTED", "this connection has no attachments");
+  const { timeoutMillis = attachments.timeoutMillis } = options;
+  if (!(typeof timeoutMillis === "number" && timeoutMillis > 0))
+    throw badArgument("timeoutMillis must be a positive number");
+  return { access: { attachments: attachments.client(), sealing }, timeoutMillis };
+}

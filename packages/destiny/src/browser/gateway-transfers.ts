@@ -1,0 +1,41 @@
+import { partsOf } from "@destiny/client/attachments/content";
+import {
+  type Exchange,
+  TRANSFER_BYTES_MAX,
+  TRANSFER_PATH,
+} from "@destiny/client/attachments/transfer-messages";
+import { gatewayHeaders } from "@destiny/client/epochs/gateway-pages";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { Writer } from "@destiny/core/wire/writer";
+
+/** Carries the requests of transfers through gateways. After a failure, a replica is reached through the next. */
+export class GatewayTransfers {
+  readonly #gateways: readonly string[];
+  readonly #token: string | undefined;
+  readonly #chosen = new Map<ReplicaId, number>();
+  readonly #doubted = new Set<ReplicaId>();
+
+  constructor(gateways: readonly string[], token: string | undefined) {
+    this.#gateways = gateways.map((url) => url.replace(/\/+$/, ""));
+    this.#token = token;
+  }
+
+  readonly exchange: Exchange = async (replica, request, signal) => {
+    const chosen = (this.#chosen.get(replica) ?? replica) + Number(this.#doubted.delete(replica));
+    this.#chosen.set(replica, chosen);
+    const gateway = this.#gateways[chosen % this.#gateways.length];
+    const init = { method: "POST", body: request as Uint8Array<ArrayBuffer>, signal };
+    const url = `${gateway}${TRANSFER_PATH}${replica}`;
+    const { ok, status, body } = await fetch(url, { ...init, headers: gatewayHeaders(this.#token) });
+    const answer = new Writer();
+    for await (const part of body === null ? [] : partsOf<Uint8Array>(body))
+      if (answer.raw(part).length > TRANSFER_BYTES_MAX)
+        throw new Error(`${gateway} sends too long an answer`);
+    if (!ok) throw new Error(`${gateway} answers with status ${status}`);
+    return answer.finish();
+  };
+
+  doubt(replica: ReplicaId): void {
+    this.#doubted.add(replica);
+  }
+}

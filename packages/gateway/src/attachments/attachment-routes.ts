@@ -1,0 +1,172 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { pipeline } from "node:stream/promises";
+import { AttachmentError } from "@destiny/client/attachments/attachment-error";
+import { essenceOf, harmlessType, UNKNOWN_TYPE } from "@destiny/client/attachments/media-types";
+import {
+  type AttachmentAccess,
+  checkReference,
+  checkUpload,
+  downloadReference,
+  type Reference,
+  uploadSource,
+} from "@destiny/client/attachments/references";
+import { attachmentsOf } from "@destiny/client/calls/client-attachments";
+import { OperationFailedError } from "@destiny/client/calls/operation-result";
+import { ATTACHMENT_LIMITS } from "@destiny/core/wire/attachments";
+import type { RouteContext } from "../backend/backend.ts";
+import { AddressShares } from "../http/address-shares.ts";
+import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
+import type { GatewayErrorCode } from "../http/error-codes.ts";
+import { HttpError, httpErrorOfOutcome, RETRY_HEADERS, toSentence } from "../http/http-error.ts";
+import { refuseEncoding } from "../http/read-body.ts";
+import { destroyWhenStalled } from "../http/stall.ts";
+import { badQuery, queryOf, wholeNumberOf } from "../http/target.ts";
+import { addressOf } from "../http/trusted-proxies.ts";
+import { allowSlowBody } from "./slow-bodies.ts";
+
+/** The bytes of the transfers that one address may have under way. Uploads wait in temporary files. */
+const UNDER_WAY_BYTES_MAX = 4 * ATTACHMENT_LIMITS.bytesMax;
+/** A transfer counts as at least this much, which covers its buffers. */
+const CHARGE_BYTES_MIN = 4 * 1_048_576;
+const STALL_MILLIS = 30_000;
+
+const underWay = new AddressShares(UNDER_WAY_BYTES_MAX);
+
+/** A browser saves the body. If it showed the body all the same, that would have no script and no origin. */
+const INERT_HEADERS = {
+  "Content-Disposition": "attachment",
+  "Content-Security-Policy": "sandbox; default-src 'none'",
+  "X-Accel-Buffering": "no",
+};
+
+const ERRORS: Readonly<Record<AttachmentError["reason"], readonly [number, GatewayErrorCode]>> = {
+  absent: [404, "no-such-attachment"],
+  forbidden: [403, "forbidden"],
+  invalid: [400, "bad-argument"],
+  "too-large": [413, "too-large"],
+  timeout: [504, "transfer-failed"],
+  unsupported: [501, "unsupported"],
+};
+
+/** `POST /attachments` uploads the body, and `GET /attachments/ID` downloads. `id` is empty for the former. */
+export async function attachmentRoute(
+  request: IncomingMessage,
+  id: string,
+  context: RouteContext,
+): Promise<Answer> {
+  const [{ client }, method] = [context.backend, id === "" ? "POST" : "GET"];
+  if (request.method !== method) throw methodNotAllowedError(method);
+  if (client === undefined) throw new HttpError(501, "unsupported", "This gateway has no attachments.");
+  const access = { attachments: attachmentsOf(client) };
+  try {
+    return await (id === "" ? upload(request, access) : download(request, id, access));
+  } catch (error) {
+    if (error instanceof AttachmentError)
+      throw new HttpError(...ERRORS[error.reason], toSentence(error.message));
+    if (!(error instanceof OperationFailedError)) throw error;
+    throw httpErrorOfOutcome({ ok: false, code: error.code, text: error.message });
+  }
+}
+
+async function upload(request: IncomingMessage, access: AttachmentAccess): Promise<Answer> {
+  const { "content-length": length, "content-type": stated = UNKNOWN_TYPE } = request.headers;
+  // This is what curl states unless it is told otherwise.
+  const type = essenceOf(stated) === "application/x-www-form-urlencoded" ? UNKNOWN_TYPE : stated;
+  if (essenceOf(type) === "multipart/form-data")
+    throw new HttpError(
+      415,
+      "encoded",
+      "Send the file itself as the body, and no form: curl --data-binary @FILE.",
+    );
+  refuseEncoding(request);
+  const seal = objectIn("seal", queryOf(request, ["seal"]).seal);
+  const size = Number(length ?? ATTACHMENT_LIMITS.bytesMax);
+  checkUpload(size, type);
+  const { signal, end } = begin(request, size);
+  allowSlowBody(request, 2 * size);
+  try {
+    const body = request.iterator({ destroyOnReturn: false });
+    return json(
+      await uploadSource(access, body, { type, seal, signal, timeoutMillis: STALL_MILLIS }),
+      {},
+      201,
+    );
+  } catch (error) {
+    throw request.socket.destroyed ? brokenOff() : error;
+  } finally {
+    end();
+  }
+}
+
+async function download(
+  request: IncomingMessage,
+  attachment: string,
+  access: AttachmentAccess,
+): Promise<Answer> {
+  const { type = UNKNOWN_TYPE, ...query } = queryOf(request, ["size", "type", "label"]);
+  const [size, label] = [wholeNumberOf("size", query.size), objectIn("label", query.label)];
+  if (size === undefined) throw badQuery("Give the size that the reference states, as in ?size=1234.");
+  const reference = checkReference({ attachment, size, type, label });
+  const { signal, end } = begin(request, 0);
+  const parts = downloadReference(access, reference, { signal, timeoutMillis: STALL_MILLIS });
+  signal.addEventListener("abort", () => void parts.return(undefined).catch(() => undefined));
+  // A refusal comes before the first bytes, and gets its own status. A later failure breaks the connection.
+  const first = await parts.next().catch((error: unknown) => {
+    end();
+    throw error;
+  });
+  const stream = (response: ServerResponse): void => {
+    const stall = destroyWhenStalled(response, 2 * STALL_MILLIS);
+    // A gateway ends its streams when it stops, and a part must not pass for the whole.
+    const finish = response.end.bind(response);
+    response.end = () => response.destroy();
+    if (!first.done) response.write(first.value);
+    void pipeline(parts, response, { end: false })
+      .then(
+        () => finish(),
+        () => response.destroy(),
+      )
+      .finally(() => {
+        clearInterval(stall);
+        end();
+      });
+  };
+  const length = label === undefined && { "Content-Length": String(size) };
+  return {
+    status: 200,
+    headers: { ...INERT_HEADERS, ...length, "Content-Type": harmlessType(type) },
+    body: "",
+    stream,
+  };
+}
+
+/** Counts a transfer against its address until `end`, or until its connection closes. Both abort the signal. */
+function begin(request: IncomingMessage, bytes: number): { signal: AbortSignal; end(): void } {
+  const [{ socket }, address, charge] = [request, addressOf(request), Math.max(bytes, CHARGE_BYTES_MIN)];
+  if (socket.destroyed) throw brokenOff();
+  if (!underWay.hasRoom(address, charge)) {
+    const message = `This address has reached its share of the gateway's limit of ${UNDER_WAY_BYTES_MAX} bytes of attachments under way.`;
+    throw new HttpError(503, "busy", message, RETRY_HEADERS);
+  }
+  const ended = new AbortController();
+  ended.signal.addEventListener("abort", underWay.take(address, charge));
+  const end = (): void => {
+    socket.off("close", end);
+    ended.abort(brokenOff());
+  };
+  socket.once("close", end);
+  return { signal: ended.signal, end };
+}
+
+function brokenOff(): HttpError {
+  return new HttpError(400, "aborted", "The request broke off.");
+}
+
+/** The label in a parameter. The client checks its members. */
+function objectIn(name: string, text: string | undefined): Reference["label"] {
+  try {
+    return text === undefined ? undefined : { ...JSON.parse(text) };
+  } catch {
+    throw badQuery(`The parameter ${name} must be JSON.`);
+  }
+}
