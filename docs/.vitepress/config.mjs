@@ -29,6 +29,7 @@ const MANUAL = [
     Performance: "/performance",
     "Founding a cluster": "/founding",
     "Sign-in": "/sign-in",
+    "Sealing keys": "/sealing-keys",
     Deployment: "/deployment",
     Security: "/security",
     "External signers": "/signers",

@@ -6,8 +6,10 @@ import { readClientKey } from "@destiny/node/configuration/key-files";
 import { fetchExport } from "@destiny/operator/export/fetch-export";
 import { childrenOf } from "@destiny/operator/local/resource-use";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { sealed } from "destiny";
 import { type ClusterOptions, startCluster, testId, testUserId } from "destiny/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { z } from "zod";
 import { destiny } from "../support/command.ts";
 import desk, { DESK_FILE } from "../support/services/desk-service.ts";
 import notes, { NOTES_FILE } from "../support/services/notes-service.ts";
@@ -94,6 +96,13 @@ test("users need no set-up, and every kind of call needs its role", async () => 
     cluster.user("ann", { roles: ["clerk", "other"] }),
   ]);
   expect([before.id, promoted.id]).toEqual([testUserId("ann"), testUserId("ann")]);
+  const [Price, entry] = [sealed("price", z.int()), "7"];
+  const price = await cluster.db.seal(Price, 9, {
+    entry,
+    readers: [{ organisation: "acme", role: "clerk" }],
+  });
+  expect(await promoted.open(Price, price, { entry })).toBe(9);
+  await expect(before.open(Price, price, { entry })).rejects.toMatchObject({ code: "FORBIDDEN" });
   const message = expect.stringContaining('needs the role "clerk"');
   const once = { idempotencyKey: "first" };
   const refused = [

@@ -11,6 +11,7 @@ import {
   withVersion,
 } from "@destiny/core/service/interface/version-tag";
 import { PlainDataError } from "@destiny/core/service/values/canonical-json";
+import { plainValueIn, type SealedPlace } from "@destiny/core/service/values/declared/sealed-places";
 import { readFailure } from "@destiny/core/service/values/failure-details";
 import { encodeWrapped } from "@destiny/core/service/values/plain-data";
 import { decodeCursorResult } from "@destiny/core/wire/clients/cursor-result";
@@ -18,7 +19,7 @@ import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import type { RouteContext } from "./backend/backend.ts";
 import { READ_PARAMETERS, refuseConsistency, withConsistency } from "./backend/consistency.ts";
 import { executeOutcome } from "./backend/execute.ts";
-import type { ServiceFacts } from "./backend/service-facts.ts";
+import { type ServiceFacts, takesSealedValues } from "./backend/service-facts.ts";
 import { type Answer, JSON_TYPE, methodNotAllowedError } from "./http/answer.ts";
 import { HttpError, httpErrorOfOutcome } from "./http/http-error.ts";
 import { readJsonBody } from "./http/read-json.ts";
@@ -42,7 +43,7 @@ export async function callRoute(
   if (called.kind === "command" && wantsCursor)
     throw badQuery(`${name} is a command, and only a query gives a cursor.`);
   if (called.kind === "command") refuseConsistency(query, `The command ${name}`);
-  const call = withVersion(encodeCall(name, await readJsonBody(request)), stated ?? UNSTATED);
+  const call = withVersion(encodeCall(name, await readJsonBody(request), called.sealed), stated ?? UNSTATED);
 
   const kind = called.kind === "command" ? OperationKind.Command : OperationKind.Query;
   const chosen = withConsistency(request, context, query);
@@ -118,7 +119,7 @@ export function functionOf(
   service: ServiceFacts,
   name: string,
   stated: string | undefined,
-): { readonly kind: string } {
+): { readonly kind: string; readonly sealed?: readonly SealedPlace[] | undefined } {
   const { functions, formerFunctions = [] } = service;
   const isNamed = (each: { readonly name: string }): boolean => each.name === name;
   const called =
@@ -126,7 +127,12 @@ export function functionOf(
   if (called !== undefined) return called;
   // The service refuses the call and names the cause.
   if (service.internalCommands?.includes(name)) return { kind: "command" };
-  if (service.kind === "functions" && (stated ?? service.version) !== service.version)
+  // Replicas would log the argument of a misspelt function, which may have a value that should be sealed.
+  if (
+    service.kind === "functions" &&
+    (stated ?? service.version) !== service.version &&
+    !takesSealedValues(service)
+  )
     return { kind: "query" };
   throw new HttpError(404, "no-such-call", describeCalls(service));
 }
@@ -150,7 +156,14 @@ function failureError(text: string, headers: Answer["headers"]): HttpError {
 }
 
 /** Encodes a call without its version. Throws an {@link HttpError}. */
-export function encodeCall(name: string, argument: unknown): Uint8Array {
+export function encodeCall(name: string, argument: unknown, sealed?: readonly SealedPlace[]): Uint8Array {
+  const plain = plainValueIn(sealed, argument);
+  if (plain !== undefined)
+    throw new HttpError(
+      400,
+      "bad-argument",
+      `${plain}: use POST /sealed/seal of your own destiny gateway. The call was not sent.`,
+    );
   try {
     return encodeWrapped(argument === undefined ? [name] : [name, argument], ["argument"]);
   } catch (error) {

@@ -19,6 +19,7 @@ export const CALL_PREFIX = "/call/";
 export const OPENAPI_PATH = "/openapi.json";
 const SUBSCRIBE_PREFIX = "/subscribe/";
 const ATTACHMENTS_PATH = /^\/attachments(\/|$)/;
+const SEALED_PREFIX = "/sealed/";
 const EVENTS_PATH = "/events";
 const DESCRIPTION_PATHS = ["/", "/call", OPENAPI_PATH];
 
@@ -44,6 +45,11 @@ export function isDataPath(path: string): boolean {
  */
 export function dataRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   const path = pathOf(request);
+  // These routes change nothing, and no answer with a plain value may be kept for a repeat.
+  if (path.startsWith(SEALED_PREFIX))
+    return import("./sealed-routes.ts").then(({ sealedRoute }) =>
+      sealedRoute(request, path.slice(SEALED_PREFIX.length), context),
+    );
   if (request.headers["idempotency-key"] === undefined || isRepeatable(request, path))
     return routePath(request, path, context);
   return context.backend.idempotency.answer(

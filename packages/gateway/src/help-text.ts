@@ -1,5 +1,5 @@
 import type { GatewayBackend } from "./backend/backend.ts";
-import { type ServiceFacts, takesAttachments } from "./backend/service-facts.ts";
+import { type ServiceFacts, takesAttachments, takesSealedValues } from "./backend/service-facts.ts";
 
 const KEY_ROUTES_HELP = `  PUT    /kv/KEY    sets the value to the body, any bytes up to 262080     201 new, 204 replaced
   GET    /kv/KEY    the value, as of all commands answered before          200, or 404 if there is none
@@ -16,6 +16,10 @@ const RELAY_ROUTE_HELP = `  POST   /relay     for pages that verify answers them
 `;
 const ATTACHMENT_ROUTES_HELP = `  POST   /attachments            uploads the body, and gives its reference
   GET    /attachments/ID?size=N  downloads an attachment
+`;
+const SEALED_ROUTES_HELP = `  POST   /sealed/seal   {"name","entry","readers","content"} gives a sealed value for a call
+  POST   /sealed/open   [{"name","entry","value"}] gives each value's content
+  POST   /sealed/grant  {"name","entry","value","readers"} gives a grant for further readers
 `;
 const FURTHER_STORE_ROUTES_HELP = `  GET    /kv/KEY?revisions                   the value with its revisions, as JSON
   GET    /kv?prefix=&from=&to=&limit=&after= one page of a range; also &keysOnly and &reverse
@@ -52,7 +56,10 @@ type Traits = Pick<GatewayBackend, "isStandalone" | "token" | "tls" | "hasSignIn
 export function helpText(service: ServiceFacts, { isStandalone, token, tls, hasSignIn }: Traits): string {
   const what = service.kind === "store" ? "a replicated key-value store" : formatServiceName(service);
   const others =
-    (takesAttachments(service) ? ATTACHMENT_ROUTES_HELP : "") + STATUS_ROUTES_HELP + RELAY_ROUTE_HELP;
+    sealedRoutesHelp(service, isStandalone) +
+    (takesAttachments(service) ? ATTACHMENT_ROUTES_HELP : "") +
+    STATUS_ROUTES_HELP +
+    RELAY_ROUTE_HELP;
   const routes =
     service.kind === "store"
       ? storeRoutesHelp(service, isStandalone ? others : PROOF_ROUTE_HELP + others)
@@ -73,6 +80,10 @@ ${hasSignIn ? SIGN_IN_HELP : `${access}\n${caller}`}
 
 function formatServiceName({ name, version }: ServiceFacts): string {
   return version === "" ? "a replicated service" : `the replicated service ${name}, version ${version}`;
+}
+
+function sealedRoutesHelp(service: ServiceFacts, isStandalone = false): string {
+  return isStandalone && takesSealedValues(service) ? SEALED_ROUTES_HELP : "";
 }
 
 function receiptsHelp(paths: string): string {

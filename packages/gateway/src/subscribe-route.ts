@@ -28,10 +28,11 @@ export async function subscribeRoute(
   // every kind of stream in the same way.
   const { argument, version } = queryOf(request, ["argument", "version", "after"]);
   const stated = version || statedVersionOf(request);
-  if (functionOf(await factsFor(name, context), name, stated).kind === "command")
+  const { kind, sealed } = functionOf(await factsFor(name, context), name, stated);
+  if (kind === "command")
     throw new HttpError(404, "no-such-call", `${name} is a command, and only a query can be subscribed to.`);
   const call = withVersion(
-    encodeCall(name, jsonIn(argument ?? "", "The parameter argument")),
+    encodeCall(name, jsonIn(argument ?? "", "The parameter argument"), sealed),
     stated ?? UNSTATED,
   );
 

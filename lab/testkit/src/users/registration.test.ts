@@ -131,3 +131,14 @@ test("strangers with timestamps far ahead lock no user out", () => {
   expect(stage.who("gateway", ANN, BOB)).toEqual(["skipped", "acme/ann clerk", "acme/bob clerk"]);
   expect(stage.stage.state.clients.latest(sessionOf(ANN))).toBeLessThan(ahead);
 });
+
+test("only a key's own organisation learns who holds it, from feature level 8", () => {
+  const question = { type: "identify", key: keyOf(ANN) } as const;
+  const stage = new UserStage().with(ANN, BOB, RIVAL);
+  const answers = [ANN, BOB, RIVAL, "gateway"].map((asker) => stage.ask(asker, question));
+  expect(answers).toEqual(["ok", "ok", "not-registered", "not-registered"]);
+  stage.ask(ANN, { type: "signOut" });
+  expect(stage.ask(BOB, question)).toBe("signed-out");
+  const older = new UserStage(undefined, { featureLevel: 7 }).with(ANN);
+  expect(older.execute(older.request(ANN, question)).map(decodeOutcome)).toEqual([MALFORMED]);
+});

@@ -1,4 +1,5 @@
 // What `destiny dev` adds to Vite's server.
+
 import type { IncomingMessage, RequestListener } from "node:http";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { Issuer } from "@destiny/client/users/issuer";
@@ -10,6 +11,7 @@ import { pathOf } from "@destiny/gateway/http/target";
 import { signInRefused } from "@destiny/gateway/sign-in/identity-provider";
 import { SignInRoutes } from "@destiny/gateway/sign-in/sign-in-routes";
 import { readIssuerFile } from "@destiny/node/configuration/issuer-file";
+import { devOpeners } from "./dev-openers.ts";
 import { isLocalRequest } from "./local-request.ts";
 import { MadeUpUsers } from "./made-up-users.ts";
 
@@ -78,6 +80,7 @@ function signInRoutesOf(
     pages,
     certificateMillis: CERTIFICATE_MILLIS,
     sessionMillis: SESSION_MILLIS,
+    openers: devOpeners(clusterFile, Reflect.get(forPage.keys, organisation)),
   };
   return new SignInRoutes(options);
 }

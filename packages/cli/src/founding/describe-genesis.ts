@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { DEFAULT_RETENTION, newClusterParameters } from "@destiny/core/parameters";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
@@ -154,6 +155,7 @@ export function allWarnings(
       ? ["The exported cluster had a closed history, and this one has an open history."]
       : []),
     ...(from ? restoredIssuerWarnings(from.genesis, genesis) : []),
+    ...restoredSealingWarnings(from, genesis),
     ...(hasLost ? ["The exported cluster had external signers, and this one has none."] : []),
   ];
 }
@@ -234,6 +236,15 @@ function nameLines({ admission, replicas }: Genesis): string[] {
 
 function issuerLines({ admission }: Genesis): string[] {
   return [...issuersOf(admission)].map(([name, key]) => `${key} certifies keys as ${quoteName(name)}`);
+}
+
+function restoredSealingWarnings(from: ExportHead | undefined, restored: Genesis): string[] {
+  return (from?.genesis.sealingKeys ?? [])
+    .filter(({ organisation, recipient }) => sealingKeysOf(restored).get(organisation) !== recipient)
+    .map(
+      ({ organisation }) =>
+        `${quoteName(organisation)} gets another sealing key. Its earlier values open only if it puts the lines of its former sealing.key before those of the new one.`,
+    );
 }
 
 function sealingLines({ sealingKeys = [] }: Genesis): string[] {

@@ -13,6 +13,7 @@ export interface CallerFlags
   extends Omit<IdempotencyFlags, "key">,
     Pick<ClientOptions, "key" | "certificate"> {
   readonly signIn?: string;
+  readonly sealingKey?: string;
 }
 
 interface Caller extends Pick<StandaloneOptions, "signIn" | "idempotency"> {
@@ -28,6 +29,10 @@ export function callerOptions(): Option[] {
       "--sign-in <file>",
       "in place of --key: the settings by which users sign in at your OpenID Connect provider",
     ).conflicts(["key", "certificate", "tokenFile", "withoutToken", "etcd", "formerKey", "idempotencyFile"]),
+    new Option(
+      "--sealing-key <file>",
+      "opens your organisation's sealed values for the callers (default with --sign-in: sealing.key beside issuerFile)",
+    ).env("DESTINY_GATEWAY_SEALING_KEY"),
   ];
 }
 

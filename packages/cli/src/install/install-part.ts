@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { readClientId } from "@destiny/node/configuration/key-files";
+import { readSealingFile } from "@destiny/node/configuration/sealing-file";
 import { toJsonText } from "@destiny/node/files/secret-file";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { formatAddress } from "@destiny/signer/connection/address";
@@ -56,6 +57,7 @@ export async function installPart(plan: PartPlan): Promise<InstalledPart> {
   const hasReplica = existsSync(join(root, PLACES.units, UNITS.replica));
   checkProject(project, code);
   const part = readPart(plan);
+  checkNoKeyIsLost(plan, part);
   const description = readDescription(plan, hasReplica);
   const key = await readKey(plan, hasReplica);
   if (hasReplica) await checkBesideReplica(plan);
@@ -65,7 +67,7 @@ export async function installPart(plan: PartPlan): Promise<InstalledPart> {
   writeBelow(root, PLACES.description, description);
   if (key !== undefined) writeBelow(root, PLACES.backupKey, key, 0o600);
   if (plan.part === "gateway") writeGatewayFiles(plan, part, description);
-  else giveTo(USERS.backup, root, PLACES.backupKey);
+  else giveKeysToReader(root, part);
   const settings = configure(plan, part);
   const { unit, folder, alert } = part;
   writeUnit(root, unit, unit.replace(/@[^.]*/, "@"));
@@ -130,12 +132,37 @@ async function readKey(plan: PartPlan, hasReplica: boolean): Promise<string | un
   return readFileSync(auditorKey, "utf8");
 }
 
+/** The installed file may have the only copy of a key, if that key was drawn there. */
+function checkNoKeyIsLost({ root, part }: PartPlan, { folder, sealingKeys }: Part): void {
+  const path = join(root, part === "gateway" ? join(folder, "sealing.key") : PLACES.sealingKey);
+  if (sealingKeys === undefined || !existsSync(path)) return;
+  if (readSealingFile(path).identities.every((identity) => sealingKeys.includes(identity))) return;
+  throw new UsageError(
+    `${path} has a sealing key that the new file lacks: put the lines of both files into the new one`,
+  );
+}
+
+function giveKeysToReader(root: string, { sealingKeys }: Part): void {
+  giveTo(USERS.backup, root, PLACES.backupKey);
+  if (sealingKeys === undefined) return;
+  writeBelow(root, PLACES.sealingKey, sealingKeys, 0o600);
+  giveTo(USERS.backup, root, PLACES.sealingKey);
+}
+
 /** The gateway's user may have put links into its folder. So files are written elsewhere, and renamed, which follows no link. */
-function writeGatewayFiles({ root, connect }: PartPlan, { folder, files }: Part, description: string): void {
+function writeGatewayFiles(
+  { root, connect }: PartPlan,
+  { folder, files, sealingKeys }: Part,
+  description: string,
+): void {
   const [target, draft] = [join(root, folder), draftOf(join(root, folder))];
   // A gateway keeps its own description up to date.
   const keepsOwn = connect === undefined && existsSync(join(target, "client.json"));
-  const all = { ...files, ...(!keepsOwn && { "client.json": description }) };
+  const all = {
+    ...files,
+    ...(sealingKeys && { "sealing.key": sealingKeys }),
+    ...(!keepsOwn && { "client.json": description }),
+  };
   mkdirSync(join(root, PLACES.gateways), { recursive: true });
   mkdirSync(target, { recursive: true, mode: 0o700 });
   for (const [name, content] of Object.entries(all)) {

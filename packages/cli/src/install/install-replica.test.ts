@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { readSignInSettings } from "@destiny/gateway/sign-in/settings";
 import { createClientKey } from "@destiny/node/configuration/key-files";
+import { addKeyToFile } from "@destiny/node/configuration/sealing-file";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { DirectoryLock } from "@destiny/node/store/file/directory-lock";
 import { createOrganisation } from "@destiny/operator/founding/create-organisation";
@@ -195,6 +196,11 @@ describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with 
     await expect(installPart({ ...plan, part: "follower" })).rejects.toThrow("--auditor-key");
     const other = join((await newPlan()).project, "cluster/client.json");
     await expect(installPart({ ...plan, connect: other })).rejects.toThrow("another cluster");
+    expect(readFileSync(join(folder, "sealing.key"))).toEqual(
+      readFileSync(join(project, "keys/sealing.key")),
+    );
+    await addKeyToFile(join(folder, "sealing.key"));
+    await expect(installPart(plan)).rejects.toThrow("that the new file lacks");
   });
 
   test("a repetition replaces the code while the replica is stopped, and keeps its folder", async () => {

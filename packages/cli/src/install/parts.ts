@@ -1,9 +1,11 @@
 // What a gateway, a follower and a mirror each need on a server.
+
 import { readFileSync } from "node:fs";
 import { readTokenFile } from "@destiny/gateway/http/token-file";
 import { readSignInSettings } from "@destiny/gateway/sign-in/settings";
 import { readIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { readClientId } from "@destiny/node/configuration/key-files";
+import { readSealingFile, sealingFileBeside } from "@destiny/node/configuration/sealing-file";
 import { toJsonText } from "@destiny/node/files/secret-file";
 import { targetOf } from "@destiny/operator/mirror/target";
 import { readJson } from "@destiny/system/files/read-json";
@@ -18,6 +20,7 @@ export interface PartOptions {
   readonly signIn?: string | undefined;
   readonly key?: string | undefined;
   readonly tokenFile?: string | undefined;
+  readonly sealingKey?: string | undefined;
   readonly to?: string | undefined;
   readonly passwordFile?: string | undefined;
 }
@@ -34,6 +37,8 @@ export interface Part {
   readonly defaults?: Settings;
   /** The files in a gateway's folder, by name. */
   readonly files?: Readonly<Record<string, string | Uint8Array>>;
+  /** The content of the organisation's file of sealing keys. */
+  readonly sealingKeys?: string;
 }
 
 const FOLLOWER: Part = {
@@ -46,6 +51,22 @@ const FOLLOWER: Part = {
 
 /** Reads and checks the files that the options name. Throws {@link UsageError} or `ConfigurationError`. */
 export function readPart(options: PartOptions): Part {
+  const part = readWithoutSealing(options);
+  const { signIn, sealingKey = signIn && sealingFileBeside(readSignInSettings(signIn).issuerFile) } = options;
+  if (sealingKey === undefined) return part;
+  readSealingFile(sealingKey);
+  const setting =
+    options.part === "mirror"
+      ? { DESTINY_MIRROR_SEALING_KEY: PLACES.sealingKey }
+      : { DESTINY_GATEWAY_SEALING_KEY: "sealing.key" };
+  return {
+    ...part,
+    sealingKeys: readFileSync(sealingKey, "utf8"),
+    settings: { ...part.settings, ...setting },
+  };
+}
+
+function readWithoutSealing(options: PartOptions): Part {
   if (options.part === "follower") return FOLLOWER;
   if (options.part === "mirror") return mirrorOf(options);
   const { signIn, key, tokenFile } = options;

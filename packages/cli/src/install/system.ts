@@ -9,6 +9,7 @@ export const PLACES = {
   replica: "/var/lib/destiny/replica",
   backups: "/var/lib/destiny-exports",
   backupKey: "/etc/destiny/auditor.key",
+  sealingKey: "/etc/destiny/sealing.key",
   description: "/etc/destiny/client.json",
   trusted: "/etc/destiny/trusted",
   settings: "/etc/destiny",

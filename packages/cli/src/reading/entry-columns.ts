@@ -1,3 +1,4 @@
+import { isSealed } from "@destiny/core/service/values/declared/sealed-value";
 import type { StateEntry } from "@destiny/operator/reading/state-entries";
 import { UsageError } from "../output/failure.ts";
 import { printable } from "../output/user-text.ts";
@@ -38,7 +39,8 @@ export class EntryColumns {
       );
     if (entry.error !== undefined) return;
     this.#isEmpty = false;
-    this.#areRecords &&= typeof value === "object" && value !== null && !Array.isArray(value);
+    this.#areRecords &&=
+      typeof value === "object" && value !== null && !Array.isArray(value) && !isSealed(value);
     if (!this.#areRecords) return;
     for (const name of Object.keys(Object(value))) this.#members.add(name);
     this.#areRecords = this.#members.size <= MEMBERS_MAX;

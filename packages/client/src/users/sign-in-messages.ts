@@ -12,6 +12,13 @@ export interface SignInRequests {
   readonly finish: { readonly answer: string };
   readonly renew: { readonly session: string };
   readonly end: { readonly session: string };
+  /** Asks for the file keys of sealed values, whose headers are in base64. */
+  readonly open: { readonly session: string; readonly headers: readonly string[] };
+}
+
+/** The answer to `open`: for each header its file key in hexadecimal, or "forbidden" or "invalid". */
+export interface FileKeys {
+  readonly fileKeys: readonly string[];
 }
 
 /** The answer to `finish` and `renew`. */

@@ -5,6 +5,7 @@ import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
 import { mayLackHostKeys } from "@destiny/client/reads/unanimous/released/missing-host-keys";
 import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
+import type { KeyOpener } from "@destiny/client/sealed/key-opener";
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
@@ -43,7 +44,16 @@ export interface ConnectOptions extends CommonOptions {
 /**
  * Connects to a cluster through its gateways. Rejects with a `DestinyError` if it cannot be reached in time.
  */
-export async function connect(source: ClusterSource, options: ConnectOptions): Promise<Connection> {
+export function connect(source: ClusterSource, options: ConnectOptions): Promise<Connection> {
+  return connectWith(source, options);
+}
+
+/** As {@link connect}, for a signed-in page whose gateway gives the keys of sealed values. */
+export async function connectWith(
+  source: ClusterSource,
+  options: ConnectOptions,
+  opener?: KeyOpener,
+): Promise<Connection> {
   checkConnectOptions(options, CONNECT_OPTIONS);
   const { gateways, key, token: given, ...common } = options;
   const token = given === undefined || given === null ? undefined : tokenOf(given);
@@ -57,7 +67,7 @@ export async function connect(source: ClusterSource, options: ConnectOptions): P
   }
   if (options.fastReads === true && mayLackHostKeys(cluster)) options.onWarning?.(NO_HOST_KEYS);
   const links = new GatewayLinks(addressesOf(gateways), epochs, token);
-  return openConnection({ cluster, links, key }, common);
+  return openConnection({ cluster, links, key, opener }, common);
 }
 
 /**

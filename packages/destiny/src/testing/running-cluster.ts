@@ -1,19 +1,23 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { KeyOpener } from "@destiny/client/sealed/key-opener";
 import { toHex } from "@destiny/core/wire/hex";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { writeClientKey } from "@destiny/node/configuration/key-files";
+import { loadKeyring } from "@destiny/node/configuration/file-keyring";
+import { readClientKey, writeClientKey } from "@destiny/node/configuration/key-files";
+import { localSealingFile } from "@destiny/node/configuration/sealing-file";
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { describeExit } from "@destiny/operator/local/replica-process";
 import { formatReport, withoutRepeats } from "@destiny/operator/local/service-reports";
 import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
-import { connect } from "../connect.ts";
+import { describeCluster } from "../cluster.ts";
 import type { Connection } from "../connection.ts";
 import { badArgument, DestinyError, toDestinyError } from "../errors.ts";
+import { openConnection } from "../open-connection.ts";
 import { CleanupProcess } from "./cleanup-process.ts";
 import { planOf } from "./cluster-plan.ts";
 import type { ClusterOptions, TestCluster } from "./cluster-types.ts";
@@ -75,7 +79,7 @@ class RunningCluster implements TestCluster {
       onLost: ({ id }, exit) => this.#lost.push(`replica ${id} ${describeExit(exit)}`),
     });
     await this.#local.start();
-    this.db = await this.#connect("", join(this.directory, CLUSTER_FILES.clientKey));
+    this.db = await this.#connect("", readClientKey(join(this.directory, CLUSTER_FILES.clientKey)));
     return this;
   }
 
@@ -88,9 +92,9 @@ class RunningCluster implements TestCluster {
   }
 
   async client(name: string): Promise<Connection> {
-    this.#running();
-    const key = testSeed(name);
-    return await (this.#connections.get(name) ?? this.#connect(name, key));
+    const organisation = this.#running().genesis.admission.names?.[testId(name)];
+    const opener = organisation === undefined ? undefined : this.#openerOf(organisation);
+    return await (this.#connections.get(name) ?? this.#connect(name, testSeed(name), opener));
   }
 
   async user(name: string, options?: UserOptions): Promise<Connection> {
@@ -102,7 +106,7 @@ class RunningCluster implements TestCluster {
     const seed = randomBytes(32);
     const id = publicKeyOf(seed);
     const certificate = await issuer.certify({ ...user, key: id, validMillis: CERTIFICATE_MILLIS });
-    return await this.#connect(id, seed, certificate);
+    return await this.#connect(id, seed, this.#openerOf(organisation, user.roles), certificate);
   }
 
   keyFile(name: string): string {
@@ -143,12 +147,20 @@ class RunningCluster implements TestCluster {
     if (this.#lost.length > 0) throw new Error(`during the test, ${this.#lost.join("; ")}`);
   }
 
-  #connect(name: string, key: string | Uint8Array, certificate?: string): Promise<Connection> {
-    const connecting = connect(this.directory, {
-      key,
-      certificate,
-      connectTimeoutMillis: CONNECT_TIMEOUT_MILLIS,
-    });
+  /** A user opens by its roles, as at a gateway. A named client opens all, as a program with the key does. */
+  #openerOf(organisation: string, roles?: readonly string[]): KeyOpener {
+    const fileKeys: KeyOpener["fileKeys"] = async (headers) => {
+      const keyring = await loadKeyring(localSealingFile(this.directory, organisation));
+      return keyring.openerFor(roles && { organisation, roles }).fileKeys(headers);
+    };
+    return { organisation, fileKeys };
+  }
+
+  #connect(name: string, key: Uint8Array, opener?: KeyOpener, certificate?: string): Promise<Connection> {
+    const options = { certificate, connectTimeoutMillis: CONNECT_TIMEOUT_MILLIS };
+    const connecting = describeCluster(this.directory).then((cluster) =>
+      openConnection({ cluster, key, opener }, options),
+    );
     this.#connections.set(name, connecting);
     connecting.catch(() => this.#connections.delete(name));
     return connecting;

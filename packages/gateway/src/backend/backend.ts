@@ -14,6 +14,7 @@ import type { KeyedCommands } from "../idempotency/keyed-commands.ts";
 import type { ClientRelays } from "../relay/client-relays.ts";
 import type { EventStreams } from "./event-streams.ts";
 import type { GatewayEvents } from "./gateway-events.ts";
+import type { CallerSealing } from "./gateway-sealing.ts";
 import type { ServiceFacts } from "./service-facts.ts";
 import type { WriteTokens } from "./write-tokens.ts";
 
@@ -96,6 +97,8 @@ export interface GatewayBackend extends StatusBackend {
   /** The responses that stream events. */
   readonly streams: EventStreams;
   readonly idempotency: IdempotencyKeys;
+  /** Absent at a replica's gateway, which must see neither plain values nor a sealing key. */
+  sealing?(deadlineMillis: number): Promise<CallerSealing>;
   /** The token that callers must send, if the gateway demands one. */
   readonly token?: BearerToken | undefined;
   /** Whether callers act as the users that their bearer tokens name. */

@@ -20,3 +20,8 @@ export interface ServiceFacts extends ServiceDescription {
    */
   readonly hasApplications: boolean;
 }
+
+/** Whether a function of the service takes a sealed value. */
+export function takesSealedValues({ functions }: ServiceFacts): boolean {
+  return functions.some(({ sealed = [] }) => sealed.length > 0);
+}

@@ -9,6 +9,7 @@ import {
   SubscriptionLimitError,
   SupersededError,
 } from "@destiny/client/client-errors";
+import { SealedError } from "@destiny/client/sealed/sealed-error";
 import { UserRefusedError } from "@destiny/client/users/user-errors";
 import { IMPORT_REASON, readRefusal, type StoreRefusalCode } from "@destiny/core/key-value/refusal";
 import { RestrictedProofError } from "@destiny/core/replica/state/events/restricted-reads";
@@ -91,6 +92,11 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
   return error instanceof UserRefusedError ? httpErrorOfUser(error) : httpErrorOfRead(error);
 }
 
+function httpErrorOfSealing({ reason, message }: SealedError): HttpError {
+  if (reason === "forbidden") return new HttpError(403, "forbidden", toSentence(message));
+  return new HttpError(400, "bad-argument", toSentence(message));
+}
+
 function httpErrorOfUser({ reason, message, sent }: UserRefusedError): HttpError {
   const text = `${toSentence(message)}${sent ? " The call may have executed." : ""}`;
   if (reason === "revoked") return new HttpError(403, "revoked", text);
@@ -100,6 +106,7 @@ function httpErrorOfUser({ reason, message, sent }: UserRefusedError): HttpError
 }
 
 function httpErrorOfRead(error: unknown): HttpError | undefined {
+  if (error instanceof SealedError) return httpErrorOfSealing(error);
   if (error instanceof BadCursorError) return new HttpError(400, "bad-cursor", toSentence(error.message));
   if (error instanceof SubscriptionLimitError)
     return new HttpError(422, "limit-exceeded", toSentence(error.message));

@@ -1,8 +1,9 @@
 import type { GatewayBackend } from "../backend/backend.ts";
-import { type ServiceFacts, takesAttachments } from "../backend/service-facts.ts";
+import { type ServiceFacts, takesAttachments, takesSealedValues } from "../backend/service-facts.ts";
 import { ATTACHMENT_PATHS } from "./attachment-paths.ts";
 import { errorResponse, mapOperations, objectOf, type Part, parameter, STRING_SCHEMA } from "./parts.ts";
 import { withReceiptPaths } from "./receipt-paths.ts";
+import { SEALED_PATHS } from "./sealed-paths.ts";
 import { servicePaths } from "./service-paths.ts";
 import { storePaths } from "./store-paths.ts";
 
@@ -64,7 +65,7 @@ export function openApiDocument(
     // The server's URL is relative to the document, because a proxy may serve the gateway under a prefix.
     servers: [{ url: "." }],
     security: schemes.length === 0 ? [] : [Object.fromEntries(schemes.map((name) => [name, []]))],
-    paths: Object.fromEntries(items),
+    paths: { ...Object.fromEntries(items), ...(isStandalone && takesSealedValues(service) && SEALED_PATHS) },
     components: {
       ...(schemes.length > 0 && { securitySchemes }),
       schemas: {

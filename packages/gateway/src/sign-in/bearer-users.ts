@@ -8,6 +8,7 @@ import { callerOf } from "@destiny/client/users/client-key";
 import { toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { RouteContext } from "../backend/backend.ts";
+import { type OwnKeys, sealingOf } from "../backend/gateway-sealing.ts";
 import { receiptIssuer } from "../backend/receipts.ts";
 import { verifiedBackend } from "../backend/verified-backend.ts";
 import type { Answer } from "../http/answer.ts";
@@ -27,6 +28,7 @@ export interface BearerOptions extends Pick<SignInOptions, "provider" | "issuer"
   /** The gateway's own context. Users share its limits and its facts, and nothing that signs. */
   readonly own: RouteContext;
   readonly log: SignInLog;
+  readonly sealingKeys?: OwnKeys | undefined;
 }
 
 interface UserClient {
@@ -95,11 +97,11 @@ export class BearerUsers {
     client.key.user?.listeners.add({ ended });
     client.calls.configure({ waitMillisMax: own.deadlineMillis / 4, hasRemoteCallers: true });
     log.admitted({ user, roles, displayName, subject }, "a user has sent a bearer token");
-    return { context: contextOf(client, own), close: () => client.close() };
+    return { context: contextOf(client, own, this.#options.sealingKeys), close: () => client.close() };
   }
 }
 
-function contextOf(client: Client, { backend, deadlineMillis }: RouteContext): RouteContext {
+function contextOf(client: Client, { backend, deadlineMillis }: RouteContext, keys?: OwnKeys): RouteContext {
   const { service, refreshService, streams, idempotency, status, unreadiness, metrics } = backend;
   const user = callerOf(client.key);
   const caller = toHex(user);
@@ -110,6 +112,7 @@ function contextOf(client: Client, { backend, deadlineMillis }: RouteContext): R
       ...(refreshService && { refreshService }),
       ...verifiedBackend(client, () => service().kind === "store"),
       subscriptions: subscriptionsOf(client),
+      sealing: sealingOf(client, keys),
       executeForReceipt: receiptIssuer(client),
       service: () => ({ ...service(), caller }),
     },

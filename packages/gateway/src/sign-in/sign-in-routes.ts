@@ -1,7 +1,10 @@
 import { randomBytes } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import { type Grant, STATE_PREFIX } from "@destiny/client/users/sign-in-messages";
-import { fromHex } from "@destiny/core/wire/hex";
+import { type FileKeys, type Grant, STATE_PREFIX } from "@destiny/client/users/sign-in-messages";
+import { UserRefusedError } from "@destiny/client/users/user-errors";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { toDigest } from "@destiny/core/wire/reader";
+import type { PageOpeners } from "../backend/gateway-sealing.ts";
 import { type Answer, json } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
 import { pathOf } from "../http/target.ts";
@@ -46,6 +49,8 @@ export interface SignInOptions {
   readonly certificateMillis: number;
   /** After this time a user must sign in again. */
   readonly sessionMillis: number;
+  /** Lets signed-in pages open sealed values. */
+  readonly openers?: PageOpeners | undefined;
 }
 
 interface BoundToKey {
@@ -57,6 +62,8 @@ interface Session extends BoundToKey {
   readonly subject: string;
   readonly refreshToken: string | undefined;
   readonly logoutUrl?: string | undefined;
+  /** Those of the last certificate. A session of a version before 0.8.0 gets them at its next renewal. */
+  readonly roles?: readonly string[];
 }
 
 /**
@@ -94,6 +101,7 @@ export class SignInRoutes {
     if (step === "finish") return this.#finish(await readStep(request, step));
     if (step === "renew") return this.#renew(await readStep(request, step), request);
     if (step === "end") return this.#end(await readStep(request, step));
+    if (step === "open") return this.#open(await readStep(request, step));
     if (step === "provider" && provider.answer !== undefined) return provider.answer(request);
     throw new HttpError(404, "no-such-path", "A page signs in with openSignIn from destiny/browser.");
   }
@@ -174,7 +182,26 @@ export class SignInRoutes {
     return json({ logoutUrl });
   }
 
-  #sessionOf({ key, session: text }: SignedStep<"renew" | "end">): Session {
+  /** The session proves that this organisation has signed the key in, and the cluster that the key is still valid. */
+  async #open(step: SignedStep<"open">): Promise<Answer> {
+    const { subject, roles = [], endsAt } = this.#sessionOf(step);
+    const { issuer, openers, certificateMillis } = this.#options;
+    // The last certificate outlives its session.
+    if (endsAt + certificateMillis <= Date.now()) throw new SubjectRefusedError(subject, SESSION_ENDED);
+    if (openers === undefined)
+      throw new HttpError(501, "unsupported", "This gateway opens no sealed values.");
+    const user = { organisation: issuer().organisation, user: issuer().userOf(subject), roles };
+    const opener = await openers(toDigest(fromHex(step.key)), user).catch((error: unknown) => {
+      if (!(error instanceof UserRefusedError)) throw error;
+      throw new SubjectRefusedError(subject, `The gateway opens nothing, because ${error.message}.`);
+    });
+    const answers = await opener.fileKeys(step.headers.map((header) => Buffer.from(header, "base64")));
+    return json({
+      fileKeys: answers.map((each) => (typeof each === "string" ? each : toHex(each))),
+    } satisfies FileKeys);
+  }
+
+  #sessionOf({ key, session: text }: SignedStep<"renew" | "end" | "open">): Session {
     const session = this.#sessions.open(text);
     if (session === undefined) throw signInRefused(SESSION_ENDED);
     if (session.key !== key) throw signInRefused("This session belongs to another key. Sign in again.");
@@ -188,7 +215,7 @@ export class SignInRoutes {
     return {
       certificate: await issuer.certify({ key: fromHex(session.key), user, roles, validMillis }),
       validMillis,
-      session: this.#sessions.close(session),
+      session: this.#sessions.close({ ...session, roles }),
       user: { organisation: issuer.organisation, user, roles, displayName },
     };
   }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { HEADERS_MAX } from "@destiny/client/sealed/key-opener";
 import { type SignInRequests, signedStep } from "@destiny/client/users/sign-in-messages";
 import { fromHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
@@ -9,6 +10,8 @@ import { readBody } from "../http/read-body.ts";
 import { signInRefused } from "./identity-provider.ts";
 
 const BODY_BYTES_MAX = 32_768;
+/** Holds a full batch of headers. */
+const OPEN_BYTES_MAX = 393_216;
 const BODY = z.object({
   key: z.string().regex(/^[0-9a-f]{64}$/),
   signature: z.string().regex(/^[0-9a-f]{128}$/),
@@ -19,6 +22,7 @@ const CONTENTS: { readonly [Step in keyof SignInRequests]: z.ZodType<SignInReque
   finish: z.object({ answer: z.string() }),
   renew: z.object({ session: z.string() }),
   end: z.object({ session: z.string() }),
+  open: z.object({ session: z.string(), headers: z.array(z.string()).max(HEADERS_MAX) }),
 };
 
 /** A step's content, and the key that has signed it, in hexadecimal. */
@@ -30,7 +34,7 @@ export async function readStep<Step extends keyof SignInRequests>(
   step: Step,
 ): Promise<SignedStep<Step>> {
   if (request.method !== "POST") throw methodNotAllowedError("POST");
-  const body = await readBody(request, BODY_BYTES_MAX, "A body");
+  const body = await readBody(request, step === "open" ? OPEN_BYTES_MAX : BODY_BYTES_MAX, "A body");
   const { key, signature, content } = parse(BODY, Buffer.from(body).toString());
   const signed = {
     publicKey: fromHex(key),

@@ -8,6 +8,8 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isThere, readText } from "@destiny/system/files/read-text";
 import { ignoreFile } from "../files/git-ignore.ts";
 import { checkSecretFile, writeNewFile } from "../files/secret-file.ts";
+import { CLUSTER_FILES } from "./cluster-files.ts";
+import { readIssuerFile } from "./issuer-file.ts";
 
 /** What an organisation keeps secret in order to open values. */
 export interface SealingSecrets {
@@ -80,4 +82,12 @@ export function localSealingKey(directory: string, organisation: string): Promis
 async function drawEntry(): Promise<string> {
   const identity = await drawIdentity();
   return `# created: ${new Date().toISOString()}\n# public key: ${await recipientOf(identity)}\n${identity}\n`;
+}
+
+/** The file that `destiny keys` has written beside an issuer's file, if it is there and of the same organisation. */
+export function sealingFileBeside(issuerFile: string): string | undefined {
+  const path = join(dirname(issuerFile), CLUSTER_FILES.sealingKey);
+  return isThere(path) && readSealingFile(path).organisation === readIssuerFile(issuerFile).organisation
+    ? path
+    : undefined;
 }

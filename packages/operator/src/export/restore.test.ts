@@ -12,7 +12,14 @@ import type { ClusterPlan } from "../init/init-cluster.ts";
 import { openExport, type RestoredCluster, restoreCluster } from "./restore.ts";
 
 const access = [{ clients: ["client.key", "gateways"], read: [], write: ["app/"] }];
-const bed = await ExportBed.make({ name: "shop", admission: [], access, parameters: { eventsKept: 77 } });
+const sealingKeys = [{ organisation: "acme", recipient: `age1${"q".repeat(58)}` }];
+const bed = await ExportBed.make({
+  name: "shop",
+  sealingKeys,
+  admission: [],
+  access,
+  parameters: { eventsKept: 77 },
+});
 afterAll(() => bed.remove());
 const tree = treeOf(100);
 const header = await bed.header(tree);
@@ -35,6 +42,7 @@ test("every store of the new cluster has the tree, and the genesis has the old r
   const exportedFrom = toHex(clusterOf(bed.genesis));
   expect(genesis).toMatchObject({
     name: "shop",
+    sealingKeys,
     start: { slot: 64, exportedFrom, restoredAt: expect.closeTo(Date.now(), -5) },
     parameters: { eventsKept: 77 },
   });

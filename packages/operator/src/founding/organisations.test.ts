@@ -5,6 +5,7 @@ import { readIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { readClientId } from "@destiny/node/configuration/key-files";
 import { fingerprintOfCard, type Organisation } from "@destiny/node/configuration/member-card";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
+import { newestKeyIn } from "@destiny/node/configuration/sealing-file";
 import { withIssuers } from "@destiny/node/genesis/issuers";
 import { cardOf, FoundingBed } from "@destiny/testkit/node/founding-bed";
 import { afterAll, expect, test } from "vitest";
@@ -119,7 +120,9 @@ test("below feature level 7, the cards' issuers are left out with a warning", as
 
 test("a genesis that leaves out an organisation is not accepted", async () => {
   const genesis = await bed.assemble(cards.with(2, bed.resigned(c.directory, { organisation: undefined })));
-  await expect(reviewGenesis(genesis, { cards })).rejects.toThrow("(name, client, auditor, issuer)");
+  await expect(reviewGenesis(genesis, { cards })).rejects.toThrow(
+    "(name, client, auditor, issuer, sealing key)",
+  );
 });
 
 test("the administrator's key is never drawn into the replica's folder", async () => {
@@ -127,4 +130,18 @@ test("the administrator's key is never drawn into the replica's folder", async (
   await expect(createOrganisation({ directory, host: "a" }, "A", join(directory, "keys"))).rejects.toThrow(
     "separate folders",
   );
+});
+
+test("a card brings its sealing key, and the review notices any other", async () => {
+  const genesis = await bed.assemble(cards);
+  const own = await newestKeyIn(join(b.keys, "sealing.key"));
+  expect(genesis.sealingKeys).toContainEqual(own);
+  const recipient = `age1${"q".repeat(58)}`;
+  const sealingKeys = genesis.sealingKeys?.map((key) =>
+    key.recipient === own.recipient ? { ...key, recipient } : key,
+  );
+  await expect(reviewGenesis({ ...genesis, sealingKeys }, { cards })).rejects.toThrow("(sealing key)");
+  expect(rightsBeyondCards({ ...genesis, sealingKeys }, readFounders(cards))).toEqual([
+    expect.stringContaining(recipient),
+  ]);
 });

@@ -215,3 +215,25 @@ test.each([
     nextAdministrators({ ...genesis, administrators }, Array(after).fill(""), undefined)?.threshold,
   ).toBe(expected);
 });
+
+test("a sealing key joins under the card's fingerprint, and leaves with its organisation", () => {
+  const key = { organisation: "e", recipient: e.sealingKey };
+  expect(change([{ type: "admit", organisation: e }]).next.sealingKeys).toContainEqual(key);
+  const older = { ...e, sealingKey: undefined };
+  expect(change([{ type: "admit", organisation: older }]).text).toContain(fingerprintOfOrganisation(older));
+  expect(fingerprintOfOrganisation(older)).not.toBe(fingerprintOfOrganisation(e));
+  expect(change([RETIRE]).next.sealingKeys?.map(({ organisation }) => organisation)).toEqual(["a", "c", "d"]);
+  expect(() => change([{ type: "admit", organisation: { ...e, sealingKey: b.sealingKey } }])).toThrow(
+    "the same sealing key",
+  );
+});
+
+test("an organisation of an older cluster gets its first sealing key after the raise, with a warning", async () => {
+  const old = await bed.assemble(cards, { parameters: { featureLevel: 7 } });
+  const add = { type: "sealing-keys", sealingKeys: genesis.sealingKeys } as const;
+  expect(() => change([add], old)).toThrow("need feature level 8");
+  const raise = { type: "upgrade" } as const;
+  const { next, text } = change([raise, add], old);
+  expect(text).toContain('WARNING: that key opens all that is sealed for "b"');
+  expect(isClientChange(change([raise], old).next, next)).toBe(true);
+});

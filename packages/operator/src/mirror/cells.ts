@@ -28,6 +28,13 @@ export function jsonCell(value: unknown): string {
   });
 }
 
+/** Reads the output of {@link jsonCell}. */
+export function parseJsonCell(cell: string): unknown {
+  return JSON.parse(
+    cell.replace(/\\(?:\\|u0001([01]))/g, (whole, digit?: string) => (digit ? `\\u000${digit}` : whole)),
+  );
+}
+
 /** A value for a column; undefined if the column's type cannot hold it. */
 export function cellOf(type: ColumnType, value: unknown): Cell | undefined {
   if (value === null || value === undefined) return null;

@@ -16,7 +16,9 @@ import { MirrorWriter, type WriterOptions } from "./mirror-writer.ts";
 import { SavedState } from "./saved-state.ts";
 import { FETCHED_EXPORT, FOLLOWED_FOLDER, takeStateFolder } from "./state-folder.ts";
 
-export interface MirrorOptions extends FeedOptions, Pick<WriterOptions, "target" | "keepsHistory"> {
+export interface MirrorOptions
+  extends FeedOptions,
+    Pick<WriterOptions, "target" | "keepsHistory" | "sealingKeys"> {
   /** The folder of the mirror's own state. */
   readonly dir: string;
   readonly code: CodeChoice;

@@ -1,10 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import type { FileKeyring, LoadedKeyring } from "@destiny/node/configuration/file-keyring";
 import { type Database, DatabaseError, secondMirrorError, type Table, type Target } from "./database.ts";
 import { fitTables, madeTables, widenTables } from "./fit-tables.ts";
 import type { MirroredState } from "./mirrored-state.ts";
 import { CALLS, EVENTS, GAPS, HISTORY, ownRow, STATUS, TABLES, UNREADABLE } from "./own-tables.ts";
+import { shortDigest } from "./sql-names.ts";
 import { type Update, writeChanges, writeState } from "./update.ts";
 
 const RETRY_MILLIS = 250;
@@ -15,6 +17,8 @@ export interface WriterOptions {
   /** The cluster's identity in hexadecimal. */
   readonly cluster: string;
   readonly keepsHistory: boolean;
+  /** Opens the values that are sealed for the mirror's organisation. */
+  readonly sealingKeys?: FileKeyring | undefined;
   /** Whether a write waits for a database that has gone away. */
   readonly waits: boolean;
   readonly signal: AbortSignal;
@@ -89,9 +93,11 @@ export class MirrorWriter {
       return "widened";
     }
     this.#fitted = state;
-    const { service, programDigest: code = "" } = state.epoch.genesis;
+    const { service, programDigest = "" } = state.epoch.genesis;
+    const keys = await this.#options.sealingKeys?.current();
+    const code = programDigest + markOf(keys);
     const { name = "", version = "" } = service ?? {};
-    const writing = { database, shown: before.slot, keepsHistory: this.keepsHistory, signal, log };
+    const writing = { database, shown: before.slot, keepsHistory: this.keepsHistory, keys, signal, log };
     const hasGap = before.slot < changes.after;
     const isStale = hasGap || before.version !== version || before.code !== code;
     const fill = (isAltered: boolean) => (isAltered || isStale ? writeState : writeChanges)(writing, update);
@@ -146,4 +152,9 @@ export class MirrorWriter {
       throw error;
     }
   }
+}
+
+/** Other keys open other values, so they make the mirror compare all rows, as other code does. */
+function markOf(keys: LoadedKeyring | undefined): string {
+  return keys === undefined ? "" : ` with the sealing keys ${shortDigest(keys.recipients.join(), 16)}`;
 }

@@ -1,5 +1,7 @@
 import { setImmediate } from "node:timers/promises";
+import type { LoadedKeyring } from "@destiny/node/configuration/file-keyring";
 import type { Database, Row, Table } from "./database.ts";
+import { openedRow } from "./opened-rows.ts";
 
 /** About this many characters of rows are collected before they are sent. */
 const BATCH_SIZE = 1_000_000;
@@ -8,11 +10,12 @@ const CELL_SIZE = 8;
 /** A row to insert or replace, or the key of a row to delete. */
 export type RowChange = readonly [kind: "put" | "remove", table: Table, row: Row];
 
-/** Writes changes of different rows in few statements, and in bounded memory. */
+/** Writes changes of different rows in few statements, and in bounded memory. `keys` open sealed values. */
 export async function writeRows(
   database: Database,
   changes: Iterable<RowChange>,
   signal: AbortSignal,
+  keys?: LoadedKeyring,
 ): Promise<void> {
   const batches = { remove: new Map<Table, Row[]>(), put: new Map<Table, Row[]>() };
   let size = 0;
@@ -25,7 +28,7 @@ export async function writeRows(
   };
   for (const [kind, table, row] of changes) {
     if (!batches[kind].has(table)) batches[kind].set(table, []);
-    batches[kind].get(table)?.push(row);
+    batches[kind].get(table)?.push(keys && kind === "put" ? await openedRow(table, row, keys) : row);
     size += sizeOf(row);
     if (size < BATCH_SIZE) continue;
     await flush();

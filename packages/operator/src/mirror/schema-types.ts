@@ -1,16 +1,27 @@
+import { isDeepStrictEqual } from "node:util";
+import { sealedJsonSchema } from "@destiny/core/service/values/declared/sealed-value";
 import type { JsonSchema } from "@destiny/core/service/values/standard-schema";
 import type { ColumnType } from "./cells.ts";
 
 /** The type of each member if a schema allows only objects with named members, and else the type of the value. */
 export function typesOf(root: JsonSchema): ReadonlyMap<string, ColumnType> | ColumnType {
   const choices = choicesOf(root, root);
-  if (choices.length === 0 || !choices.every((each) => each["type"] === "object" && each["properties"]))
-    return commonType(choices);
+  if (choices.length === 0 || !choices.every(hasColumns)) return commonType(choices);
   const members = new Map<string, JsonSchema[]>();
   for (const choice of choices)
     for (const [name, member] of Object.entries(choice["properties"] as Record<string, JsonSchema>))
       members.set(name, [...(members.get(name) ?? []), ...choicesOf(member, root)]);
   return new Map(Array.from(members, ([name, each]) => [name, commonType(each)]));
+}
+
+/** A sealed value stays in one cell, where the mirror can open it. */
+function hasColumns(schema: JsonSchema): boolean {
+  const { type, properties } = schema;
+  return (
+    type === "object" &&
+    Boolean(properties) &&
+    !isDeepStrictEqual(properties, sealedJsonSchema(Object(properties).name?.const)["properties"])
+  );
 }
 
 /** The alternatives of a schema other than null, each with at most one type. */

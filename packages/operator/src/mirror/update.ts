@@ -1,6 +1,8 @@
 // The statements of one transaction, which brings the database from the slot that it shows to a later one.
+
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import type { EventLog } from "@destiny/core/replica/state/events/event-log";
+import type { LoadedKeyring } from "@destiny/node/configuration/file-keyring";
 import { textCell } from "./cells.ts";
 import { type Changes, storedEventRows, valueCells } from "./changes.ts";
 import type { CollectionTable } from "./collection-table.ts";
@@ -25,6 +27,7 @@ export interface Writing {
   /** The slot that the database showed before. */
   readonly shown: SequenceNumber;
   readonly keepsHistory: boolean;
+  readonly keys: LoadedKeyring | undefined;
   readonly signal: AbortSignal;
   readonly log: (line: string) => void;
 }
@@ -40,7 +43,7 @@ export async function writeChanges(writing: Writing, { state, changes }: Update)
         yield ["remove", UNREADABLE, entryCells(entry.table.collection, entry.key).slice(0, 1)];
     }
   }
-  await writeRows(database, rows(), signal);
+  await writeRows(database, rows(), signal, writing.keys);
   await writeCalls(writing, changes);
 }
 
@@ -72,8 +75,13 @@ export async function writeState(writing: Writing, { slot, state, events, change
     }
   }
   if (keepsHistory) await createTable(database, PRESENT, "temporary table");
-  await keepOnly(database, UNREADABLE, (kept) => writeRows(database, rows(kept), signal));
-  await writeRows(database, storedEventRows(events, await lastNumber(database, EVENTS)), signal);
+  await keepOnly(database, UNREADABLE, (kept) => writeRows(database, rows(kept), signal, writing.keys));
+  await writeRows(
+    database,
+    storedEventRows(events, await lastNumber(database, EVENTS)),
+    signal,
+    writing.keys,
+  );
   await writeCalls(writing, changes);
   if (keepsHistory) await keepDifferences(database, slot);
   if (unreadable > 0)
@@ -98,12 +106,12 @@ function changeOf({ table, key, value, error }: ReadEntry): RowChange {
 }
 
 async function writeCalls(
-  { database, shown, keepsHistory, signal }: Writing,
+  { database, shown, keepsHistory, signal, keys }: Writing,
   changes: Changes,
 ): Promise<void> {
-  await writeRows(database, changes.events, signal);
+  await writeRows(database, changes.events, signal, keys);
   if (keepsHistory)
-    await writeRows(database, changes.historyRows(shown, await lastNumber(database, CALLS)), signal);
+    await writeRows(database, changes.historyRows(shown, await lastNumber(database, CALLS)), signal, keys);
 }
 
 /** Adds to the history what no known call has written: the first state, a conversion, or the slots of a gap. */

@@ -1,6 +1,7 @@
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { BearerToken } from "@destiny/gateway/http/bearer-token";
+import { FileKeyring } from "@destiny/node/configuration/file-keyring";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { openLog } from "@destiny/node/observability/logger";
 import type { KnownService } from "@destiny/node/process/facts/ask-facts";
@@ -139,7 +140,7 @@ async function gateway(options: GatewayOptions): Promise<void> {
   surviveHangups((message) => log.logger.info(message));
   const tls =
     tlsFiles && new (await import("@destiny/gateway/http/gateway-tls")).GatewayTls(tlsFiles, log.logger);
-  const settings = await settingsOf(options);
+  const settings = await settingsOf(options, (message) => log.logger.warn(message));
   const stopping = interruption();
   if (!rulesOf(findCluster(options)).idempotencyKeys)
     lockIdempotencyFile(settings.idempotency.owner.journal, (message) => log.logger.warn(message));
@@ -171,12 +172,16 @@ async function gateway(options: GatewayOptions): Promise<void> {
 }
 
 /** Reads the files that the options name. */
-async function settingsOf(options: GatewayOptions): Promise<Omit<StandaloneOptions, "logger">> {
+async function settingsOf(
+  options: GatewayOptions,
+  warn: (message: string) => void,
+): Promise<Omit<StandaloneOptions, "logger">> {
   const { listen, tokenFile, program, coordinator, requestsMax } = options;
   const cluster = findCluster(options);
   checkReplica("--coordinator", coordinator, cluster.faults.n);
   const { own, signIn, idempotency } = await readCaller(options, cluster.cluster);
   const origins = [...(options.origin ?? []), ...(signIn?.origins ?? [])];
+  const { sealingKey = signIn?.sealingFile } = options;
   const onEpoch = keepClientFile(descriptionPath(options));
   return {
     trustedProxies: options.trustedProxy,
@@ -185,6 +190,7 @@ async function settingsOf(options: GatewayOptions): Promise<Omit<StandaloneOptio
     token: tokenFile === undefined ? undefined : BearerToken.read(tokenFile),
     program: program === undefined ? undefined : await loadProgram(program),
     ...{ signIn, idempotency },
+    sealingKeys: sealingKey ? await FileKeyring.open(sealingKey, warn) : undefined,
     deadlineMillis: Math.ceil(options.deadline * 1_000),
   };
 }

@@ -1,6 +1,8 @@
 import { setImmediate } from "node:timers/promises";
+import { type LoadedKeyring, loadKeyring } from "@destiny/node/configuration/file-keyring";
 import type { CodeChoice } from "@destiny/operator/history/audited-service";
 import { withExportedState } from "@destiny/operator/history/exported-state";
+import { withOpened } from "@destiny/operator/reading/opened-values";
 import { entriesAt, type ReadState, stateOf } from "@destiny/operator/reading/state-entries";
 import { Command } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../../cluster/find-cluster.ts";
@@ -27,6 +29,7 @@ const TURN_ENTRIES = 10_000;
 
 interface RowsOptions extends Pick<ClientOptions, "dir" | "connect">, CodeChoice, ColumnChoice {
   readonly format: RowFormat;
+  readonly sealingKey?: string;
   readonly uncertified?: true;
 }
 
@@ -43,6 +46,7 @@ export function rowsCommand(): Command {
       names,
     )
     .option("--columns <names>", "only these columns, with commas", names)
+    .option("--sealing-key <file>", "show the content of each sealed value that this file opens")
     .option("--uncertified", "accept an export for which only one surviving replica vouches");
   return withClusterOptions(withCodeOptions(withFormatOptions(command)))
     .addHelpText("after", EXAMPLES)
@@ -50,6 +54,7 @@ export function rowsCommand(): Command {
 }
 
 async function rows(file: string, path: string[], options: RowsOptions): Promise<void> {
+  const keys = options.sealingKey === undefined ? undefined : await loadKeyring(options.sealingKey);
   const progress = new Progress();
   const onProgress = (done: number, total: number): void =>
     progress.update(`verifying: ${Math.floor((100 * done) / (total || 1))} %`);
@@ -66,7 +71,7 @@ async function rows(file: string, path: string[], options: RowsOptions): Promise
       throw new UsageError(`only replica ${survivor} vouches for ${file}: add --uncertified to read it`);
     const state = stateOf(epoch);
     if (state.form === "collections" && path.length === 0) return writeCollections(state, options);
-    const count = await writeEntries(state, path, options);
+    const count = await writeEntries(state, path, options, keys);
     const proof = survivor === null ? "certified" : "NOT certified";
     note(`${counted(count, "row")} of the ${proof} state after slot ${slot}.`);
   }).finally(() => progress.clear());
@@ -83,7 +88,12 @@ async function writeCollections(
 }
 
 /** Reads the entries twice, because the heading must have the members of all values. */
-async function writeEntries(state: ReadState, path: string[], options: RowsOptions): Promise<number> {
+async function writeEntries(
+  state: ReadState,
+  path: string[],
+  options: RowsOptions,
+  keys?: LoadedKeyring,
+): Promise<number> {
   const [found, signal] = [new EntryColumns(options), interruption()];
   let total = 0;
   for (const entry of entriesAt(state, path)) {
@@ -99,7 +109,9 @@ async function writeEntries(state: ReadState, path: string[], options: RowsOptio
     signal,
   );
   for (const entry of entriesAt(state, path)) {
-    if (entry.error === undefined) await writer.add(columns.map(([, cellOf]) => cellOf(entry)));
+    const cells = columns.map(([, cellOf]) => cellOf(entry));
+    if (entry.error === undefined)
+      await writer.add(keys ? ((await withOpened(cells, keys, (content) => content)) as unknown[]) : cells);
     else note(printable(`${JSON.stringify(entry.key)} cannot be read: ${entry.error}`));
   }
   await writer.end();

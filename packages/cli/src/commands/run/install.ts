@@ -37,9 +37,9 @@ type PartName = (typeof PARTS)[number];
 /** The options of each part, besides --root and --json. */
 const OPTIONS: Readonly<Record<PartName, readonly string[]>> = {
   replica: ["config", "genesis", "cards", "program", "auditorKey"],
-  gateway: ["connect", "metrics", "signIn", "key", "tokenFile"],
+  gateway: ["connect", "metrics", "signIn", "key", "tokenFile", "sealingKey"],
   follower: ["connect", "metrics", "auditorKey"],
-  mirror: ["connect", "metrics", "auditorKey", "to", "passwordFile"],
+  mirror: ["connect", "metrics", "auditorKey", "to", "passwordFile", "sealingKey"],
 };
 
 const COMMANDS = {
@@ -50,6 +50,7 @@ const COMMANDS = {
 
 interface InstallOptions
   extends Pick<PartPlan, "connect" | "metrics" | "signIn" | "key" | "tokenFile" | "to" | "passwordFile"> {
+  readonly sealingKey?: string;
   readonly config?: string;
   readonly genesis?: string;
   readonly cards?: readonly string[];
@@ -86,6 +87,10 @@ export function installCommand(): Command {
     )
     .option("--key <file>", "gateway: in place of --sign-in, the key that signs every call")
     .option("--token-file <file>", "gateway: with --key, the bearer tokens of its callers")
+    .option(
+      "--sealing-key <file>",
+      "gateway or mirror: opens sealed values (default with --sign-in: sealing.key beside issuerFile)",
+    )
     .option("--to <file or URL>", "mirror: the database (default: as installed, or mirror.db)")
     .option("--password-file <file>", "mirror: a file with PostgreSQL's password")
     .option(

@@ -1,3 +1,4 @@
+import { FileKeyring } from "@destiny/node/configuration/file-keyring";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { optimiseEarly, restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import type { CodeChoice } from "@destiny/operator/history/audited-service";
@@ -35,13 +36,17 @@ interface Flags extends Omit<ClientOptions, "coordinator">, CodeChoice {
   readonly to: string;
   readonly state?: string;
   readonly from?: string;
+  readonly sealingKey?: string;
   readonly keepHistory?: true;
   readonly metrics?: HostPort;
   readonly once?: true;
   readonly json?: true;
 }
 
-type CommonOptions = Pick<MirrorOptions, "target" | "code" | "keepsHistory" | "signal" | "log" | "onWritten">;
+type CommonOptions = Pick<
+  MirrorOptions,
+  "target" | "code" | "keepsHistory" | "signal" | "log" | "onWritten" | "sealingKeys"
+>;
 
 /** `destiny mirror`: keeps a SQL database equal to a cluster's collections. */
 export function mirrorCommand(): Command {
@@ -61,6 +66,12 @@ export function mirrorCommand(): Command {
     )
     .option("--from <export>", "begin with this export, unless the mirror's own state is as new")
     .option("--keep-history", "from now on, also keep each value of each row, with the call that wrote it")
+    .addOption(
+      new Option(
+        "--sealing-key <file>",
+        "add the member content to each sealed value that this file opens",
+      ).env("DESTINY_MIRROR_SEALING_KEY"),
+    )
     .option("--metrics <host:port>", "serve the lag at /metrics", parseListenAddress)
     .option("--once", "stop at the slot that the cluster has executed now")
     .addOption(deadlineOption("with --once, give up after this long without an answer"))
@@ -75,10 +86,12 @@ async function mirror(file: string | undefined, flags: Flags): Promise<void> {
   optimiseEarly();
   const [target, signal, progress] = [targetOf(flags.to), interruption(), new Progress()];
   const describe = (slot: number): string => `${target.label} shows the state after slot ${slot}`;
+  const log = (line: string): void => progress.line(printable(line));
   const options: CommonOptions = {
     ...{ target, signal, keepsHistory: flags.keepHistory === true },
     code: { program: flags.program, allowCode: flags.allowCode },
-    log: (line) => progress.line(printable(line)),
+    log,
+    sealingKeys: flags.sealingKey ? await FileKeyring.open(flags.sealingKey, log) : undefined,
     onWritten: (slot) => progress.update(describe(slot)),
   };
   const run = file === undefined ? fromCluster(flags, options) : fromExport(file, flags, options);
@@ -102,6 +115,7 @@ function fromExport(file: string, flags: Flags, options: CommonOptions): Promise
 async function fromCluster(flags: Flags, options: CommonOptions): Promise<number> {
   const { once, deadline, from, state: dir = `${options.target.file ?? "mirror"}-state` } = flags;
   const [cluster, seed] = [findCluster(flags), seedOf(flags)];
+  await options.sealingKeys?.compareWith(cluster);
   if (!once) surviveHangups(options.log);
   const metrics = flags.metrics && (await serveLag("mirror", flags.metrics, options.log));
   return mirrorCluster({

@@ -1,4 +1,9 @@
-import { type Grant, type SignInRequests, signedStep } from "@destiny/client/users/sign-in-messages";
+import {
+  type FileKeys,
+  type Grant,
+  type SignInRequests,
+  signedStep,
+} from "@destiny/client/users/sign-in-messages";
 import { toHex } from "@destiny/core/wire/hex";
 import { DestinyError } from "../../errors.ts";
 import { type PageKey, signWith } from "./page-key.ts";
@@ -10,6 +15,7 @@ interface Answers {
   readonly begin: { readonly url: string };
   readonly finish: Grant;
   readonly renew: Grant;
+  readonly open: FileKeys;
   readonly end: { readonly logoutUrl?: string };
 }
 

@@ -1,7 +1,7 @@
 import { fromHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "../../common-options.ts";
 import { DestinyError } from "../../errors.ts";
-import { type ClusterSource, connect, toUrl } from "../connect.ts";
+import { type ClusterSource, connectWith, toUrl } from "../connect.ts";
 import { signWith } from "./page-key.ts";
 import { SharedSignIn } from "./shared-sign-in.ts";
 import type { SignIn } from "./types.ts";
@@ -27,8 +27,8 @@ export function openSignIn(source: ClusterSource, options: SignInOptions): SignI
     );
   }
   const { gateway, gateways = gateway, ...common } = options;
-  return new SharedSignIn(toUrl(gateway).href.replace(/\/*$/, "/"), (pageKey, user) => {
+  return new SharedSignIn(toUrl(gateway).href.replace(/\/*$/, "/"), (pageKey, user, opener) => {
     const key = { publicKey: fromHex(pageKey.id), sign: (message: Uint8Array) => signWith(pageKey, message) };
-    return connect(source, { ...common, ...user, gateways, key });
+    return connectWith(source, { ...common, ...user, gateways, key }, opener);
   });
 }

@@ -1,4 +1,6 @@
+import type { KeyAnswer, KeyOpener } from "@destiny/client/sealed/key-opener";
 import { asError } from "@destiny/core/kernel/thrown";
+import { fromHex } from "@destiny/core/wire/hex";
 import type { Connection } from "../../connection.ts";
 import { DestinyError, type ErrorCode } from "../../errors.ts";
 import { askGateway } from "./ask-gateway.ts";
@@ -19,6 +21,7 @@ const LOADING: SignInSnapshot = { status: "loading" };
 type Connect = (
   key: PageKey,
   user: { certificate(): Promise<string>; onSignedOut(error: Error): void },
+  opener: KeyOpener,
 ) => Promise<Connection>;
 /** What a tab tells the others after it has changed the record: why the sign-in has ended, if not by the user. */
 type Notice = Pick<DestinyError, "code" | "message"> | null;
@@ -134,9 +137,13 @@ export class SharedSignIn implements SignIn {
     const onSignedOut = (error: Error): void => {
       if (this.#use === use) this.#end(use.key, errorOf(error)).catch(this.#show);
     };
+    const opener: KeyOpener = {
+      organisation: use.user.organisation,
+      fileKeys: (headers) => this.#fileKeys(use, headers),
+    };
     for (let pause = RETRY_MILLIS; this.#use === use; pause = Math.min(2 * pause, RETRY_MILLIS_MAX)) {
       try {
-        use.db = await this.#connect(use.key, { certificate, onSignedOut });
+        use.db = await this.#connect(use.key, { certificate, onSignedOut }, opener);
         return this.#use === use ? this.#show() : await use.db.close();
       } catch (error) {
         // The same certificate serves again, unless the cluster has refused it.
@@ -173,6 +180,14 @@ export class SharedSignIn implements SignIn {
       this.#failed(use, error);
       throw error;
     }
+  }
+
+  /** The gateway gets only the headers of sealed values, and the page decrypts their contents. */
+  async #fileKeys({ key }: Use, bytes: readonly Uint8Array[]): Promise<KeyAnswer[]> {
+    const { session = "" } = (await this.#saved.read()).grant ?? {};
+    const headers = bytes.map((header) => Buffer.from(header).toString("base64"));
+    const { fileKeys } = await askGateway({ gateway: this.#gateway, key }, "open", { session, headers });
+    return fileKeys.map((each) => (each === "forbidden" || each === "invalid" ? each : fromHex(each)));
   }
 
   #failed(use: Use, thrown: unknown): void {

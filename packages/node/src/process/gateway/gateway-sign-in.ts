@@ -8,6 +8,7 @@ import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { RouteContext } from "@destiny/gateway/backend/backend";
+import type { OwnKeys, PageOpeners } from "@destiny/gateway/backend/gateway-sealing";
 import { dataRoute, isOpenPath } from "@destiny/gateway/data-routes";
 import type { Answer } from "@destiny/gateway/http/answer";
 import { followFiles } from "@destiny/gateway/http/follow-files";
@@ -20,6 +21,7 @@ import { SignInLog } from "@destiny/gateway/sign-in/sign-in-log";
 import { SIGN_IN_PREFIX, type SignInOptions, SignInRoutes } from "@destiny/gateway/sign-in/sign-in-routes";
 import type { Logger } from "pino";
 import { type IssuerSecrets, readIssuerFile } from "../../configuration/issuer-file.ts";
+import { sealingFileBeside } from "../../configuration/sealing-file.ts";
 
 /** The validity of the certificate for the gateway's own key. */
 const OWN_CERTIFICATE_MILLIS = 3_600_000;
@@ -34,7 +36,7 @@ export interface UserRoutes {
 export class GatewaySignIn {
   /** The sites whose pages sign in. */
   readonly origins: readonly string[];
-  /** The gateway's own key has no roles, and serves only to probe the cluster and to describe the service. */
+  /** The gateway's own key has no roles, and serves only to probe the cluster and to ask about service and keys. */
   readonly own: { readonly seed: Uint8Array; readonly certificate: () => Promise<string> };
   readonly #settings: SignInSettings;
   readonly #cluster: Digest;
@@ -54,6 +56,11 @@ export class GatewaySignIn {
     this.own = { seed, certificate: () => this.#issuer.certify(own) };
   }
 
+  /** The file that serves without `--sealing-key`. */
+  get sealingFile(): string | undefined {
+    return sealingFileBeside(this.#settings.issuerFile);
+  }
+
   /** The most connections that users with bearer tokens open to this many replicas. */
   linksMax(replicas: number): number {
     return this.#settings.audience === undefined ? 0 : this.#settings.bearerUsersMax * replicas;
@@ -71,10 +78,11 @@ export class GatewaySignIn {
     own: RouteContext,
     { cluster, pool, coordinator = "assigned" }: ConnectOptions,
     log: Logger,
+    sealing: { readonly sealingKeys: OwnKeys | undefined; readonly openers: PageOpeners },
   ): Promise<UserRoutes> {
     const provider = new OpenIdProvider(this.#settings, log);
     void provider.probe();
-    const options = this.#optionsWith(provider);
+    const options = { ...this.#optionsWith(provider), ...sealing };
     const { usersFile, bearerUsersMax: usersMax } = this.#settings;
     const warn = (message: string): void => log.warn(`${message}: see the setting "usersFile"`);
     const signIns = new SignInLog(log, usersFile === false ? undefined : new KnownUsers(usersFile, warn));

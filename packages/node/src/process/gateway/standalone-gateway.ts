@@ -9,6 +9,7 @@ import { callerOf } from "@destiny/client/users/client-key";
 import { toHex } from "@destiny/core/wire/hex";
 import type { GatewayBackend, RouteContext } from "@destiny/gateway/backend/backend";
 import { EventStreams } from "@destiny/gateway/backend/event-streams";
+import { pageOpeners, sealingOf } from "@destiny/gateway/backend/gateway-sealing";
 import { receiptIssuer } from "@destiny/gateway/backend/receipts";
 import { verifiedBackend } from "@destiny/gateway/backend/verified-backend";
 import { dataRoute } from "@destiny/gateway/data-routes";
@@ -22,6 +23,7 @@ import { ClientRelays } from "@destiny/gateway/relay/client-relays";
 import { FetchedEpochs } from "@destiny/gateway/relay/fetched-epochs";
 import { takesEntityTags } from "@destiny/gateway/store/store-routes";
 import type { Logger } from "pino";
+import type { FileKeyring } from "../../configuration/file-keyring.ts";
 import { gatewayRoom } from "../../configuration/open-files.ts";
 import type { HostPort } from "../../genesis/genesis.ts";
 import { createGatewayMetrics, type GatewayMetrics } from "../../observability/metrics.ts";
@@ -41,6 +43,8 @@ export interface StandaloneOptions
   readonly client: ConnectOptions;
   /** With this, callers act as users, and never with the gateway's key. */
   readonly signIn?: GatewaySignIn | undefined;
+  /** Opens the values that are sealed for the gateway's organisation. */
+  readonly sealingKeys?: FileKeyring | undefined;
   /** Where to serve etcd's API. */
   readonly etcd?: HostPort | undefined;
   /** Where to serve only probes and metrics. */
@@ -112,13 +116,14 @@ export class StandaloneGateway {
       awaitReplicas: false,
       log: (line) => options.logger.warn(line),
       onEpoch: (json) => {
-        if (gateway !== undefined) gateway.#watch.enterEpoch();
+        if (gateway !== undefined) gateway.#enterEpoch(options);
         return options.client.onEpoch?.(json);
       },
     });
     gateway = new StandaloneGateway(client, options, pool);
     try {
       await gateway.#startSignIn(options, pool);
+      gateway.#enterEpoch(options);
       await gateway.#start(options);
       await gateway.#startEtcd(options);
       await gateway.#startMetrics(options);
@@ -157,8 +162,17 @@ export class StandaloneGateway {
     await this.context.backend.idempotency.close();
   }
 
-  async #startSignIn({ signIn, client, logger }: StandaloneOptions, pool: LinkPoolOptions): Promise<void> {
-    this.#users = await signIn?.open(this.context, { ...client, pool }, logger);
+  #enterEpoch({ sealingKeys }: StandaloneOptions): void {
+    this.#watch.enterEpoch();
+    void sealingKeys?.compareWith(this.#client.cluster);
+  }
+
+  async #startSignIn(
+    { signIn, client, logger, sealingKeys, deadlineMillis }: StandaloneOptions,
+    pool: LinkPoolOptions,
+  ): Promise<void> {
+    const openers = pageOpeners(this.#client, sealingKeys, deadlineMillis);
+    this.#users = await signIn?.open(this.context, { ...client, pool }, logger, { sealingKeys, openers });
   }
 
   async #start({
@@ -173,7 +187,6 @@ export class StandaloneGateway {
   }: StandaloneOptions): Promise<void> {
     const [watch, { context }] = [this.#watch, this];
     const route: GatewayOptions["answer"] = this.#users?.answer ?? ((request) => dataRoute(request, context));
-    watch.enterEpoch();
     await Promise.all([watch.learning, context.backend.idempotency.open()]);
     this.#http = await HttpGateway.open({
       ...{ listen, setting: "--listen", token, tls, origins, hostNames, trustedProxies },
@@ -234,6 +247,7 @@ export class StandaloneGateway {
     token,
     tls,
     signIn,
+    sealingKeys,
     idempotency,
     deadlineMillis,
     requestsMax,
@@ -251,6 +265,7 @@ export class StandaloneGateway {
       tls,
       subscriptions: subscriptionsOf(client),
       ...verifiedBackend(client, () => this.#watch.facts?.kind === "store"),
+      sealing: sealingOf(client, sealingKeys),
       executeForReceipt: receiptIssuer(client),
       service: this.#watch.service,
       refreshService: this.#watch.refresh,

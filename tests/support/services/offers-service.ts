@@ -1,0 +1,20 @@
+import { collection, command, defineService, sealed } from "destiny";
+import { z } from "zod";
+
+const Price = sealed("price", z.int());
+
+/** Keeps each sealed price as a member of one entry, and as the whole of another. */
+// biome-ignore lint/style/noDefaultExport: replicas load the default export
+export default defineService({
+  name: "offers",
+  rules: "0.7",
+  roles: ["clerk", "viewer"],
+  collections: { offers: collection(z.object({ price: Price })), prices: collection(Price) },
+  commands: {
+    add: command({ role: "clerk" }, (_, text: string) => text),
+    offer: command(z.object({ id: z.string(), price: Price }), ({ offers, prices }, { id, price }) => {
+      offers.set(id, { price });
+      prices.set(id, price);
+    }),
+  },
+});
