@@ -1,6 +1,7 @@
 import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
 import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { APPROVAL_BUGS } from "./bugs/approvals.ts";
+import { ATTACHMENT_BUGS } from "./bugs/attachments.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
 import { CALLER_BUGS } from "./bugs/callers.ts";
 import { CLIENT_CHANGE_BUGS } from "./bugs/client-changes.ts";
@@ -59,6 +60,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CLIENT_BUGS,
   ...CALLER_BUGS,
   ...USER_BUGS,
+  ...ATTACHMENT_BUGS,
   ...LIVE_QUERY_BUGS,
   ...UNANIMOUS_READ_BUGS,
   ...TIME_BUGS,

@@ -181,6 +181,9 @@ export class ClockReader {
 
   /** Submits the report that this replica's disk has these attachments. */
   reportHeld(held: readonly Digest[], repeats: number): void {
+    // The report's later timestamp would end the peers' wait for a reading that the primary withholds.
+    const { round, readings } = this.#time;
+    if (this.#round === round && this.#readingCount > 1 && !readings.has(this.#options.self)) return;
     this.#submit({ round: DISK_ROUND, clock: 0, held }, repeats);
   }
 

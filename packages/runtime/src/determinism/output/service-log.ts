@@ -212,8 +212,8 @@ function fieldsOf({ name, caller, callId, position }: Run): Record<string, strin
 
 /** Whether a call is a command, a query or a scheduled command. */
 export function subjectOf({ operation, occasion }: ObservedCall): string {
-  if (occasion.isScheduled) return "scheduled command";
-  return operation[0] === OperationKind.Query ? "query" : "command";
+  if (operation[0] === OperationKind.Query) return "query";
+  return occasion.isScheduled ? "scheduled command" : "command";
 }
 
 /** What the run has thrown, or why a scheduled command is postponed and so misses its deadline. */
@@ -227,9 +227,11 @@ function reportedError({ outcome, occasion, error }: ObservedCall): unknown {
  * Declared refusals and clients' mistakes are no errors of the service, unless no client waits for the
  * outcome.
  */
-function kindOf({ outcome, occasion, error }: ObservedCall): Kind {
+function kindOf({ operation, outcome, occasion, error }: ObservedCall): Kind {
   if (outcome?.ok !== false) return "output";
   const { code, text = "" } = outcome;
+  // A service without attachments does not know the replica's question about an upload.
+  if (operation[0] === OperationKind.Query && occasion.isScheduled && code === OutcomeCode.Malformed) return "output";
   if (occasion.isScheduled && code !== OutcomeCode.ResultTooLarge) return "untold";
   if (code === OutcomeCode.QuotaExceeded || code === OutcomeCode.ResultTooLarge) return "output";
   if (originalOf(error) !== error) return "untold";

@@ -1,0 +1,149 @@
+import type { Parameters } from "@destiny/core/parameters";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { ATTACHMENT_LIMITS, decodeUploadStatus, encodeAnnouncement } from "@destiny/core/wire/attachments";
+import { decodeOutcome, type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
+import { userIdOf } from "@destiny/core/wire/clients/user-id";
+import { toHex } from "@destiny/core/wire/hex";
+import { DISK_ROUND } from "@destiny/core/wire/peers/clock-reading";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { expect, test } from "vitest";
+import { keyOf, request, Stage, timed } from "../time/stage.ts";
+import { commandOn, START } from "./archive.ts";
+import { DecidedLog } from "./decided-log.ts";
+
+const { expiryMillis, recordBytes, bytesMax, uploadsMax } = ATTACHMENT_LIMITS;
+const fileOf = (name: string, size = 1_000) => ({ id: keyOf(name), size, type: "application/pdf" });
+const FILE = fileOf("file");
+const textOf = (outcome: Outcome) => (outcome.ok ? decodeUtf8(outcome.result) : outcome.text);
+
+/** Ann has announced the file, and these members hold it. */
+function open(holders = "ab", parameters: Partial<Parameters> = {}) {
+  const log = new DecidedLog([..."abc"], parameters);
+  log.announce("ann", FILE);
+  for (const holder of holders) log.report(holder, [FILE.id]);
+  const run = (name: string, file = FILE, client = "ann") => textOf(log.call(client, commandOn(name, file)));
+  return { log, run, state: () => log.table.get(FILE.id)?.state };
+}
+
+test("a command runs only when n − f different members hold the bytes", () => {
+  const { log, run } = open("aax");
+  const repeated = log.announce("ann", FILE);
+  expect(repeated.ok && decodeUploadStatus(repeated.result)).toEqual({ state: "announced", holders: [0] });
+  expect(run("keep")).toContain("is not yet on enough replicas");
+  log.report("c", [keyOf("unknown"), FILE.id]);
+  expect(run("keep")).toBe("null");
+  expect(log.stage.state.quota?.areDisksFull).toBe(false);
+});
+
+test("only the uploader passes a reference, once, with its true size and type", () => {
+  const { log, run } = open();
+  expect(textOf(log.announce("rival", FILE))).toContain("was announced with another caller");
+  expect(run("keep", FILE, "rival")).toContain("was not uploaded by this caller");
+  expect(run("eraseUnchecked", FILE, "rival")).toBe("false");
+  for (const lie of [{ size: 1 }, { type: "image/png" }])
+    expect(run("keep", { ...FILE, ...lie })).toContain("with 1000 bytes and the type application/pdf");
+  expect(run("keep")).toBe("null");
+  expect(run("keep")).toContain("has been taken by a command already");
+});
+
+test("a failing command neither takes nor erases, and an erased id never returns", () => {
+  const { log, run, state } = open();
+  expect([run("keepAndFail"), state()]).toEqual(["failed", "available"]);
+  expect([run("keep"), run("eraseAndFail"), state()]).toEqual(["null", "failed", "taken"]);
+  expect([run("erase"), run("erase")]).toEqual(["true", "false"]);
+  expect(textOf(log.announce("ann", FILE))).toContain("is erased");
+  for (const holder of "abc") log.report(holder, [FILE.id]);
+  expect(run("keep")).toContain("has been erased");
+});
+
+test("uploads expire in bounded steps, equally after a restart, and taken attachments stay", () => {
+  const { log, run, state } = open();
+  for (let index = 0; index < 300; index += 1) log.table.announce(fileOf(`${index}`), keyOf("ann"), START);
+  run("keep");
+  log.clock += expiryMillis - 1;
+  log.announce("ann", fileOf("late"));
+  expect(log.table.totals.uploads).toBe(301);
+  const { stage, position } = log.load("b");
+  log.clock += 1;
+  expect([1, 2, 3].map(() => log.agree() && log.table.totals.uploads)).toEqual([46, 1, 1]);
+  for (const requests of log.epoch.entries.slice(position)) stage.execute(...requests);
+  expect(stage.checkpoint().root).toBe(log.stage.checkpoint().root);
+  expect(state()).toBe("taken");
+  expect(run("keep", fileOf("7"))).toContain("has expired");
+  expect(textOf(log.announce("rival", fileOf("7")))).toContain("is expired");
+});
+
+test.each([
+  ["share", { shares: { [toHex(keyOf("ann"))]: 1_500 } }],
+  ["quota", { quotaBytes: 1_900 }],
+])("attachments count against the %s, and an erasure frees it", (limit, parameters) => {
+  const { log, run } = open("ab", parameters);
+  const next = fileOf("next", 500);
+  expect(run("keep")).toBe("null");
+  expect(textOf(log.announce("ann", next))).toContain(`would exceed its ${limit}`);
+  expect(run("erase")).toBe("true");
+  expect(log.table.totals).toMatchObject({ count: 0, bytes: 0, chargedBytes: recordBytes });
+  expect(log.announce("ann", next).ok).toBe(true);
+});
+
+test("a command that the share refuses takes nothing", () => {
+  const { run, state } = open("ab", { shareBytes: FILE.size + recordBytes });
+  expect(run("keep")).toContain("would exceed its share");
+  expect(state()).toBe("available");
+});
+
+test("nearly full disks keep room for the uploads that have begun", () => {
+  const { log } = open();
+  log.decide(...[..."ab"].map((host) => log.stage.reading(host, 50_000_000, { round: DISK_ROUND })));
+  expect(log.announce("ann", fileOf("first", 30_000_000)).ok).toBe(true);
+  expect(textOf(log.announce("ann", fileOf("second", 30_000_000)))).toContain("disks are nearly full");
+});
+
+test("one caller cannot use up the uploads of its organisation, nor an organisation those of others", () => {
+  const { log } = open();
+  for (let index = 1; index < uploadsMax; index += 1) log.table.announce(fileOf(`${index}`), keyOf("ann"), START);
+  expect(textOf(log.announce("ann", fileOf("more")))).toContain("the caller has 1024 uploads");
+  const user = (name: number, organisation = "acme") => userIdOf(organisation, `${name}`, digestOf);
+  for (let name = 0; name < 39; name += 1) log.table.announce(fileOf(`of ${name}`, bytesMax), user(name), START);
+  expect(log.table.excessOf(user(39), bytesMax)).toContain("the organisation has 39 uploads");
+  expect(log.table.excessOf(user(39, "rival"), bytesMax)).toBeNull();
+});
+
+test("an announcement is refused for its form, or by the service", () => {
+  const { log } = open();
+  const refusal = (fields: object) => textOf(log.announce("ann", { ...fileOf("other"), ...fields }));
+  expect(refusal({ size: bytesMax + 1 })).toContain(`may have ${bytesMax}`);
+  for (const type of ["", "pdf", "a/b;\r\nc", `a/${"b".repeat(254)}`]) expect(refusal({ type })).toContain("must be a media type");
+  expect(refusal({ type: "text/html" })).toContain("does not let this caller upload");
+  expect(log.call("ann", encodeAnnouncement(FILE).subarray(0, 9))).toMatchObject({ code: OutcomeCode.Malformed });
+  const store = new Stage({}, { service: new KeyValue() });
+  const results = store.execute(...timed(START, request("ann", 1, [encodeAnnouncement(FILE)]))).flat();
+  expect(results.map((each) => textOf(decodeOutcome(each))).join()).toContain("takes no attachments");
+});
+
+test("at feature level 7, announcements and reports are malformed operations", () => {
+  const log = new DecidedLog([..."abc"], { featureLevel: 7 });
+  const malformed = { code: OutcomeCode.Malformed };
+  expect([log.announce("ann", FILE), ...log.report("a", [FILE.id])]).toMatchObject([malformed, malformed]);
+});
+
+test("a member that is about to leave is no sufficient holder, until the change is cancelled", () => {
+  const { log, state } = open("");
+  const isAwaited = () => log.table.awaitsReport(log.table.at(1));
+  log.propose([..."adc"]);
+  for (const holder of "ab") log.report(holder, [FILE.id]);
+  expect([state(), isAwaited()]).toEqual(["announced", false]);
+  log.propose([]);
+  expect(isAwaited()).toBe(true);
+  log.report("a", [FILE.id]);
+  expect(state()).toBe("available");
+});
+
+test("a new member does not inherit the reports of its position", () => {
+  const { log, state } = open("a");
+  log.propose([..."dbc"]);
+  for (const member of "dbc") log.sayReady(member);
+  for (const holder of "ab") log.report(holder, [FILE.id]);
+  expect(state()).toBe("announced");
+});
