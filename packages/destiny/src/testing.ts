@@ -1,5 +1,6 @@
 // `destiny/testing`: tests of a service, in this process or on a cluster of real processes.
 
+import { testAttachments } from "./testing/test-attachments.ts";
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import type { AnyEvents } from "@destiny/core/service/calling/event-kinds";
@@ -111,6 +112,8 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
    * opens what its roles allow, and a client all that is for its name.
    */
   sealing(caller: object): Omit<Sealing, "disclose">;
+  /** Uploads and downloads as the caller that `client` or `user` has returned. */
+  attachments(caller: object): Pick<Connection, "upload" | "download" | "grantAttachment">;
   /**
    * Moves the clock forward, runs each scheduled command that is due at its own time, and returns those
    * commands in order.
@@ -166,6 +169,7 @@ function testedOn<Commands, Queries, Events, State>(
 ): TestedService<Commands, Queries, Events, State> {
   return {
     sealing: connectionOf,
+    attachments: connectionOf,
     upgrade(next, options) {
       checkOptionNames(options, UPGRADE_OPTIONS, badArgument);
       const steps = checkSteps(options?.steps);
@@ -220,7 +224,7 @@ function bind<Bound extends object>(service: (db: Connection) => Bound, transpor
 
 function connectionOf(caller: object): Connection {
   const db = connections.get(caller);
-  if (db === undefined) throw badArgument("sealing takes what client() or user() has returned");
+  if (db === undefined) throw badArgument("sealing and attachments take what client() or user() has returned");
   return db;
 }
 
@@ -264,6 +268,7 @@ function checkMillis(name: string, millis: number): number {
 function transportTo(replica: TestReplica, key: string, user?: User): Transport {
   return {
     id: key,
+    attachments: { timeoutMillis: 60_000, client: () => testAttachments(replica, key, user) },
     sealing: testSealing(user?.organisation ?? replica.clientNames[key] ?? key, user),
     async execute({ bytes }) {
       if (bytes.length > LIMITS.operationBytesMax) {

@@ -44,12 +44,13 @@ test("an erasure that a crash could undo deletes nothing", () => {
   expect(devices.remove).not.toHaveBeenCalled();
 });
 
-test("an attachment is lost only if all peers deny it, and is then asked for rarely", () => {
+test("an attachment is lost only if all peers deny it, or all but f for ten minutes", () => {
   const unsure = open(1, { has: () => false, fetch: (peer) => (peer === 1 ? "denied" : "failed") });
-  expect(unsure.run(10)).toMatchObject({ isComplete: false, status: { missing: 1, lost: 0 } });
+  expect([590, 660].map((seconds) => unsure.run(seconds).isComplete)).toEqual([false, true]);
+  expect(open(1, { has: () => false }).run(660).isComplete).toBe(false);
   const fetch = vi.fn(() => "denied" as const);
-  expect(open(1, { has: () => false, fetch }).run(600)).toMatchObject({ isComplete: true, status: { lost: 1 } });
-  expect(fetch.mock.calls.length).toBeLessThan(40);
+  expect(open(1, { has: () => false, fetch }).run(60).status).toEqual({ missing: 1, lost: 1 });
+  expect(fetch.mock.calls.length).toBeLessThan(20);
 });
 
 test("a peer that never answers delays four attachments", () => {

@@ -1,3 +1,6 @@
+import { FaultModel } from "@destiny/core/kernel/fault-model";
+import type { DownloadRefusal } from "@destiny/core/replica/execution/attachment-runner";
+import { AttachmentTable } from "@destiny/core/replica/state/attachments/attachment-table";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -14,6 +17,7 @@ import {
   cancelThrough,
   type Invocation,
   type ServiceEvent,
+  withAttachments,
 } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
@@ -88,6 +92,8 @@ export class TestReplica {
   readonly #realm: boolean | undefined;
   #version: TestedVersion;
   readonly #schedule = new Schedule(entriesInMemory(), true);
+  readonly #attachments = new AttachmentTable({ self: 0, faults: FaultModel.hybrid(3), hostKeys: [] });
+  readonly #contents = new Map<Digest, readonly Uint8Array[]>();
   readonly #names = new Map<Digest, string>();
   /** The built-ins as they were before the running call. */
   #builtIns: SavedBuiltIns | undefined;
@@ -118,7 +124,9 @@ export class TestReplica {
         );
       return this.#version.run({ method, body, invocation, callerName, time: this.#now, run });
     };
+    this.#attachments.open(entriesInMemory());
     this.#runner = new OperationRunner({
+      attachments: this.#attachments,
       service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
       parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
       clientPolicy: {
@@ -211,9 +219,30 @@ export class TestReplica {
 
   /** Runs an operation of the caller with this name. */
   execute(operation: Uint8Array, name: string, user?: User): Ended {
+    const caller = this.#callerOf(name, user);
+    return this.#guarded(() => this.#run(operation, { caller, user }, false));
+  }
+
+  /** Makes an announced attachment available. */
+  hold(id: Digest, chunks: readonly Uint8Array[]): void {
+    this.#contents.set(id, chunks);
+    this.#attachments.advance(present(this.#attachments.get(id), "an announced attachment"), "available");
+  }
+
+  /** The chunks of an attachment, if the service gives them to this caller, and what the service threw. */
+  download(id: Digest, name: string, user?: User): { answer: readonly Uint8Array[] | DownloadRefusal; error: unknown } {
+    const caller = this.#callerOf(name, user);
+    const occasion = { caller, user, origin: null, isScheduled: false, seq: 0, entry: 0, time: this.#now };
+    const nameOf = (uploader: Digest): string => present(this.#names.get(uploader), "an uploader's name");
+    const refusal = this.#guarded(() => this.#runner.attachments?.refusalOfDownload(id, occasion, nameOf));
+    this.#version.refuseDependence();
+    return { answer: refusal ?? this.#contents.get(id) ?? "unknown", error: this.#thrown };
+  }
+
+  #callerOf(name: string, user: User | undefined): Digest {
     const caller = user ? userIdOf(user.organisation, user.user, digestOf) : digestOf(encodeUtf8(name));
     this.#names.set(caller, name);
-    return this.#guarded(() => this.#run(operation, { caller, user }, false));
+    return caller;
   }
 
   /** Moves the clock to `end`, and runs each scheduled command that becomes due at that command's time. */
@@ -238,6 +267,7 @@ export class TestReplica {
       }
     });
     this.#now = end;
+    while (this.#attachments.totals.uploads > 0 && this.#attachments.dueTime <= end) this.#attachments.expire(end);
     return ran;
   }
 
@@ -320,6 +350,8 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     emit: (event) => inner.emit(event),
     schedule: (at, command) => inner.schedule(at, command),
     cancel: (number) => cancelThrough(inner, number),
+    takeAttachment: (reference) => withAttachments(inner).takeAttachment(reference),
+    eraseAttachment: (id) => withAttachments(inner).eraseAttachment(id),
     check() {
       check();
       inner.check();

@@ -1,0 +1,34 @@
+import { AttachmentError } from "@destiny/client/attachments/attachment-error";
+import { chunksOf } from "@destiny/client/attachments/content";
+import { describeContent } from "@destiny/client/attachments/object";
+import type { AttachmentAccess } from "@destiny/client/attachments/references";
+import { resultOf } from "@destiny/client/calls/operation-result";
+import { encodeAnnouncement } from "@destiny/core/wire/attachments";
+import type { User } from "@destiny/core/wire/clients/user-id";
+import type { TestReplica } from "./test-replica.ts";
+
+/** The uploads and downloads of one caller of a tested service. The bytes stay in memory. */
+export function testAttachments(replica: TestReplica, key: string, user?: User): AttachmentAccess["attachments"] {
+  return {
+    async upload(content, type, { signal, onProgress }) {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of chunksOf(content, signal)) chunks.push(new Uint8Array(chunk));
+      const { id, size } = await describeContent(chunks);
+      resultOf(replica.execute(encodeAnnouncement({ id, size, type }), key, user).outcome);
+      replica.hold(id, chunks);
+      onProgress?.({ bytes: size, total: size });
+      return { id, size };
+    },
+    async *download({ id, size }, { onProgress }) {
+      const { answer, error } = replica.download(id, key, user);
+      if (answer === "forbidden") {
+        const reason = error === undefined ? "" : `, because mayDownload has thrown ${String(error)}`;
+        throw new AttachmentError("forbidden", `the service does not let this caller download the attachment${reason}`);
+      }
+      if (answer === "erased") throw new AttachmentError("absent", "the attachment is erased or has expired");
+      if (answer === "unknown") throw new AttachmentError("absent", "no command has taken the attachment");
+      yield* answer.map((chunk) => chunk.slice());
+      onProgress?.({ bytes: size, total: size });
+    },
+  };
+}
