@@ -1,0 +1,161 @@
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { readClusterFile } from "@destiny/client/cluster-file";
+import { readClientKey } from "@destiny/node/configuration/key-files";
+import type { Attachment, Connection, SealedAttachment } from "destiny";
+import { startCluster, type TestCluster } from "destiny/testing";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { openBrowser } from "../support/browsers/browser.ts";
+import { startNginx } from "../support/browsers/nginx.ts";
+import { serveSite } from "../support/browsers/site.ts";
+import { type GatewayProcess, startGateway, untilReady } from "../support/clusters/gateway-process.ts";
+import { destiny } from "../support/command.ts";
+import folder, { Offer } from "../support/services/folder-service.ts";
+
+const BYTES = randomBytes(700_001);
+const SEAL = { as: Offer, entry: "7", readers: [{ organisation: "acme" }] };
+let cluster: TestCluster;
+let gateway: GatewayProcess;
+let db: Connection;
+
+const pathOf = (name: string): string => join(cluster.directory, name);
+const flags = (): string[] => ["--connect", pathOf("client.json"), "--key", cluster.keyFile("ann")];
+const withKey = (): string[] => [...flags(), "--sealing-key", pathOf("sealing/acme.key")];
+const add = async (file: Attachment | Promise<Attachment>): Promise<Attachment> => folder(db).add(await file);
+const codeOf = (promise: Promise<unknown>) => promise.then(String, ({ code }) => code);
+const urlOf = ({ attachment, size, type }: Attachment, base = gateway.url): string =>
+  `${base}/attachments/${attachment}?size=${size}&type=${encodeURIComponent(type)}`;
+const fetched = async (url: string): Promise<Buffer> => Buffer.from(await (await fetch(url)).arrayBuffer());
+
+beforeAll(async () => {
+  cluster = await startCluster({
+    program: new URL("../support/services/folder-service.ts", import.meta.url),
+    names: { acme: ["ann"], globex: ["gus"], rival: ["rex"] },
+  });
+  gateway = await startGateway(...withKey(), "--origin", "*");
+  db = await cluster.client("ann");
+  await untilReady(gateway);
+});
+
+afterAll(async () => {
+  gateway?.command.child.kill("SIGKILL");
+  await cluster?.stop();
+});
+
+test("every kind of source returns, also an empty one and 50 at once", async () => {
+  for (const source of [BYTES, new Blob([BYTES]), new Blob([BYTES]).stream(), Readable.from([BYTES])])
+    expect(BYTES.equals(await db.download(await add(db.upload(source))).bytes())).toBe(true);
+  const names = Array.from({ length: 50 }, (_, length) => "ë".repeat(length));
+  const back = names.map(async (name) => db.download(await add(db.upload(name))).text());
+  expect(await Promise.all(back)).toEqual(names);
+});
+
+test("refusals and mistakes have their codes, and leave no file", async () => {
+  const [file, rex] = [await add(db.upload(BYTES)), await cluster.client("rex")];
+  expect(await codeOf(rex.download(file).bytes())).toBe("FORBIDDEN");
+  expect(await codeOf(rex.upload("x"))).toBe("FORBIDDEN");
+  expect(await codeOf(db.download(file).text())).toBe("NOT_TEXT");
+  expect(await codeOf(db.download({ ...file, size: 5 }).bytes())).toBe("BAD_ARGUMENT");
+  expect(await codeOf(db.download(undefined as never).blob())).toBe("BAD_ARGUMENT");
+  expect(await codeOf(db.upload("x", { type: "pdf" }))).toBe("BAD_ARGUMENT");
+  expect(await codeOf(db.upload(Readable.from(["text"])))).toBe("BAD_ARGUMENT");
+  await expect(db.upload(new ReadableStream(), { signal: AbortSignal.timeout(1) })).rejects.toThrow("timeout");
+  await expect(add("Ann Smith" as never)).rejects.toThrow("Nothing was sent");
+  await folder(db).erase(file.attachment);
+  await expect.poll(() => codeOf(db.download(file).blob()), { timeout: 20_000 }).toBe("NO_ATTACHMENT");
+  expect(await codeOf(db.download(file).save(pathOf("erased")))).toBe("NO_ATTACHMENT");
+  expect(readdirSync(cluster.directory).filter((name) => /erased|\.part$/.test(name))).toEqual([]);
+  expect((await fetch(urlOf(file))).status).toBe(404);
+});
+
+test("a sealed attachment opens for its readers, also added ones, and only under its label", async () => {
+  const [offer, gus] = [await db.upload(BYTES, { seal: SEAL }), await cluster.client("gus")];
+  const { label, ...stored } = offer;
+  for (const change of [{ writer: "globex" }, { entry: "8" }, { name: "other" }, { more: 1 }])
+    expect(await codeOf(folder(db).offer({ ...offer, label: { ...label, ...change } }))).toBe("BAD_ARGUMENT");
+  expect(await codeOf(folder(db).offer(stored as never))).toBe("BAD_ARGUMENT");
+  await folder(db).offer(offer);
+  expect(BYTES.equals(await db.download(offer, { expect: { entry: "7" } }).bytes())).toBe(true);
+  const input = await db.download(stored).bytes();
+  expect(BYTES.equals(execFileSync("age", ["-d", "-i", pathOf("sealing/acme.key")], { input }))).toBe(true);
+  expect(await codeOf(gus.download(offer).blob())).toBe("FORBIDDEN");
+  expect(await codeOf(db.download(offer, { expect: { entry: "8" } }).blob())).toBe("BAD_SEALED_VALUE");
+  expect(await codeOf(db.download({ ...offer, label: { ...label, entry: "8" } }).blob())).toBe("BAD_SEALED_VALUE");
+  const grant = await db.grantAttachment(offer, { entry: "7", readers: [{ organisation: "globex" }] });
+  const shared = await folder(db).share({ id: offer.attachment, grant });
+  expect(BYTES.equals(await gus.download(shared).bytes())).toBe(true);
+});
+
+test("the command line uploads and downloads a sealed file", async () => {
+  writeFileSync(pathOf("offer.PDF"), BYTES);
+  const seal = ["--seal", "offer", "--entry", "7", "--reader", "acme:buyer"];
+  const { stdout } = await destiny("upload", pathOf("offer.PDF"), ...seal, ...flags());
+  expect(JSON.parse(stdout)).toMatchObject({ type: "application/pdf", label: { readers: [{ role: "buyer" }] } });
+  await folder(db).offer(JSON.parse(stdout));
+  expect(await destiny("download", stdout, "--out", pathOf("copy"), ...withKey())).toMatchObject({ code: 0, stderr: "" });
+  expect(BYTES.equals(readFileSync(pathOf("copy")))).toBe(true);
+});
+
+test("gateways transfer for HTTP callers, and the manual's nginx passes a large sealed upload", async () => {
+  const nginx = await startNginx("localhost", (port, files) =>
+    readFileSync(new URL("../../deploy/nginx/destiny.conf", import.meta.url), "utf8")
+      .replace(/127\.0\.0\.1:(7090|7102)/g, new URL(gateway.url).host)
+      .replace("listen 443 ssl http2", `listen 127.0.0.1:${port}`)
+      .replaceAll("/etc/nginx/destiny", files),
+  );
+  onTestFinished(() => nginx.stop());
+  const [base, body] = [`http://127.0.0.1:${nginx.port}/users`, randomBytes(8_500_000)];
+  const seal = JSON.stringify({ name: "offer", entry: "7", readers: SEAL.readers });
+  const answer = await fetch(`${base}/attachments?seal=${seal}`, { method: "POST", body });
+  const offer = (await answer.json()) as SealedAttachment;
+  await folder(db).offer(offer);
+  expect(body.equals(await fetched(`${urlOf(offer, base)}&label=${JSON.stringify(offer.label)}`))).toBe(true);
+
+  const empty = await fetch(`${cluster.gateways[0]}/attachments`, { method: "POST" });
+  const added = await fetch(`${cluster.gateways[0]}/call/add`, { method: "POST", body: await empty.text() });
+  expect(await fetched(urlOf((await added.json()) as Attachment, cluster.gateways[0]))).toHaveLength(0);
+  const described = String(await fetched(`${gateway.url}/openapi.json`));
+  expect([described.includes('"/attachments"'), described.includes('"/sealed/seal"')]).toEqual([true, false]);
+});
+
+test("a page transfers past a wrong gateway, and no download runs script", async () => {
+  const [browser, site] = [await openBrowser(), await serveSite(readClusterFile(pathOf("client.json"), ""))];
+  onTestFinished(() => browser.close().then(() => void site.server.close()));
+  const page = await browser.newPage();
+  await page.goto(site.url);
+  await page.evaluate(`import("/destiny.js").then(async ({ connect }) => {
+    const key = Uint8Array.of(${[...readClientKey(cluster.keyFile("ann"))]});
+    window.db = await connect("/client.json", { key, gateways: ["/", "${gateway.url}"] });
+  })`);
+  const upload = (source: string, options = {}) =>
+    page.evaluate<SealedAttachment>(`db.upload(${source}, ${JSON.stringify(options)})`);
+  const offer = await upload('new File(["ab".repeat(300000)], "a")', { seal: { ...SEAL, as: "offer" } });
+  await folder(db).offer(offer);
+  expect((await db.download(offer).text()) === "ab".repeat(300_000)).toBe(true);
+
+  const text = '<svg xmlns="http://www.w3.org/2000/svg"><script>localStorage.ran = 1</script></svg>';
+  for (const type of ["text/html", "image/svg+xml"]) {
+    const file = await add(upload(JSON.stringify(text), { type }));
+    const download = `db.download(${JSON.stringify(file)})`;
+    for (const action of [
+      `${download}.save("a.html")`,
+      `${download}.blob().then((blob) => { location.href = URL.createObjectURL(blob); })`,
+      `location.href = "${urlOf(file)}"`,
+    ]) {
+      const [saved] = await Promise.all([page.waitForEvent("download"), page.evaluate(action)]);
+      expect(readFileSync(await saved.path(), "utf8")).toBe(text);
+    }
+  }
+  expect(await page.evaluate("localStorage.ran")).toBeUndefined();
+});
+
+test("a signed-in user transfers while a replica is down", async () => {
+  const user = await cluster.user("kim", { organisation: "acme" });
+  await cluster.kill(0);
+  const offer = await user.upload("", { seal: SEAL });
+  await folder(user).offer(offer);
+  expect(await user.download(offer).text()).toBe("");
+});
