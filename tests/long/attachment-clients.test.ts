@@ -156,6 +156,7 @@ test("a signed-in user transfers while a replica is down", async () => {
   const user = await cluster.user("kim", { organisation: "acme" });
   await cluster.kill(0);
   const offer = await user.upload("", { seal: SEAL });
+  expect((await user.upload("9000000", { seal: SEAL })).size).toBe(offer.size);
   await folder(user).offer(offer);
   expect(await user.download(offer).text()).toBe("");
 });

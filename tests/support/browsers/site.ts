@@ -10,6 +10,7 @@ export async function serveSite(description: ClusterDescription): Promise<{ url:
   const files: Record<string, readonly [type: string, body: string]> = {
     "/": ["text/html", "<!doctype html><title>site</title>"],
     "/destiny.js": ["text/javascript", readFileSync(MODULE, "utf8")],
+    "/browser-age.js": ["text/javascript", readFileSync(new URL("browser-age.js", MODULE), "utf8")],
     "/client.json": ["application/json", JSON.stringify(clusterDescriptionToJson(description))],
   };
   const server = createServer(({ url = "" }, response) => {

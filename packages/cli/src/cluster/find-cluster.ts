@@ -15,6 +15,7 @@ export interface ClientOptions {
   readonly dir?: string;
   readonly connect?: string;
   readonly key?: string;
+  readonly sealingKey?: string;
   readonly certificate?: string;
   /** The seconds after which the command gives up. */
   readonly deadline: number;

@@ -25,6 +25,7 @@ function openConnection(options: ClientOptions, key: Uint8Array | undefined): Pr
     onEpoch: keepClientFile(descriptionPath(options)),
     onWarning: note,
     ...(key !== undefined && { key }),
+    ...(options.sealingKey !== undefined && { sealingKey: options.sealingKey }),
     ...(certificate !== undefined && { certificate }),
     ...(options.coordinator !== undefined && { coordinator: options.coordinator }),
   });

@@ -28,7 +28,7 @@ class Bed {
 
   readonly exchange: Exchange = (replica, bytes, signal) =>
     new Promise((resolve, reject) => {
-      const request = decodeTransferRequest(bytes);
+      const request = decodeTransferRequest(bytes.slice());
       this.requests.push({ ...request, replica });
       signal.addEventListener("abort", reject);
       const honest = (): Uint8Array => this.answer(request);

@@ -1,16 +1,18 @@
+import { discard } from "./discard.ts";
 import { CHUNK_BYTES } from "./object.ts";
 import { onAbort } from "./on-abort.ts";
 
 /** Bytes that can be read more than once: for their digest, and for each replica that gets them. */
 export interface Content {
   readonly size: number;
+  /** Gives a buffer of its own, which the caller may discard. */
   readonly read: (start: number, end: number) => Promise<Uint8Array>;
   /** Frees a temporary copy. */
   readonly close?: () => Promise<void>;
 }
 
 export function contentOfBytes(bytes: Uint8Array): Content {
-  return { size: bytes.length, read: async (start, end) => bytes.subarray(start, end) };
+  return { size: bytes.length, read: async (start, end) => new Uint8Array(bytes.subarray(start, end)) };
 }
 
 export function contentOfBlob(blob: Blob): Content {
@@ -19,11 +21,13 @@ export function contentOfBlob(blob: Blob): Content {
   return { size: blob.size, read };
 }
 
-/** Reads from the start. A Blob's own stream is not used, because Node reads all of a file ahead. */
+/** Reads from the start. A chunk is valid until the next one is asked for. */
 export async function* chunksOf({ size, read }: Content, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < size; at += CHUNK_BYTES) {
     signal?.throwIfAborted();
-    yield await read(at, Math.min(size, at + CHUNK_BYTES));
+    const chunk = await read(at, Math.min(size, at + CHUNK_BYTES));
+    yield chunk;
+    discard(chunk);
   }
 }
 

@@ -17,6 +17,7 @@ import { sealGrant } from "../sealed/values.ts";
 import type { AttachmentClient, TransferOptions } from "./attachment-client.ts";
 import { AttachmentError } from "./attachment-error.ts";
 import { type Content, chunksOf, partsOf, streamOf } from "./content.ts";
+import { padded, unpadded } from "./padding.ts";
 import { spool } from "./local-files.ts";
 
 /** The way to a cluster's attachments, and to the keys of sealed ones. */
@@ -45,8 +46,8 @@ export async function uploadSource(
   const { type, seal, signal } = options;
   checkUpload("size" in source ? source.size : 0, type);
   const sealed = seal && (await labelAndKeys(seal, access.sealing));
-  const plain = "size" in source ? chunksOf(source) : limited(source);
-  const stored = sealed ? limited(partsOf(await sealStream(streamOf(plain), ...sealed), signal)) : plain;
+  const plain = "size" in source ? copiesOf(source) : limited(source);
+  const stored = sealed ? limited(partsOf(await sealStream(streamOf(padded(plain)), ...sealed), signal)) : plain;
   const content = "size" in source && !sealed ? source : await spool(stored);
   try {
     const { id, size } = await access.attachments.upload(content, type, options);
@@ -79,6 +80,11 @@ async function labelAndKeys(
     JSON.parse(textOfLabel(label)),
     await sealing.publicKeys(label.readers.map((each) => each.organisation)),
   ];
+}
+
+/** A stream reads ahead, so it cannot borrow the chunks. */
+async function* copiesOf(content: Content): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunksOf(content)) yield chunk.slice();
 }
 
 async function* limited(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
@@ -114,7 +120,7 @@ export async function* downloadReference(
 ): AsyncGenerator<Uint8Array> {
   const stored = attachments.download({ id: toDigest(fromHex(attachment)), size }, options);
   if (label === undefined) return yield* stored;
-  yield* partsOf(await openStream(streamOf(stored), label, openerOf(sealing)), options.signal);
+  yield* unpadded(partsOf(await openStream(streamOf(stored), label, openerOf(sealing)), options.signal));
 }
 
 /** Seals the key of a sealed attachment for further readers. */

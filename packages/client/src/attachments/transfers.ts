@@ -1,3 +1,4 @@
+import { discard } from "./discard.ts";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { Writer } from "@destiny/core/wire/writer";
@@ -67,6 +68,7 @@ export interface Attempt {
 
 /** An object whose content can be read again. */
 export interface ReadableObject extends ObjectHead {
+  /** Gives a buffer of its own, which is discarded. */
   read(start: number, end: number): Promise<Uint8Array>;
 }
 
@@ -170,9 +172,12 @@ export class Transfers {
 
   #ask(run: Run, window: TransferWindow, first: number, count: number): Promise<Answered> {
     return window.run(pieceOffset(run.size, first + count) - pieceOffset(run.size, first), async () => {
-      const request = encodeTransferRequest(await run.request(first, count));
+      const given = await run.request(first, count);
+      const request = encodeTransferRequest(given);
+      discard(given.bytes);
       const { status, bytes } = await this.#exchangeInTime(run, window, request);
       if (status !== "ok" && status !== "complete") throw new TransferError(run.replica, status);
+      discard(request);
       return { status, bytes, first, count };
     });
   }

@@ -57,7 +57,7 @@ export async function attachmentRoute(
   const [{ client }, method] = [context.backend, id === "" ? "POST" : "GET"];
   if (request.method !== method) throw methodNotAllowedError(method);
   if (client === undefined) throw new HttpError(501, "unsupported", "This gateway has no attachments.");
-  const access = { attachments: attachmentsOf(client) };
+  const access = { attachments: attachmentsOf(client), sealing: sealingOf(context) };
   try {
     return await (id === "" ? upload(request, access) : download(request, id, access));
   } catch (error) {
@@ -66,6 +66,16 @@ export async function attachmentRoute(
     if (!(error instanceof OperationFailedError)) throw error;
     throw httpErrorOfOutcome({ ok: false, code: error.code, text: error.message });
   }
+}
+
+/** Only a sealed attachment makes the gateway ask the cluster about its caller. */
+function sealingOf({ backend, deadlineMillis }: RouteContext): AttachmentAccess["sealing"] {
+  const ask = backend.sealing?.bind(backend, deadlineMillis);
+  return ask && {
+    writer: async () => (await ask()).writer,
+    publicKeys: async () => (await ask()).publicKeys,
+    opener: { fileKeys: async (headers) => (await ask()).opener.fileKeys(headers) },
+  };
 }
 
 async function upload(request: IncomingMessage, access: AttachmentAccess): Promise<Answer> {

@@ -23,5 +23,5 @@ export interface ServiceFacts extends ServiceDescription {
 
 /** Whether a function of the service takes a sealed value. */
 export function takesSealedValues({ functions }: ServiceFacts): boolean {
-  return functions.some(({ sealed = [] }) => sealed.length > 0);
+  return functions.some(({ sealed = [] }) => sealed.some(({ isAttachment }) => !isAttachment));
 }

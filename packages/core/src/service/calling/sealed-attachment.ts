@@ -1,8 +1,8 @@
-import type { Attachment } from "../../wire/attachments.ts";
+import { ATTACHMENT_LIMITS, type Attachment } from "../../wire/attachments.ts";
 import { type DeclaredSchema, declaredSchema } from "../values/declared/declared-schema.ts";
 import {
   type ExpectedLabel,
-  isAttachmentLabel,
+  isAttachmentLabel, SEALED_LIMITS,
   type SealedGrant,
   type SealedReader,
 } from "../values/declared/sealed-value.ts";
@@ -27,13 +27,21 @@ export interface SealedAttachmentSchema extends DeclaredSchema<SealedAttachment>
   readersOf(reference: SealedAttachment): SealedReader[];
 }
 
+/** The limit is meant for the content. Sealing adds a header, padding, and 16 bytes for each 64 KiB. */
+function withRoomForSealing(options: AttachmentOptions): AttachmentOptions {
+  const [maxBytes = -1, { bytesMax }] = [options?.maxBytes, ATTACHMENT_LIMITS];
+  if (!Number.isInteger(maxBytes) || maxBytes < 0 || maxBytes > bytesMax) return options;
+  const room = SEALED_LIMITS.headerBytesMax + 2_048 + (maxBytes >> 12);
+  return { ...options, maxBytes: Math.min(bytesMax, maxBytes + room) };
+}
+
 /**
  * As `attachment`, for bytes that only the organisations in their label can read. As with `sealed`, give each
  * field a name of its own, and keep it in later versions.
  */
 export function sealedAttachment(name: string, options: AttachmentOptions = {}): SealedAttachmentSchema {
   checkSealedName(name, "sealedAttachment");
-  const plain = attachmentDeclaration(options, "sealedAttachment");
+  const plain = attachmentDeclaration(withRoomForSealing(options), "sealedAttachment");
   const label = { type: "object", description: `The label of a sealed ${name}` };
   const properties = { ...(plain.jsonSchema["properties"] as object), label };
   const schema = declaredSchema<SealedAttachment>({
