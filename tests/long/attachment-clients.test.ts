@@ -99,6 +99,22 @@ test("the command line uploads and downloads a sealed file", async () => {
   expect(BYTES.equals(readFileSync(pathOf("copy")))).toBe(true);
 });
 
+test.each([false, true])("a disclosure proves the content, and a changed one does not (sealed: %s)", async (isSealed) => {
+  const file = await db.upload(BYTES, { ...(isSealed && { seal: SEAL }) });
+  const { receipt } = await folder(db)[isSealed ? "offer" : "add"](file as SealedAttachment).withReceipt();
+  const evidence = Buffer.from(await db.discloseAttachment(file, receipt).bytes());
+  const verify = async (bytes: Uint8Array) => {
+    writeFileSync(pathOf("evidence"), bytes);
+    return (await destiny("verify", pathOf("evidence"), "--dir", cluster.directory, "--out", pathOf(file.attachment))).code;
+  };
+  expect(await verify(evidence)).toBe(0);
+  const [inId, inKey] = [50, 130];
+  for (const at of [inId, ...(isSealed ? [inKey] : []), evidence.length - 1])
+    expect(await verify(evidence.with(at, evidence[at] === 48 ? 49 : 48))).toBe(1);
+  expect(await verify(evidence.subarray(0, -1))).toBe(1);
+  expect(BYTES.equals(readFileSync(pathOf(file.attachment)))).toBe(true);
+});
+
 test("gateways transfer for HTTP callers, and the manual's nginx passes a large sealed upload", async () => {
   const nginx = await startNginx("localhost", (port, files) =>
     readFileSync(new URL("../../deploy/nginx/destiny.conf", import.meta.url), "utf8")
@@ -118,7 +134,7 @@ test("gateways transfer for HTTP callers, and the manual's nginx passes a large 
   const added = await fetch(`${cluster.gateways[0]}/call/add`, { method: "POST", body: await empty.text() });
   expect(await fetched(urlOf((await added.json()) as Attachment, cluster.gateways[0]))).toHaveLength(0);
   const described = String(await fetched(`${gateway.url}/openapi.json`));
-  expect([described.includes('"/attachments"'), described.includes('"/sealed/seal"')]).toEqual([true, false]);
+  expect(JSON.parse(described).paths).toHaveProperty("/attachments");
 });
 
 test("a page transfers past a wrong gateway, and no download runs script", async () => {

@@ -14,7 +14,7 @@ import type { SealedAttachment } from "@destiny/core/service/calling/sealed-atta
 import type { Attachment } from "@destiny/core/wire/attachments";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { download, grantAttachment, upload } from "./attachments/transfer-calls.ts";
+import { discloseAttachment, download, grantAttachment, upload } from "./attachments/transfer-calls.ts";
 import type {
   Download,
   DownloadOptions,
@@ -230,6 +230,11 @@ export class Connection extends Store implements Sealing {
     options: SealOptions,
   ): Promise<SealedGrant> {
     return grantAttachment(this.#transport, reference, options);
+  }
+
+  /** Evidence of an attachment's content for `destiny verify`. The receipt's argument or result must have the reference. */
+  discloseAttachment(reference: Attachment | SealedAttachment, receipt: Receipt): Download {
+    return discloseAttachment(this.#transport, reference, receipt);
   }
 
   /** Ends the connection. Calls that have not settled reject with the code `CLOSED`. */

@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { pause } from "@destiny/system/time/waits";
-import { type Content, chunksOf } from "./content.ts";
+import { type Content, lentChunksOf } from "./content.ts";
 import { describeContent, type ObjectName, ObjectVerifier } from "./object.ts";
 import { onAbort } from "./on-abort.ts";
 import { type Members, ReplicaRounds, type TransferLimits } from "./replica-rounds.ts";
@@ -18,6 +18,8 @@ interface TransferProgress {
 
 /** Of one upload or download. */
 export interface TransferOptions extends TransferLimits {
+  /** Whether a download begins with the head, and so gives the whole object. */
+  readonly withHead?: boolean;
   readonly onProgress?: ((progress: TransferProgress) => void) | undefined;
 }
 
@@ -46,7 +48,7 @@ export class AttachmentClient {
     const { options, release } = this.#whileOpen(given);
     try {
       options.onProgress?.({ bytes: 0, total: content.size });
-      const { id, size, head } = await describeContent(chunksOf(content, options.signal));
+      const { id, size, head } = await describeContent(lentChunksOf(content, options.signal));
       await this.#port.announce({ id, size, type }, options);
       await this.#deliver({ id, size, type, head, read: content.read }, options);
       return { id, size };
@@ -65,7 +67,7 @@ export class AttachmentClient {
         bytes = bytes === undefined ? 0 : bytes + piece.length;
         options.onProgress?.({ bytes, total: name.size });
         // A piece is a view of a frame, whose buffer may hold other bytes.
-        if (bytes > 0) yield new Uint8Array(piece);
+        if (bytes > 0 || options.withHead) yield new Uint8Array(piece);
       }
     } finally {
       release();

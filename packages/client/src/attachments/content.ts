@@ -21,8 +21,13 @@ export function contentOfBlob(blob: Blob): Content {
   return { size: blob.size, read };
 }
 
-/** Reads from the start. A chunk is valid until the next one is asked for. */
-export async function* chunksOf({ size, read }: Content, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+/** Reads from the start. */
+export async function* chunksOf(content: Content): AsyncGenerator<Uint8Array> {
+  for await (const chunk of lentChunksOf(content)) yield chunk.slice();
+}
+
+/** Leaves no garbage: a chunk is valid until the next one is asked for. */
+export async function* lentChunksOf({ size, read }: Content, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < size; at += CHUNK_BYTES) {
     signal?.throwIfAborted();
     const chunk = await read(at, Math.min(size, at + CHUNK_BYTES));

@@ -10,6 +10,7 @@ import { ATTACHMENT_LIMITS, type Attachment, flawOfUpload } from "@destiny/core/
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type PublicKeys, textOfLabel } from "../sealed/age-file.ts";
+import type { KeyOpener } from "../sealed/key-opener.ts";
 import { SealedError } from "../sealed/sealed-error.ts";
 import type { SealingAccess } from "../sealed/sealing-access.ts";
 import { fileKeyOfStream, openStream, sealStream } from "../sealed/streams.ts";
@@ -46,7 +47,7 @@ export async function uploadSource(
   const { type, seal, signal } = options;
   checkUpload("size" in source ? source.size : 0, type);
   const sealed = seal && (await labelAndKeys(seal, access.sealing));
-  const plain = "size" in source ? copiesOf(source) : limited(source);
+  const plain = "size" in source ? chunksOf(source) : limited(source);
   const stored = sealed ? limited(partsOf(await sealStream(streamOf(padded(plain)), ...sealed), signal)) : plain;
   const content = "size" in source && !sealed ? source : await spool(stored);
   try {
@@ -82,11 +83,6 @@ async function labelAndKeys(
   ];
 }
 
-/** A stream reads ahead, so it cannot borrow the chunks. */
-async function* copiesOf(content: Content): AsyncGenerator<Uint8Array> {
-  for await (const chunk of chunksOf(content)) yield chunk.slice();
-}
-
 async function* limited(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
   const { bytesMax } = ATTACHMENT_LIMITS;
   let size = 0;
@@ -99,13 +95,17 @@ async function* limited(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Arra
   }
 }
 
-/** Returns the value if it has the form of a reference. Otherwise throws an {@link AttachmentError}. */
-export function checkReference(value: unknown): Reference {
+/** Whether a value has the form of a reference. */
+export function isReference(value: unknown): value is Reference {
   const { attachment, size, type, label } = Object(value);
   const isSize = Number.isInteger(size) && size >= 0 && size <= ATTACHMENT_LIMITS.bytesMax;
   const isId = typeof attachment === "string" && /^[0-9a-f]{64}$/.test(attachment);
-  if (isId && isSize && typeof type === "string" && (label === undefined || isAttachmentLabel(label)))
-    return value as Reference;
+  return (isId && isSize && typeof type === "string" && (label === undefined || isAttachmentLabel(label)));
+}
+
+/** Returns the value if it has the form of a reference. Otherwise throws an {@link AttachmentError}. */
+export function checkReference(value: unknown): Reference {
+  if (isReference(value)) return value;
   throw new AttachmentError(
     "invalid",
     "a reference is an object with attachment (64 hexadecimal digits), size and type, as an upload gives it",
@@ -119,8 +119,17 @@ export async function* downloadReference(
   options: TransferOptions,
 ): AsyncGenerator<Uint8Array> {
   const stored = attachments.download({ id: toDigest(fromHex(attachment)), size }, options);
-  if (label === undefined) return yield* stored;
-  yield* unpadded(partsOf(await openStream(streamOf(stored), label, openerOf(sealing)), options.signal));
+  yield* label === undefined ? stored : openStored(stored, label, openerOf(sealing));
+}
+
+/** Decrypts the stored bytes of a sealed attachment. */
+export async function* openStored(stored: AsyncIterable<Uint8Array>, label: SealedLabel, opener: KeyOpener): AsyncGenerator<Uint8Array> {
+  yield* unpadded(partsOf(await openStream(streamOf(stored), label, opener)));
+}
+
+/** Downloads only the header of a sealed attachment. */
+export function fileKeyOfReference(access: AttachmentAccess, { label, ...plain }: Required<Reference>, options: TransferOptions): Promise<Uint8Array> {
+  return fileKeyOfStream(streamOf(downloadReference(access, plain, options)), label, openerOf(access.sealing));
 }
 
 /** Seals the key of a sealed attachment for further readers. */
@@ -131,12 +140,11 @@ export async function grantReference(
   options: TransferOptions,
 ): Promise<SealedGrant> {
   if (label === undefined) throw new AttachmentError("invalid", "the attachment is not sealed");
-  const stored = streamOf(downloadReference(access, plain, options));
-  const fileKey = await fileKeyOfStream(stored, label, openerOf(access.sealing));
+  const fileKey = await fileKeyOfReference(access, { ...plain, label }, options);
   return sealGrant(fileKey, ...(await labelAndKeys({ ...label, readers }, access.sealing)));
 }
 
-function openerOf(sealing: SealingAccess | undefined): NonNullable<SealingAccess["opener"]> {
+function openerOf(sealing: SealingAccess | undefined): KeyOpener {
   if (sealing?.opener !== undefined) return sealing.opener;
   throw new SealedError(
     "no-key",

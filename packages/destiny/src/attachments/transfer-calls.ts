@@ -1,3 +1,5 @@
+import { discloseReference } from "@destiny/client/attachments/attachment-disclosure";
+import type { Receipt } from "@destiny/client/evidence/receipt";
 import {
   blobOf,
   contentOfBlob,
@@ -73,11 +75,21 @@ export function download(
   reference: Reference,
   options: DownloadOptions = {},
 ): Download {
-  const parts = (): AsyncGenerator<Uint8Array> => partsOfReference(transport, reference, options);
+  return downloadOf(reference, () => partsOfReference(transport, reference, options));
+}
+
+/** As `Connection.discloseAttachment`. */
+export function discloseAttachment(transport: Transport, reference: Reference, receipt: Receipt): Download {
+  const fetch: typeof downloadReference = (access, _, options) => discloseReference(access, reference, receipt, options);
+  return downloadOf({ ...reference, type: UNKNOWN_TYPE }, () => partsOfReference(transport, reference, {}, fetch));
+}
+
+function downloadOf(reference: Reference, parts: () => AsyncGenerator<Uint8Array>): Download {
   const bytes = async (): Promise<Uint8Array> => {
     const out = new Writer(0);
     for await (const part of parts()) out.reserve(reference.size - out.length).raw(part);
-    return out.finish();
+    // The buffer has the size of the reference, which counts what sealing has added.
+    return out.length === reference.size ? out.finish() : out.finish().slice();
   };
   return {
     [Symbol.asyncIterator]: parts,
@@ -93,12 +105,13 @@ async function* partsOfReference(
   transport: Transport,
   reference: Reference,
   options: DownloadOptions,
+  fetch: typeof downloadReference = downloadReference,
 ): AsyncGenerator<Uint8Array> {
   try {
     checkOptionNames(options, { ...TRANSFER_NAMES, expect: true }, badArgument);
     const { access, timeoutMillis } = prepare(transport, options);
     checkExpected(reference, options.expect);
-    yield* downloadReference(access, reference, { ...options, timeoutMillis });
+    yield* fetch(access, reference, { ...options, timeoutMillis });
   } catch (error) {
     throw toDestinyError(error);
   }

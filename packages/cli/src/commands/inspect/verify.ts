@@ -1,3 +1,8 @@
+import { createHash } from "node:crypto";
+import { openAsBlob, statSync } from "node:fs";
+import { looksLikeAttachmentDisclosure, openAttachmentDisclosure } from "@destiny/client/attachments/attachment-disclosure";
+import { saveAs } from "@destiny/client/attachments/local-files";
+import { unlessUnwritable } from "../../client/transfer-progress.ts";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/evidence/receipt";
@@ -34,6 +39,7 @@ valid; 2 if the file or the cluster's description cannot be read.`;
 
 interface VerifyOptions extends Pick<ClientOptions, "dir" | "connect"> {
   readonly json?: true;
+  readonly out?: string;
 }
 
 type Verdict =
@@ -48,6 +54,7 @@ export function verifyCommand(): Command {
       "[file]",
       "the receipt, the proof or the export; - or none for a receipt or a proof on standard input",
     )
+    .option("--out <file>", "for the result of db.discloseAttachment(): write the proven content to this file")
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES);
   return withClusterOptions(command).action(verify);
@@ -55,9 +62,12 @@ export function verifyCommand(): Command {
 
 async function verify(file: string | undefined, options: VerifyOptions): Promise<void> {
   const cluster = findCluster(options);
+  const attachment = await attachmentDisclosureIn(file).catch(() => undefined);
+  if (attachment === undefined && options.out !== undefined)
+    throw new UsageError("--out needs a file that db.discloseAttachment() has saved");
   if (file !== undefined && looksLikeExport(file)) return verifyExport(file, cluster, options.json === true);
-  const json = await read(file);
-  const verdict = await judge(json, cluster);
+  const json = attachment ?? (await read(file));
+  const verdict = await judge(json, cluster, options.out);
   if (options.json) {
     const printed = verdict.valid ? { valid: true, ...verdict.facts } : verdict;
     invocation().stdout.write(`${printableJson(printed, 2)}\n`);
@@ -76,8 +86,9 @@ async function read(file: string | undefined): Promise<unknown> {
   return parseJson(await readInput(invocation().stdin, "standard input"), "standard input");
 }
 
-async function judge(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
+async function judge(json: unknown, cluster: ClusterDescription, out?: string): Promise<Verdict> {
   try {
+    if (json instanceof Blob) return await judgeAttachment(json, cluster, out);
     if (looksLikeDisclosure(json)) return await judgeDisclosure(json, cluster);
     return await (looksLikeReceipt(json) ? judgeReceipt(json, cluster) : judgeProof(json, cluster));
   } catch (error) {
@@ -96,6 +107,25 @@ async function judgeDisclosure(json: unknown, cluster: ClusterDescription): Prom
   const disclosure = await checkDisclosure(json, cluster);
   const words = describeDisclosure(disclosure, await signersOf(Object(json).receipt, cluster));
   return { valid: true, facts: { type: "disclosure", ...disclosure }, words };
+}
+
+async function attachmentDisclosureIn(path: string | undefined): Promise<Blob | undefined> {
+  if (path === undefined || !statSync(path).isFile()) return undefined;
+  const file = await openAsBlob(path);
+  return (await looksLikeAttachmentDisclosure(file)) ? file : undefined;
+}
+
+async function judgeAttachment(file: Blob, cluster: ClusterDescription, out?: string): Promise<Verdict> {
+  const { given, receipt, reference, content } = await openAttachmentDisclosure(file, cluster);
+  const hash = createHash("sha256");
+  for await (const part of content()) hash.update(part);
+  if (out !== undefined) await unlessUnwritable(out, saveAs(out, content()));
+  const sha256 = hash.digest("hex");
+  const words = `${describeReceipt(receipt, await signersOf(given, cluster))}
+
+The content of the call's attachment ${reference.attachment}
+has the SHA-256 ${sha256}.`;
+  return { valid: true, facts: { type: "attachment", reference, sha256, receipt }, words };
 }
 
 async function judgeProof(json: unknown, cluster: ClusterDescription): Promise<Verdict> {

@@ -2,10 +2,9 @@ import { pipeline } from "node:stream/promises";
 import { Command } from "commander";
 import type { Attachment } from "destiny";
 import { jsonOf } from "../../client/json-input.ts";
-import { withProgress } from "../../client/transfer-progress.ts";
+import { unlessUnwritable, withProgress } from "../../client/transfer-progress.ts";
 import { type ClientOptions, withClientOptions } from "../../cluster/find-cluster.ts";
 import { useConnection } from "../../cluster/use-connection.ts";
-import { Failure } from "../../output/failure.ts";
 import { invocation } from "../../output/invocation.ts";
 
 const EXAMPLES = `
@@ -30,10 +29,6 @@ async function download(json: string, options: ClientOptions & { readonly out: s
   const [reference, { out }] = [(await jsonOf(json)) as Attachment, options];
   await useConnection(options, async (db) => {
     if (out === "-") return pipeline(db.download(reference), invocation().stdout, { end: false });
-    await withProgress((each) => db.download(reference, each).save(out)).catch(
-      (error: NodeJS.ErrnoException) => {
-        throw error.syscall === undefined ? error : new Failure(`cannot write ${out}: ${error.message}`);
-      },
-    );
+    await withProgress((each) => unlessUnwritable(out, db.download(reference, each).save(out)));
   });
 }
