@@ -31,7 +31,7 @@ export function devCommand(): Command {
   return new Command("dev")
     .description("run a project's cluster and its Vite page until Ctrl-C")
     .addOption(programOption("").makeOptionMandatory())
-    .option("--names <names...>", "the organisations; each gets a named key and an issuer", [
+    .option("--names <names...>", "the organisations; each gets a named key, an issuer and a sealing key", [
       "acme",
       "globex",
     ])
