@@ -1,4 +1,4 @@
-// Makes dist/browser.js, the module `destiny/browser`: one file, from the same sources as the library for Node. What those get from
+// Makes dist/browser.js, the module `destiny/browser`, from the same sources as the library for Node. What those get from
 // Node comes from src/browser/replaced instead; esbuild refuses whatever else is Node's.
 import { readFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";

@@ -82,7 +82,7 @@ export async function openConnection(
     return new Connection({
       ...transport,
       execute,
-      sealing: sealingAccessOf(client, { opener, timeoutMillis, hasFacts: () => client.rules().sealingKeys }),
+      sealing: sealingAccessOf(client, { opener, timeoutMillis, isInForce: () => client.rules().sealingKeys }),
     });
   } catch (error) {
     if (error instanceof RangeError)

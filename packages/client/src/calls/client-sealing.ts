@@ -1,78 +1,64 @@
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { SealingFacts } from "@destiny/core/service/values/declared/sealed-places";
+import type { SealedFunction } from "@destiny/core/service/values/declared/sealed-places";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
+import type { KeyHolder } from "@destiny/core/wire/clients/user-operations";
 import { toHex } from "@destiny/core/wire/hex";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
-import { DeadlineError } from "../client-errors.ts";
+import { DeadlineError, RemovedError } from "../client-errors.ts";
 import { sealingKeysOf } from "../cluster-description.ts";
 import { batching, type KeyOpener } from "../sealed/key-opener.ts";
 import type { SealingAccess } from "../sealed/sealing-access.ts";
+import { callerOf } from "../users/client-key.ts";
 import type { Client } from "./client.ts";
+import { holderOf } from "./key-holder.ts";
+
+/** An idle client may have missed an epoch, and seals with a replaced key for at most this long. */
+const FRESH_MILLIS = 60_000;
 
 interface SealingOptions {
   readonly opener?: KeyOpener | undefined;
   readonly timeoutMillis: number;
-  /** Whether the cluster's feature level has sealed values. Replicas of a lower one would refuse the read. */
-  readonly hasFacts?: () => boolean;
+  /** Whether the cluster's feature level has sealed values. Replicas of a lower one describe no places. */
+  readonly isInForce?: () => boolean;
 }
 
 /** What a client knows about sealing, always of the newest epoch that it has verified. */
-export function sealingAccessOf(
-  client: Client,
-  { opener, timeoutMillis, hasFacts }: SealingOptions,
-): SealingAccess {
-  let reading: Promise<SealingFacts | undefined> | undefined;
-  let known: { readonly epoch: number | undefined; readonly facts: SealingFacts | undefined } | undefined;
-  const read = (): Promise<SealingFacts | undefined> => {
-    if (hasFacts?.() === false) return Promise.resolve(undefined);
-    reading ??= readFacts(client, timeoutMillis)
-      .then((facts) => {
-        known = { epoch: client.cluster.epoch, facts };
-        return facts;
-      })
-      .finally(() => {
-        reading = undefined;
-      });
-    return reading;
+export function sealingAccessOf(client: Client, { opener, timeoutMillis, isInForce }: SealingOptions): SealingAccess {
+  let asked: { readonly epoch: number | undefined; readonly at: number; readonly holder: Promise<KeyHolder> } | undefined;
+  const holder = (ageMillisMax: number): Promise<KeyHolder> => {
+    const [{ epoch }, at] = [client.cluster, Date.now()];
+    if (asked !== undefined && asked.epoch === epoch && Math.abs(at - asked.at) < ageMillisMax) return asked.holder;
+    asked = { epoch, at, holder: holderOf(client, undefined, { deadlineMillis: timeoutMillis }).catch(forget) };
+    return asked.holder;
   };
-  const facts = async () =>
-    known !== undefined && known.epoch === client.cluster.epoch ? known.facts : read();
+  const forget = (error: unknown): never => {
+    asked = undefined;
+    // The question changes nothing, so the user need not find out whether it has executed.
+    throw error instanceof DeadlineError && !(error instanceof RemovedError) ? new DeadlineError(error.message, false) : error;
+  };
   return {
     opener: opener && batching(opener),
-    functions: async () => (await facts())?.functions ?? [],
-    writer: async () =>
-      client.key.user?.registration.certificate.organisation ??
-      ((await facts()) ?? { name: opener?.organisation }).name ??
-      toHex(client.reader.caller),
+    functions: async () =>
+      isInForce?.() === false || client.cluster.replyScheme.kind === "plain" ? [] : readFunctions(client, timeoutMillis),
+    async writer() {
+      const found = (await holder(FRESH_MILLIS)) ?? toHex(callerOf(client.key));
+      return typeof found === "string" ? found : found.organisation;
+    },
     async publicKeys(organisations = []) {
-      const keys = sealingKeysOf(client.cluster);
-      // An idle client may have missed the epoch that has added a key, and follows it when it reads.
-      if (!organisations.every((each) => keys.has(each))) await read();
+      const known = sealingKeysOf(client.cluster);
+      await holder(organisations.every((each) => known.has(each)) ? FRESH_MILLIS : 0);
       return sealingKeysOf(client.cluster);
     },
   };
 }
 
-/** Undefined if the cluster certifies none. */
-async function readFacts(client: Client, timeoutMillis: number): Promise<SealingFacts | undefined> {
-  if (client.cluster.replyScheme.kind === "plain") return undefined;
-  const { reader } = client;
-  const request = new Writer(32).digest(reader.caller).finish();
-  const accepts = (question: Uint8Array): boolean =>
-    sameBytes(
-      question,
-      new Writer(36)
-        .raw(request)
-        .u32(reader.cluster.epoch ?? 0)
-        .finish(),
-    );
+async function readFunctions({ reader, timing }: Client, timeoutMillis: number): Promise<SealedFunction[]> {
+  const accepts = (question: Uint8Array): boolean => sameBytes(question, new Writer(4).u32(reader.cluster.epoch ?? 0).finish());
   const late = new AbortController();
-  const timer = new client.timing.Countdown(timeoutMillis, () =>
-    late.abort(new DeadlineError("too few replicas answered in time", false)),
-  );
+  const timer = new timing.Countdown(timeoutMillis, () => late.abort(new DeadlineError("too few replicas answered in time", false)));
   try {
-    const { answer } = await reader.read(ReadTopic.Sealing, request, { signal: late.signal, accepts });
+    const { answer } = await reader.read(ReadTopic.Sealing, new Uint8Array(0), { signal: late.signal, accepts });
     return JSON.parse(decodeUtf8(answer));
   } finally {
     timer.stop();

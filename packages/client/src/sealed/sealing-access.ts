@@ -1,4 +1,4 @@
-import type { SealingFacts } from "@destiny/core/service/values/declared/sealed-places";
+import type { SealedFunction } from "@destiny/core/service/values/declared/sealed-places";
 import type { KeyOpener } from "./key-opener.ts";
 
 /** What a connection needs to seal and to open. */
@@ -7,8 +7,8 @@ export interface SealingAccess {
   writer(): Promise<string>;
   /** The verified public keys, by organisation. `organisations` are those whose keys are needed. */
   publicKeys(organisations?: readonly string[]): Promise<ReadonlyMap<string, string>>;
-  /** Where the arguments of the running service have sealed values. */
-  functions?(): Promise<SealingFacts["functions"]>;
+  /** All that a client may call in the running service. Empty if no argument has a sealed value. */
+  functions?(): Promise<readonly SealedFunction[]>;
   /** Absent if the client has neither its organisation's key nor a gateway that opens for it. */
   readonly opener?: KeyOpener | undefined;
 }

@@ -8,7 +8,7 @@ import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import { sealingSource } from "./sealing-source.ts";
+import type { SealedFunction } from "@destiny/core/service/values/declared/sealed-places";
 
 /** The answer of a {@link descriptionSource}, which is sent as JSON. */
 export interface DescribedService {
@@ -33,7 +33,7 @@ export function withDescription<Options extends Pick<ReplicaOptions, "service" |
   const rules = rulesOf(parametersOf(genesis));
   if (!rules.certifiedDescriptions) return options;
   const source = descriptionSource(options.service, genesis.epoch ?? 0);
-  const sealing = rules.sealingKeys ? [sealingSource(options.service, genesis)] : [];
+  const sealing = rules.sealingKeys ? [sealingSource(options.service, genesis.epoch ?? 0)] : [];
   return { ...options, readSources: [...(options.readSources ?? []), source, ...sealing] };
 }
 
@@ -64,5 +64,31 @@ function encodeAnswer(service: Pick<Service, "id" | "describe">): Uint8Array | "
   } catch {
     // A user's schema has thrown. A client's question must not stop the replica.
     return "unknown";
+  }
+}
+
+/** Lets a client read where arguments have sealed values, even if the whole description is too large for an answer. */
+function sealingSource(service: Pick<Service, "describe">, epoch: number): ReadSource {
+  const own = descriptionQuestion(epoch);
+  let answer: Uint8Array | undefined;
+  return {
+    topic: ReadTopic.Sealing,
+    allows: () => true,
+    resolve: () => own,
+    answer(question) {
+      answer ??= encodeUtf8(JSON.stringify(sealedFunctionsOf(service)));
+      return sameBytes(question, own) && answer.length <= ANSWER_BYTES_MAX ? answer : "unknown";
+    },
+  };
+}
+
+function sealedFunctionsOf(service: Pick<Service, "describe">): SealedFunction[] {
+  try {
+    const { functions = [], formerFunctions = [] } = service.describe?.() ?? {};
+    if (functions.every(({ sealed }) => sealed === undefined)) return [];
+    return [...functions.map(({ name, sealed }) => ({ name, sealed })), ...formerFunctions];
+  } catch {
+    // A service without a description can still be called.
+    return [];
   }
 }

@@ -14,15 +14,10 @@ export interface SealedPlace {
   readonly isAttachment?: true;
 }
 
-/** What the replicas of one epoch certify for a client that writes sealed values. */
-export interface SealingFacts {
-  /** The name that the list of clients gives the client's key. */
-  readonly name?: string | undefined;
-  /** All that a client may call. Empty if no argument has a sealed value. */
-  readonly functions: readonly {
-    readonly name: string;
-    readonly sealed?: readonly SealedPlace[] | undefined;
-  }[];
+/** A command or query, with the sealed places of its argument. */
+export interface SealedFunction {
+  readonly name: string;
+  readonly sealed?: readonly SealedPlace[] | undefined;
 }
 
 /** The places of a schema's sealed values and attachments. */

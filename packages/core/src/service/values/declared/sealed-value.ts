@@ -67,8 +67,8 @@ export function isLabel(value: unknown): value is SealedLabel {
 /** Whether a value has the form of a sealed value, and no other members. Only a reader can tell whether it opens. */
 export function isSealed(value: unknown): value is Sealed {
   const { added } = Object(value);
-  if (added === undefined) return isEnvelope(value, 0);
-  return isEnvelope(value, 1) && isListOf(added, SEALED_LIMITS.grantsMax, (each) => isEnvelope(each, 0));
+  if (added === undefined) return isLabelledFile(value, 0);
+  return isLabelledFile(value, 1) && isListOf(added, SEALED_LIMITS.grantsMax, (each) => isLabelledFile(each, 0));
 }
 
 /** Whether a value has the form of a sealed value without its file, as a sealed attachment's label does. */
@@ -76,7 +76,7 @@ export function isAttachmentLabel(value: unknown): boolean {
   return isLabel(value) && !("sealed" in value) && isSealed({ ...value, sealed: FILE_START });
 }
 
-function isEnvelope(value: unknown, furtherMembers: number): boolean {
+function isLabelledFile(value: unknown, furtherMembers: number): boolean {
   const { sealed } = Object(value);
   if (typeof sealed !== "string" || sealed.length > SEALED_LIMITS.fileLengthMax || !isLabel(value))
     return false;

@@ -1,0 +1,117 @@
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { sealingKeysOf } from "@destiny/client/cluster-description";
+import { readClusterFile } from "@destiny/client/cluster-file";
+import { readClientKey } from "@destiny/node/configuration/key-files";
+import { sealValue } from "@destiny/client/sealed/values";
+import { type Connection, connect, type Receipt, type Sealed, verifyDisclosure } from "destiny";
+import { startCluster, type TestCluster, testService } from "destiny/testing";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { destiny } from "../support/command.ts";
+import bids, { Price } from "../support/services/sealed-bids-service.ts";
+
+const BROWSER = new URL("../../packages/destiny/dist/browser.js", import.meta.url).href;
+const PRICE = 918_273_645_546;
+const entry = "tender-seven";
+const readers = [{ organisation: "acme", role: "buyer" }];
+let cluster: TestCluster;
+let acme: Connection;
+let globex: Connection;
+let price: Sealed<number>;
+let receipt: Receipt;
+
+beforeAll(async () => {
+  const program = new URL("../support/services/sealed-bids-service.ts", import.meta.url);
+  cluster = await startCluster({ program, names: { acme: ["acme"], globex: ["globex"] } });
+  const open = (name: string) =>
+    connect(cluster.directory, { key: cluster.keyFile(name), sealingKey: join(cluster.directory, "sealing", `${name}.key`) });
+  [acme, globex] = await Promise.all([open("acme"), open("globex")]);
+  price = await globex.seal(Price, PRICE, { entry, readers });
+  receipt = await bids(globex).bid({ id: entry, price }).withReceipt();
+});
+
+afterAll(async () => {
+  await Promise.all([acme?.close(), globex?.close()]);
+  await cluster?.stop();
+});
+
+function saved(name: string, content: unknown): string {
+  writeFileSync(join(cluster.directory, name), JSON.stringify(content));
+  return join(cluster.directory, name);
+}
+
+test("a program opens with its organisation's key, and adds a reader", async () => {
+  expect(await acme.open(Price, await bids(acme).price(entry), { entry, writer: "globex" })).toBe(PRICE);
+  await expect(globex.open(Price, price, { entry })).rejects.toMatchObject({ code: "FORBIDDEN" });
+  await expect(bids(acme).bid({ id: entry, price })).rejects.toThrow("names the writer globex");
+  await expect(acme.seal(Price, 1, { entry, readers: [{ organisation: "acne" }] })).rejects.toThrow("acne has no sealing key");
+  await bids(acme).share(await acme.grant(Price, price, { entry, readers: [{ organisation: "globex" }] }));
+  expect(await globex.open(Price, await bids(globex).price(entry), { entry })).toBe(PRICE);
+});
+
+test("the module for pages seals under its key's name, and opens nothing without a sign-in", async () => {
+  const page = await import(BROWSER);
+  const description = JSON.parse(readFileSync(join(cluster.directory, "client.json"), "utf8"));
+  const db: Connection = await page.connect(description, { gateways: cluster.gateways, key: readClientKey(cluster.keyFile("globex")) });
+  try {
+    const value = await db.seal(Price, 5, { entry, readers });
+    expect(await acme.open(Price, value, { entry, writer: "globex" })).toBe(5);
+    expect(await db.tryOpen(Price, value, { entry })).toMatchObject({ status: "unavailable" });
+    expect(await page.verifyDisclosure(await acme.disclose(price, receipt), description)).toMatchObject({ content: PRICE });
+  } finally {
+    await db.close();
+  }
+});
+
+test("a disclosure proves the content, and a false one is refused", async () => {
+  const { directory } = cluster;
+  const disclosure = await acme.disclose(price, await bids(acme).price(entry).withReceipt());
+  const { stdout } = await destiny("verify", saved("shown.json", disclosure), "--dir", directory);
+  console.log(stdout);
+  expect(stdout).toMatch(new RegExp(`The disclosure is valid.*${PRICE}.*${entry}.*globex`, "s"));
+
+  // A reader makes up a value in the bidder's name, and puts it into a member that the schema drops.
+  const keys = sealingKeysOf(readClusterFile(join(directory, "client.json"), ""));
+  const forged = await sealValue(1, price, keys);
+  const argument = { id: "other", price: await acme.seal(Price, 2, { entry: "other", readers }), forged };
+  const own = await acme.disclose(forged, await bids(acme).bid(argument).withReceipt());
+  expect(await verifyDisclosure(own, directory)).toMatchObject({ content: 1, writer: acme.id });
+  const refused = await bids(acme).bid({ id: entry, price: forged }).withReceipt();
+  await expect(acme.disclose(forged, refused)).rejects.toThrow("a successful call");
+  const path = ["args", "price"];
+  for (const wrong of [
+    { ...disclosure, fileKey: own.fileKey },
+    { ...disclosure, content: 1 },
+    { ...disclosure, path },
+    { ...own, path, receipt: refused },
+    { ...own, path, receipt: { ...receipt, args: { id: entry, price: forged } } },
+  ])
+    await expect(verifyDisclosure(wrong, directory)).rejects.toMatchObject({ code: "BAD_RECEIPT" });
+});
+
+test("no plain price reaches a replica's files", async () => {
+  const plain = { id: entry, price: PRICE };
+  const flags = ["--dir", cluster.directory, "--key", cluster.keyFile("globex")];
+  await expect(bids(globex).bid(plain as never)).rejects.toThrow("Nothing was sent");
+  for (const [words, message] of [
+    [["call", "bid", JSON.stringify(plain)], "price must be a sealed price"],
+    [["call", "bit", JSON.stringify(plain)], 'no command or query "bit"'],
+    [["import", saved("rows.jsonl", plain), "--command", "bid", "--types-only"], "Nothing was sent"],
+  ] as const) {
+    const ended = await destiny(...words, ...flags);
+    console.log(ended);
+    expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
+  }
+  expect(await destiny("call", "bid", JSON.stringify({ id: entry, price }), ...flags)).toMatchObject({ code: 0 });
+  await cluster.kill(0);
+  const files = readdirSync(join(cluster.directory, "replica-0"), { recursive: true, withFileTypes: true })
+    .filter((file) => file.isFile())
+    .map((file) => readFileSync(join(file.parentPath, file.name)));
+  expect([entry, `${PRICE}`].map((text) => files.some((file) => file.includes(text)))).toEqual([true, false]);
+});
+
+test("testService checks the writer in a realm", async () => {
+  const tested = testService(bids, { realm: true });
+  await tested.user("gus", { organisation: "globex" }).bid({ id: entry, price });
+  await expect(tested.user("ann").bid({ id: entry, price })).rejects.toThrow("names the writer globex");
+});
