@@ -15,6 +15,7 @@ const MANUAL = [
     Concepts: "/concepts",
     "Writing a service": "/services",
     "Personal and confidential data": "/privacy",
+    "Sealed values": "/sealed-values",
     "Collections and indexes": "/collections",
     "Data in and out": "/data",
     "Developing and testing": "/development",

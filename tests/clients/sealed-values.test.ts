@@ -2,8 +2,8 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { readClientKey } from "@destiny/node/configuration/key-files";
 import { sealValue } from "@destiny/client/sealed/values";
+import { readClientKey } from "@destiny/node/configuration/key-files";
 import { type Connection, connect, type Receipt, type Sealed, verifyDisclosure } from "destiny";
 import { startCluster, type TestCluster, testService } from "destiny/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -24,7 +24,10 @@ beforeAll(async () => {
   const program = new URL("../support/services/sealed-bids-service.ts", import.meta.url);
   cluster = await startCluster({ program, names: { acme: ["acme"], globex: ["globex"] } });
   const open = (name: string) =>
-    connect(cluster.directory, { key: cluster.keyFile(name), sealingKey: join(cluster.directory, "sealing", `${name}.key`) });
+    connect(cluster.directory, {
+      key: cluster.keyFile(name),
+      sealingKey: join(cluster.directory, "sealing", `${name}.key`),
+    });
   [acme, globex] = await Promise.all([open("acme"), open("globex")]);
   price = await globex.seal(Price, PRICE, { entry, readers });
   receipt = await bids(globex).bid({ id: entry, price }).withReceipt();
@@ -44,7 +47,9 @@ test("a program opens with its organisation's key, and adds a reader", async () 
   expect(await acme.open(Price, await bids(acme).price(entry), { entry, writer: "globex" })).toBe(PRICE);
   await expect(globex.open(Price, price, { entry })).rejects.toMatchObject({ code: "FORBIDDEN" });
   await expect(bids(acme).bid({ id: entry, price })).rejects.toThrow("names the writer globex");
-  await expect(acme.seal(Price, 1, { entry, readers: [{ organisation: "acne" }] })).rejects.toThrow("acne has no sealing key");
+  await expect(acme.seal(Price, 1, { entry, readers: [{ organisation: "acne" }] })).rejects.toThrow(
+    "acne has no sealing key",
+  );
   await bids(acme).share(await acme.grant(Price, price, { entry, readers: [{ organisation: "globex" }] }));
   expect(await globex.open(Price, await bids(globex).price(entry), { entry })).toBe(PRICE);
 });
@@ -52,12 +57,17 @@ test("a program opens with its organisation's key, and adds a reader", async () 
 test("the module for pages seals under its key's name, and opens nothing without a sign-in", async () => {
   const page = await import(BROWSER);
   const description = JSON.parse(readFileSync(join(cluster.directory, "client.json"), "utf8"));
-  const db: Connection = await page.connect(description, { gateways: cluster.gateways, key: readClientKey(cluster.keyFile("globex")) });
+  const db: Connection = await page.connect(description, {
+    gateways: cluster.gateways,
+    key: readClientKey(cluster.keyFile("globex")),
+  });
   try {
     const value = await db.seal(Price, 5, { entry, readers });
     expect(await acme.open(Price, value, { entry, writer: "globex" })).toBe(5);
     expect(await db.tryOpen(Price, value, { entry })).toMatchObject({ status: "unavailable" });
-    expect(await page.verifyDisclosure(await acme.disclose(price, receipt), description)).toMatchObject({ content: PRICE });
+    expect(await page.verifyDisclosure(await acme.disclose(price, receipt), description)).toMatchObject({
+      content: PRICE,
+    });
   } finally {
     await db.close();
   }
@@ -102,7 +112,9 @@ test("no plain price reaches a replica's files", async () => {
     console.log(ended);
     expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
   }
-  expect(await destiny("call", "bid", JSON.stringify({ id: entry, price }), ...flags)).toMatchObject({ code: 0 });
+  expect(await destiny("call", "bid", JSON.stringify({ id: entry, price }), ...flags)).toMatchObject({
+    code: 0,
+  });
   await cluster.kill(0);
   const files = readdirSync(join(cluster.directory, "replica-0"), { recursive: true, withFileTypes: true })
     .filter((file) => file.isFile())

@@ -1,6 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
-import { sealingAccessOf } from "@destiny/client/calls/client-sealing";
 import { attachmentsOf } from "@destiny/client/calls/client-attachments";
+import { sealingAccessOf } from "@destiny/client/calls/client-sealing";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import { signOut } from "@destiny/client/calls/open-user";
@@ -82,7 +82,11 @@ export async function openConnection(
     return new Connection({
       ...transport,
       execute,
-      sealing: sealingAccessOf(client, { opener, timeoutMillis, isInForce: () => client.rules().sealingKeys }),
+      sealing: sealingAccessOf(client, {
+        opener,
+        timeoutMillis,
+        isInForce: () => client.rules().sealingKeys,
+      }),
     });
   } catch (error) {
     if (error instanceof RangeError)

@@ -24,23 +24,37 @@ interface SealingOptions {
 }
 
 /** What a client knows about sealing, always of the newest epoch that it has verified. */
-export function sealingAccessOf(client: Client, { opener, timeoutMillis, isInForce }: SealingOptions): SealingAccess {
-  let asked: { readonly epoch: number | undefined; readonly at: number; readonly holder: Promise<KeyHolder> } | undefined;
+export function sealingAccessOf(
+  client: Client,
+  { opener, timeoutMillis, isInForce }: SealingOptions,
+): SealingAccess {
+  let asked:
+    | { readonly epoch: number | undefined; readonly at: number; readonly holder: Promise<KeyHolder> }
+    | undefined;
   const holder = (ageMillisMax: number): Promise<KeyHolder> => {
     const [{ epoch }, at] = [client.cluster, Date.now()];
-    if (asked !== undefined && asked.epoch === epoch && Math.abs(at - asked.at) < ageMillisMax) return asked.holder;
-    asked = { epoch, at, holder: holderOf(client, undefined, { deadlineMillis: timeoutMillis }).catch(forget) };
+    if (asked !== undefined && asked.epoch === epoch && Math.abs(at - asked.at) < ageMillisMax)
+      return asked.holder;
+    asked = {
+      epoch,
+      at,
+      holder: holderOf(client, undefined, { deadlineMillis: timeoutMillis }).catch(forget),
+    };
     return asked.holder;
   };
   const forget = (error: unknown): never => {
     asked = undefined;
     // The question changes nothing, so the user need not find out whether it has executed.
-    throw error instanceof DeadlineError && !(error instanceof RemovedError) ? new DeadlineError(error.message, false) : error;
+    throw error instanceof DeadlineError && !(error instanceof RemovedError)
+      ? new DeadlineError(error.message, false)
+      : error;
   };
   return {
     opener: opener && batching(opener),
     functions: async () =>
-      isInForce?.() === false || client.cluster.replyScheme.kind === "plain" ? [] : readFunctions(client, timeoutMillis),
+      isInForce?.() === false || client.cluster.replyScheme.kind === "plain"
+        ? []
+        : readFunctions(client, timeoutMillis),
     async writer() {
       const found = (await holder(FRESH_MILLIS)) ?? toHex(callerOf(client.key));
       return typeof found === "string" ? found : found.organisation;
@@ -54,11 +68,17 @@ export function sealingAccessOf(client: Client, { opener, timeoutMillis, isInFor
 }
 
 async function readFunctions({ reader, timing }: Client, timeoutMillis: number): Promise<SealedFunction[]> {
-  const accepts = (question: Uint8Array): boolean => sameBytes(question, new Writer(4).u32(reader.cluster.epoch ?? 0).finish());
+  const accepts = (question: Uint8Array): boolean =>
+    sameBytes(question, new Writer(4).u32(reader.cluster.epoch ?? 0).finish());
   const late = new AbortController();
-  const timer = new timing.Countdown(timeoutMillis, () => late.abort(new DeadlineError("too few replicas answered in time", false)));
+  const timer = new timing.Countdown(timeoutMillis, () =>
+    late.abort(new DeadlineError("too few replicas answered in time", false)),
+  );
   try {
-    const { answer } = await reader.read(ReadTopic.Sealing, new Uint8Array(0), { signal: late.signal, accepts });
+    const { answer } = await reader.read(ReadTopic.Sealing, new Uint8Array(0), {
+      signal: late.signal,
+      accepts,
+    });
     return JSON.parse(decodeUtf8(answer));
   } finally {
     timer.stop();

@@ -41,7 +41,7 @@ export async function encrypterFor(label: SealedLabel, keys: PublicKeys): Promis
   const age = await loadAge();
   const encrypter = new age.Encrypter();
   encrypter.addRecipient({ wrapFileKey: () => [new age.Stanza([LABEL_STANZA], body)] });
-  for (const organisation of new Set(label.readers.map((reader) => reader.organisation))) {
+  for (const organisation of organisationsOf(label)) {
     const key = keys.get(organisation);
     if (key === undefined) {
       const others =
@@ -68,6 +68,21 @@ export function labelIn([first, ...others]: readonly Stanza[]): SealedLabel {
   const label: unknown = first?.args[0] === LABEL_STANZA ? JSON.parse(decodeUtf8(first.body)) : undefined;
   if (isLabel(label) && others.length <= label.readers.length) return label;
   throw new SealedError("invalid", "the file has no label");
+}
+
+/** The stanzas that an organisation must try. They follow the label in the order of its readers. */
+export function stanzasFor(
+  organisation: string | undefined,
+  label: SealedLabel,
+  stanzas: Stanza[],
+): Stanza[] {
+  if (organisation === undefined) return stanzas;
+  const at = 1 + organisationsOf(label).indexOf(organisation);
+  return stanzas.slice(at, at + 1);
+}
+
+function organisationsOf({ readers }: SealedLabel): string[] {
+  return [...new Set(readers.map(({ organisation }) => organisation))];
 }
 
 /** The header with which these bytes begin; undefined if none ends within them and within the limit. */

@@ -1,6 +1,6 @@
 import { mayRead, SEALED_LIMITS } from "@destiny/core/service/values/declared/sealed-value";
 import type { Identity } from "age-encryption";
-import { labelIn } from "./age-file.ts";
+import { labelIn, stanzasFor } from "./age-file.ts";
 import { loadAge } from "./age-library.ts";
 import { SealedError } from "./sealed-error.ts";
 
@@ -50,7 +50,8 @@ export async function openKeyring(identities: readonly string[]): Promise<Keyrin
     const unwrapFileKey: Identity["unwrapFileKey"] = async (stanzas) => {
       const label = labelIn(stanzas);
       const isNamed = user && mayRead(label, user);
-      const fileKey = isNamed === false ? null : await keys.unwrapFileKey(stanzas);
+      const fileKey =
+        isNamed === false ? null : await keys.unwrapFileKey(stanzasFor(user?.organisation, label, stanzas));
       if (fileKey === null && !isNamed) refusal = "forbidden";
       return fileKey;
     };

@@ -2,6 +2,7 @@ import { decodeJson, type Json } from "@destiny/core/service/values/canonical-js
 import {
   describeReaders,
   grantNameOf,
+  paddedBytes,
   SEALED_LIMITS,
   type Sealed,
   type SealedGrant,
@@ -21,8 +22,6 @@ import {
 import type { KeyAnswer, KeyOpener } from "./key-opener.ts";
 import { SealedError } from "./sealed-error.ts";
 
-/** The content is padded with spaces to this size, or to the next power of two. */
-const PADDED_BYTES_MIN = 128;
 const SPACE = 0x20;
 
 /** Encrypts plain data for the readers of a label. Throws a TypeError for what is no plain data. */
@@ -37,9 +36,7 @@ export async function sealValue(
       "invalid",
       `the ${label.name} has ${json.length} bytes, and a sealed value may have ${SEALED_LIMITS.contentBytesMax}: use a sealed attachment`,
     );
-  let size = PADDED_BYTES_MIN;
-  while (size < json.length) size *= 2;
-  const padded = new Uint8Array(size).fill(SPACE);
+  const padded = new Uint8Array(paddedBytes(json.length)).fill(SPACE);
   padded.set(json);
   const file = await (await encrypterFor(label, keys)).encrypt(padded);
   return { ...JSON.parse(textOfLabel(label)), sealed: Buffer.from(file).toString("base64") };

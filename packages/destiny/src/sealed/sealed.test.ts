@@ -61,7 +61,10 @@ test("a service refuses a value of another writer, entry, field or role", async 
   await refused(globex.bid({ id: entry, price: { ...price, added: [price] } }), "only a command can add");
   for (const others of [readers.slice(1), [...readers, { organisation: "acme" }]])
     await refused(
-      globex.bid({ id: entry, price: { ...price, readers: others } }),
+      globex.bid({
+        id: entry,
+        price: await tested.sealing(globex).seal(Price, 900, { entry, readers: others }),
+      }),
       "must be for acme (buyer) and globex",
     );
   await initech.award();
@@ -103,6 +106,19 @@ test("bad values do not break a reader's list", async () => {
   const shown = (await Promise.all(first)).map(({ status, value }) => value ?? status);
   expect(shown).toEqual([900, "invalid", "invalid", "invalid"]);
   expect(first.every((each, at) => each === second[at])).toBe(true);
+});
+
+test("a value is no longer than its schema allows, whatever its label is", async () => {
+  const { tested, globex } = await afterBid();
+  const [db, Short] = [tested.sealing(globex), sealed("price", z.any())];
+  const long = await db.seal(sealed("price", z.any(), { maxBytes: 129 }), "x".repeat(127), {
+    entry,
+    readers,
+  });
+  await expect(globex.wrapped(long)).rejects.toThrow("may hold 128 bytes");
+  await expect(db.seal(Short, "x".repeat(127), { entry, readers })).rejects.toThrow("has 129 bytes");
+  for (const each of ["", "ab", "\u0001€".repeat(128)])
+    await globex.wrapped(await db.seal(Short, "x".repeat(126), { entry: each, readers }));
 });
 
 test("only a reader adds a reader, and only so often", async () => {
@@ -151,8 +167,8 @@ describe.each(Object.entries(SCHEMAS))("with %s", (_, schema: StandardSchema) =>
     const argument = { id: entry, price, lots: [{}, { price }] };
     expect(await globex.bid(argument)).toEqual(argument);
     expect(plainValueIn(service.describe?.().functions[0]?.sealed, argument)).toBeUndefined();
-    const lots = [{ price: { ...price, writer: "acme" } }];
-    await expect(globex.bid({ ...argument, lots })).rejects.toThrow("names the writer acme");
+    const lots = [{ price: { ...price, writer: "initech" } }];
+    await expect(globex.bid({ ...argument, lots })).rejects.toThrow("names the writer initech");
   });
 
   test("a plain value does not leave the client", async () => {

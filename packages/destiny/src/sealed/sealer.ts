@@ -14,7 +14,7 @@ import {
   type SealedGrant,
   type SealedLabel,
 } from "@destiny/core/service/values/declared/sealed-value";
-import { copyData } from "@destiny/core/service/values/plain-data";
+import { copyData, encodeData } from "@destiny/core/service/values/plain-data";
 import { applySchema, isSchema } from "@destiny/core/service/values/standard-schema";
 import { badArgument, DestinyError, hasCode, toDestinyError } from "../errors.ts";
 import type { Opened, Sealing, SealOptions } from "./types.ts";
@@ -47,6 +47,11 @@ export class Sealer implements Sealing {
     } catch (error) {
       throw badArgument((error as Error).message);
     }
+    const { length } = encodeData(copy, ["content"]);
+    if (length > schema.maxBytes)
+      throw badArgument(
+        `the ${schema.name} has ${length} bytes as JSON, and maxBytes of sealed() allows ${schema.maxBytes}`,
+      );
     return this.#write(sealValue, copy, schema, options);
   };
 

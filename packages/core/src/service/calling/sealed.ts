@@ -8,6 +8,7 @@ import {
 import {
   type ExpectedLabel,
   grantNameOf,
+  isOversized,
   isSealed,
   mismatchOf,
   SEALED_LIMITS,
@@ -25,6 +26,8 @@ export interface SealedSchema<Input = unknown, Content = Input> extends Declared
   readonly name: string;
   /** Writers and readers check the content with this schema. Replicas cannot. */
   readonly content: StandardSchema<Input, Content>;
+  /** The most bytes of the content as JSON. */
+  readonly maxBytes: number;
   /** The schema of what `db.grant` makes. */
   readonly grant: DeclaredSchema<SealedGrant>;
   /** Fails the command with `BAD_ARGUMENT` unless the label of a value or of a grant is as expected. */
@@ -38,18 +41,25 @@ export interface SealedSchema<Input = unknown, Content = Input> extends Declared
 /**
  * Declares a value that only the organisations it names can read: `sealed("price", z.int())`. The result is a
  * schema for arguments, collections, results and events. A value is accepted and opened only under its name, so
- * give each field a name of its own, and keep it in later versions.
+ * give each field a name of its own, and keep it in later versions. `maxBytes` limits the content as JSON: 128 unless
+ * given. Replicas refuse longer values, by which one writer could make a list too large to read.
  */
 export function sealed<Input, Content>(
   name: string,
   content: StandardSchema<Input, Content>,
+  options: { readonly maxBytes?: number } = {},
 ): SealedSchema<Input, Content> {
   countSize(SIZE_STEPS.definition);
   checkSealedName(name, "sealed");
   checkSchema(content, "the second argument of sealed()");
+  checkOptionNames(options, { maxBytes: true }, (message) => new TypeError(`sealed(): ${message}`));
+  const { paddedBytesMin, contentBytesMax } = SEALED_LIMITS;
+  const { maxBytes = paddedBytesMin } = options;
+  if (!Number.isInteger(maxBytes) || maxBytes < 1 || maxBytes > contentBytesMax)
+    throw new TypeError(`maxBytes of sealed() must be a whole number from 1 to ${contentBytesMax}`);
   return {
-    ...schemaOf<Sealed<Content>>(name, "db.seal"),
-    ...{ name, content, grant: grantSchemaOf(name, "db.grant") },
+    ...schemaOf<Sealed<Content>>(name, "db.seal", maxBytes),
+    ...{ name, content, maxBytes, grant: grantSchemaOf(name, "db.grant") },
     // New functions, so that a service cannot keep anything on an object that outlives its modules.
     require: (value, expected) => requireLabel(value, expected),
     addReaders: (value, grant) => addReaders(value, grant),
@@ -70,7 +80,7 @@ export function grantSchemaOf(name: string, maker: string): DeclaredSchema<Seale
   return schemaOf(grantNameOf(name), maker);
 }
 
-function schemaOf<Value>(name: string, maker: string): DeclaredSchema<Value> {
+function schemaOf<Value>(name: string, maker: string, maxBytes: number = SEALED_LIMITS.paddedBytesMin): DeclaredSchema<Value> {
   return declaredSchema({
     kind: "sealed",
     jsonSchema: sealedJsonSchema(name),
@@ -78,7 +88,10 @@ function schemaOf<Value>(name: string, maker: string): DeclaredSchema<Value> {
     flawOf(value) {
       countSize(SIZE_STEPS.container);
       if (!isSealed(value)) return `expected a sealed ${name}, as ${maker} makes it`;
-      return value.name === name ? undefined : `expected a sealed ${name}, not a sealed ${value.name}`;
+      if (value.name !== name) return `expected a sealed ${name}, not a sealed ${value.name}`;
+      return isOversized(value, maxBytes)
+        ? `the sealed ${name} may hold ${maxBytes} bytes, and is longer`
+        : undefined;
     },
   });
 }

@@ -3,12 +3,12 @@ import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-sour
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service, ServiceId } from "@destiny/core/service/interface/service";
 import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
+import type { SealedFunction } from "@destiny/core/service/values/declared/sealed-places";
 import { ANSWER_BYTES_MAX } from "@destiny/core/wire/clients/read-messages";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
-import type { SealedFunction } from "@destiny/core/service/values/declared/sealed-places";
 
 /** The answer of a {@link descriptionSource}, which is sent as JSON. */
 export interface DescribedService {

@@ -1,3 +1,4 @@
+import { utf8Length } from "../../../wire/utf8.ts";
 import type { JsonSchema } from "../standard-schema.ts";
 
 /** The users of an organisation who have a role, or without `role` all its users. */
@@ -43,6 +44,7 @@ export const SEALED_LIMITS = {
   grantsMax: 16,
   nameLengthMax: 128,
   entryLengthMax: 256,
+  paddedBytesMin: 128,
   contentBytesMax: 32_768,
   headerBytesMax: 16_384,
   fileLengthMax: 66_000,
@@ -50,6 +52,9 @@ export const SEALED_LIMITS = {
 
 /** "age-encryption.org/v1" in base64. */
 const FILE_START = "YWdlLWVuY3J5cHRpb24ub3JnL3Yx";
+/** What a file needs beside its label and its content, and for each reader. */
+const FRAME_BYTES = 128;
+const STANZA_BYTES = 98;
 const MEMBERS = ["name", "entry", "writer", "readers", "sealed"];
 
 /** Whether a value has the members of a label, within the limits. */
@@ -68,7 +73,9 @@ export function isLabel(value: unknown): value is SealedLabel {
 export function isSealed(value: unknown): value is Sealed {
   const { added } = Object(value);
   if (added === undefined) return isLabelledFile(value, 0);
-  return isLabelledFile(value, 1) && isListOf(added, SEALED_LIMITS.grantsMax, (each) => isLabelledFile(each, 0));
+  return (
+    isLabelledFile(value, 1) && isListOf(added, SEALED_LIMITS.grantsMax, (each) => isLabelledFile(each, 0))
+  );
 }
 
 /** Whether a value has the form of a sealed value without its file, as a sealed attachment's label does. */
@@ -94,6 +101,24 @@ function isName(value: unknown): boolean {
 
 function isListOf(value: unknown, lengthMax: number, isItem: (item: unknown) => boolean): boolean {
   return Array.isArray(value) && value.length > 0 && value.length <= lengthMax && value.every(isItem);
+}
+
+/** The size to which a content is padded: the next power of two, from a minimum on. */
+export function paddedBytes(contentBytes: number): number {
+  let size: number = SEALED_LIMITS.paddedBytesMin;
+  while (size < contentBytes) size *= 2;
+  return size;
+}
+
+/** Whether a value is longer than its label and a content of this size can make it. */
+export function isOversized(
+  { name, entry, writer, readers, sealed }: SealedGrant,
+  contentBytes: number,
+): boolean {
+  // A stanza has a line of 65 characters for each 48 bytes.
+  const labelBytes = Math.ceil((utf8Length(JSON.stringify({ name, entry, writer, readers })) * 65) / 48);
+  const fileBytes = FRAME_BYTES + labelBytes + STANZA_BYTES * readers.length + paddedBytes(contentBytes);
+  return 3 * sealed.length > 4 * fileBytes;
 }
 
 /** Whether a label names a user as a reader. */
