@@ -77,7 +77,6 @@ test("a disclosure proves the content, and a false one is refused", async () => 
   const { directory } = cluster;
   const disclosure = await acme.disclose(price, await bids(acme).price(entry).withReceipt());
   const { stdout } = await destiny("verify", saved("shown.json", disclosure), "--dir", directory);
-  console.log(stdout);
   expect(stdout).toMatch(new RegExp(`The disclosure is valid.*${PRICE}.*${entry}.*globex`, "s"));
 
   // A reader makes up a value in the bidder's name, and puts it into a member that the schema drops.
@@ -109,7 +108,6 @@ test("no plain price reaches a replica's files", async () => {
     [["import", saved("rows.jsonl", plain), "--command", "bid", "--types-only"], "Nothing was sent"],
   ] as const) {
     const ended = await destiny(...words, ...flags);
-    console.log(ended);
     expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
   }
   expect(await destiny("call", "bid", JSON.stringify({ id: entry, price }), ...flags)).toMatchObject({

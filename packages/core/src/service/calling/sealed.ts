@@ -80,7 +80,11 @@ export function grantSchemaOf(name: string, maker: string): DeclaredSchema<Seale
   return schemaOf(grantNameOf(name), maker);
 }
 
-function schemaOf<Value>(name: string, maker: string, maxBytes: number = SEALED_LIMITS.paddedBytesMin): DeclaredSchema<Value> {
+function schemaOf<Value>(
+  name: string,
+  maker: string,
+  maxBytes: number = SEALED_LIMITS.paddedBytesMin,
+): DeclaredSchema<Value> {
   return declaredSchema({
     kind: "sealed",
     jsonSchema: sealedJsonSchema(name),
