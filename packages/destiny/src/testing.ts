@@ -1,6 +1,5 @@
 // `destiny/testing`: tests of a service, in this process or on a cluster of real processes.
 
-import { testAttachments } from "./testing/test-attachments.ts";
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import type { AnyEvents } from "@destiny/core/service/calling/event-kinds";
@@ -18,6 +17,7 @@ import { badArgument, DestinyError, toDestinyError } from "./errors.ts";
 import type { Sealing } from "./sealed/types.ts";
 import type { ClusterOptions, TestCluster } from "./testing/cluster-types.ts";
 import { loadVersion } from "./testing/load-version.ts";
+import { testAttachments } from "./testing/test-attachments.ts";
 import { testId, testNames } from "./testing/test-keys.ts";
 import { type Ran, TestReplica } from "./testing/test-replica.ts";
 import { testSealing } from "./testing/test-sealing.ts";
@@ -224,7 +224,8 @@ function bind<Bound extends object>(service: (db: Connection) => Bound, transpor
 
 function connectionOf(caller: object): Connection {
   const db = connections.get(caller);
-  if (db === undefined) throw badArgument("sealing and attachments take what client() or user() has returned");
+  if (db === undefined)
+    throw badArgument("sealing and attachments take what client() or user() has returned");
   return db;
 }
 

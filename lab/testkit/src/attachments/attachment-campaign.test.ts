@@ -4,7 +4,17 @@ import { IS_FULL_RUN } from "../test-scope.ts";
 import { AttachmentCampaign } from "./attachment-campaign.ts";
 
 const SEEDS = IS_FULL_RUN ? 100 : 4;
-const EVENTS = ["accepted", "erased", "expired", "lies", "crashes", "state transfers", "wiped disks", "damaged disks", "changes"];
+const EVENTS = [
+  "accepted",
+  "erased",
+  "expired",
+  "lies",
+  "crashes",
+  "state transfers",
+  "wiped disks",
+  "damaged disks",
+  "changes",
+];
 
 test("no accepted attachment is lost, and no erased one returns", async () => {
   const tally = new Counts<string>();

@@ -1,5 +1,5 @@
 import { describeContent } from "@destiny/client/attachments/object";
-import { Counts } from "@destiny/core/kernel/counts";
+import type { Counts } from "@destiny/core/kernel/counts";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import { type Announcement, ATTACHMENT_LIMITS } from "@destiny/core/wire/attachments";
@@ -64,7 +64,9 @@ export class AttachmentCampaign {
     });
     this.#until("each disk has exactly the accepted attachments", () =>
       [...this.#machines.values()].every(({ files }) =>
-        this.#uploads.every(({ id, bytes, told }) => files.get(id) === (told === "accepted" ? bytes : undefined)),
+        this.#uploads.every(
+          ({ id, bytes, told }) => files.get(id) === (told === "accepted" ? bytes : undefined),
+        ),
       ),
     );
   }
@@ -72,7 +74,8 @@ export class AttachmentCampaign {
   /** A liar has every object. It gives out the true bytes only of those that nobody should have. */
   ask(member: string, id: Digest): Uint8Array | "denied" | "failed" {
     const machine = this.#machines.get(member);
-    if (machine !== undefined) return machine.keeper === undefined ? "failed" : (machine.files.get(id) ?? "denied");
+    if (machine !== undefined)
+      return machine.keeper === undefined ? "failed" : (machine.files.get(id) ?? "denied");
     if (!this.log.epoch.members.includes(member)) return "failed";
     const { bytes, told } = this.#uploads.find((each) => each.id === id) as Upload;
     this.#tally.add("lies", 1);
@@ -122,7 +125,13 @@ export class AttachmentCampaign {
   async #upload(): Promise<Upload> {
     const content = encodeUtf8(`content ${this.#uploads.length}`);
     const { id, size, head } = await describeContent([content]);
-    const upload: Upload = { id, size, type: "text/plain", bytes: Uint8Array.of(...head, ...content), told: "nothing" };
+    const upload: Upload = {
+      id,
+      size,
+      type: "text/plain",
+      bytes: Uint8Array.of(...head, ...content),
+      told: "nothing",
+    };
     this.#uploads.push(upload);
     this.log.announce("client", upload);
     return upload;
@@ -166,7 +175,10 @@ export class AttachmentCampaign {
   #roomIn(size: number): number {
     for (const [machine, ids] of this.#losses) {
       const isOwed = ({ id, bytes, told }: Upload): boolean =>
-        ids.includes(id) && machine.files.get(id) !== bytes && told !== "erased" && this.log.table.get(id)?.state !== "expired";
+        ids.includes(id) &&
+        machine.files.get(id) !== bytes &&
+        told !== "erased" &&
+        this.log.table.get(id)?.state !== "expired";
       if (!this.#machines.has(machine.name) || !this.#uploads.some(isOwed)) this.#losses.delete(machine);
     }
     const { f } = this.log.faultsOf(Math.min(size, this.log.epoch.members.length));
@@ -189,8 +201,11 @@ export class AttachmentCampaign {
     const { members } = this.log.epoch;
     const leaver = this.random.chance(0.8) ? this.#anyMachine().name : this.#oneOf(members);
     const [stayers, joiner] = [members.filter((member) => member !== leaver), `machine ${this.#names++}`];
-    const next = this.random.chance(0.7) ? [joiner, ...stayers] : this.#oneOf([stayers, stayers, [...members, joiner]]);
-    if (next.length < (this.log.table.faults.kind === "hybrid" ? 3 : 4) || this.#roomIn(next.length) < 0) return;
+    const next = this.random.chance(0.7)
+      ? [joiner, ...stayers]
+      : this.#oneOf([stayers, stayers, [...members, joiner]]);
+    if (next.length < (this.log.table.faults.kind === "hybrid" ? 3 : 4) || this.#roomIn(next.length) < 0)
+      return;
     [this.#awaited, this.#nextSize] = [next, next.length];
     this.log.propose(next);
   }
@@ -198,7 +213,8 @@ export class AttachmentCampaign {
   /** As in the node, a present member waits for its keeper. A leaver's disk is destroyed at once. */
   #sayReady(member: string): void {
     const [machine, before] = [this.#machines.get(member), this.log.epoch];
-    const knowsChange = machine?.replay.epoch === before && machine.replay.stage.state.members.pending !== null;
+    const knowsChange =
+      machine?.replay.epoch === before && machine.replay.stage.state.members.pending !== null;
     if (machine !== undefined && !(knowsChange && machine.keeper?.isComplete === true)) return;
     this.#awaited = this.#awaited.filter((each) => each !== member);
     this.log.sayReady(member);

@@ -39,7 +39,11 @@ export class DecidedLog {
   #next: readonly string[] = [];
   #timestamp = 0;
 
-  constructor(members: readonly string[], parameters: Partial<Parameters> = {}, kind: FaultModel["kind"] = "hybrid") {
+  constructor(
+    members: readonly string[],
+    parameters: Partial<Parameters> = {},
+    kind: FaultModel["kind"] = "hybrid",
+  ) {
     this.faultsOf = (n) => FaultModel[kind](n);
     this.#parameters = parameters;
     this.epoch = { number: 0, members, entries: [] };
@@ -58,7 +62,10 @@ export class DecidedLog {
 
   decide(...requests: Request[]): Outcome[] {
     this.epoch.entries.push(requests);
-    return this.stage.execute(...requests).flat().map((result) => decodeOutcome(result));
+    return this.stage
+      .execute(...requests)
+      .flat()
+      .map((result) => decodeOutcome(result));
   }
 
   /** Ends a round, if any work waits for one. */
@@ -100,7 +107,10 @@ export class DecidedLog {
     this.decide(request(member, timestamp, operations));
     if (!this.stage.state.members.hasEnded) return;
     this.epoch = { number: change.epoch, members: this.#next, entries: [] };
-    this.stage = this.#open(this.epoch, 0, { after: this.stage, epoch: { number: change.epoch, slotsBefore: 0 } });
+    this.stage = this.#open(this.epoch, 0, {
+      after: this.stage,
+      epoch: { number: change.epoch, slotsBefore: 0 },
+    });
   }
 
   #open({ number, members }: LogEpoch, self: number, from: ConstructorParameters<typeof Stage>[1]): Stage {

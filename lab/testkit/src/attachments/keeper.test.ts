@@ -10,7 +10,10 @@ import { DecidedLog } from "./decided-log.ts";
 function open(count: number, given: Partial<KeeperDevices> = {}) {
   const { table } = new DecidedLog([..."abc"]);
   for (let index = 0; index < count; index += 1)
-    table.advance(table.announce({ id: keyOf(`${index}`), size: 1, type: "a/b" }, keyOf("ann"), START), "taken");
+    table.advance(
+      table.announce({ id: keyOf(`${index}`), size: 1, type: "a/b" }, keyOf("ann"), START),
+      "taken",
+    );
   let now = 0;
   let saved: KeeperProgress | undefined;
   const devices: KeeperDevices = {

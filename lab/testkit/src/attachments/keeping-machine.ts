@@ -3,7 +3,11 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { Procedure } from "@destiny/core/kernel/procedure";
 import type { Random } from "@destiny/core/kernel/random";
 import { AttachmentKeeper } from "@destiny/core/replica/attachments/attachment-keeper";
-import type { FetchResult, KeeperDevices, KeeperProgress } from "@destiny/core/replica/attachments/keeper-devices";
+import type {
+  FetchResult,
+  KeeperDevices,
+  KeeperProgress,
+} from "@destiny/core/replica/attachments/keeper-devices";
 import { isGone } from "@destiny/core/replica/state/attachments/attachment-records";
 import type { DecidedLog, Replay } from "./decided-log.ts";
 
@@ -132,7 +136,10 @@ export class KeepingMachine {
   }
 
   #fetch(peer: number, name: ObjectName): PromiseLike<FetchResult> {
-    const answer = this.#world.log.clock < this.cutOffUntil ? "failed" : this.#world.ask(this.replay.epoch.members[peer] as string, name.id);
+    const answer =
+      this.#world.log.clock < this.cutOffUntil
+        ? "failed"
+        : this.#world.ask(this.replay.epoch.members[peer] as string, name.id);
     if (typeof answer === "string") return later(() => answer);
     return isObject(name, answer) ? this.#write(name.id, answer, "stored") : later(() => "failed");
   }
@@ -140,7 +147,8 @@ export class KeepingMachine {
   #remove(ids: readonly Digest[]): void {
     for (const id of ids) {
       const record = this.#world.log.table.get(id);
-      if (record === undefined || !isGone(record)) throw new Error(`${this.name} deletes a needed attachment`);
+      if (record === undefined || !isGone(record))
+        throw new Error(`${this.name} deletes a needed attachment`);
       this.files.delete(id);
       this.#deleted.add(id);
     }

@@ -8,22 +8,25 @@ import { archive, commandOn } from "./archive.ts";
 
 const FILE = { id: keyOf("file"), size: 5, type: "text/plain" };
 
-test.each(["destiny", "dqpbft", "single-pbft", "chained-hotstuff", "mirbft"])("%s orders reports, and the service decides about downloads", (name) => {
-  const protocol = present(findProtocol(name), "a protocol");
-  const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create() });
-  const [ann, rival] = [cluster.addClient(0), cluster.addClient(1)];
-  const at = (self: number) => present(cluster.replica(self).attachments, "feature level 8");
-  const downloadsAfter = (operation: Uint8Array) => {
-    ann.submit([operation]);
-    cluster.run(2_000_000);
-    return [ann, rival].map(({ key }) => at(2).refusalOfDownload(key, FILE.id));
-  };
-  expect(downloadsAfter(encodeAnnouncement(FILE))).toEqual(["unknown", "unknown"]);
-  expect([ann, rival].map(({ key }) => at(1).mayUpload(key, FILE.id))).toEqual([true, false]);
-  for (const self of [1, 2, 3]) cluster.world.host(self).act(() => at(self).report([FILE.id], 0));
-  cluster.run(500_000);
-  expect(downloadsAfter(commandOn("keep", FILE))).toEqual([null, "forbidden"]);
-  expect(downloadsAfter(commandOn("erase", FILE))).toEqual(["erased", "erased"]);
-  expect(at(1).mayUpload(ann.key, FILE.id)).toBe(false);
-  expect(cluster.world.reports).toEqual([]);
-});
+test.each(["destiny", "dqpbft", "single-pbft", "chained-hotstuff", "mirbft"])(
+  "%s orders reports, and the service decides about downloads",
+  (name) => {
+    const protocol = present(findProtocol(name), "a protocol");
+    const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create() });
+    const [ann, rival] = [cluster.addClient(0), cluster.addClient(1)];
+    const at = (self: number) => present(cluster.replica(self).attachments, "feature level 8");
+    const downloadsAfter = (operation: Uint8Array) => {
+      ann.submit([operation]);
+      cluster.run(2_000_000);
+      return [ann, rival].map(({ key }) => at(2).refusalOfDownload(key, FILE.id));
+    };
+    expect(downloadsAfter(encodeAnnouncement(FILE))).toEqual(["unknown", "unknown"]);
+    expect([ann, rival].map(({ key }) => at(1).mayUpload(key, FILE.id))).toEqual([true, false]);
+    for (const self of [1, 2, 3]) cluster.world.host(self).act(() => at(self).report([FILE.id], 0));
+    cluster.run(500_000);
+    expect(downloadsAfter(commandOn("keep", FILE))).toEqual([null, "forbidden"]);
+    expect(downloadsAfter(commandOn("erase", FILE))).toEqual(["erased", "erased"]);
+    expect(at(1).mayUpload(ann.key, FILE.id)).toBe(false);
+    expect(cluster.world.reports).toEqual([]);
+  },
+);

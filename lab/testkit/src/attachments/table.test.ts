@@ -1,5 +1,5 @@
-import type { Parameters } from "@destiny/core/parameters";
 import { KeyValue } from "@destiny/core/key-value/key-value";
+import type { Parameters } from "@destiny/core/parameters";
 import { ATTACHMENT_LIMITS, decodeUploadStatus, encodeAnnouncement } from "@destiny/core/wire/attachments";
 import { decodeOutcome, type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { userIdOf } from "@destiny/core/wire/clients/user-id";
@@ -102,10 +102,12 @@ test("nearly full disks keep room for the uploads that have begun", () => {
 
 test("one caller cannot use up the uploads of its organisation, nor an organisation those of others", () => {
   const { log } = open();
-  for (let index = 1; index < uploadsMax; index += 1) log.table.announce(fileOf(`${index}`), keyOf("ann"), START);
+  for (let index = 1; index < uploadsMax; index += 1)
+    log.table.announce(fileOf(`${index}`), keyOf("ann"), START);
   expect(textOf(log.announce("ann", fileOf("more")))).toContain("the caller has 1024 uploads");
   const user = (name: number, organisation = "acme") => userIdOf(organisation, `${name}`, digestOf);
-  for (let name = 0; name < 39; name += 1) log.table.announce(fileOf(`of ${name}`, bytesMax), user(name), START);
+  for (let name = 0; name < 39; name += 1)
+    log.table.announce(fileOf(`of ${name}`, bytesMax), user(name), START);
   expect(log.table.excessOf(user(39), bytesMax)).toContain("the organisation has 39 uploads");
   expect(log.table.excessOf(user(39, "rival"), bytesMax)).toBeNull();
 });
@@ -114,9 +116,12 @@ test("an announcement is refused for its form, or by the service", () => {
   const { log } = open();
   const refusal = (fields: object) => textOf(log.announce("ann", { ...fileOf("other"), ...fields }));
   expect(refusal({ size: bytesMax + 1 })).toContain(`may have ${bytesMax}`);
-  for (const type of ["", "pdf", "a/b;\r\nc", `a/${"b".repeat(254)}`]) expect(refusal({ type })).toContain("must be a media type");
+  for (const type of ["", "pdf", "a/b;\r\nc", `a/${"b".repeat(254)}`])
+    expect(refusal({ type })).toContain("must be a media type");
   expect(refusal({ type: "text/html" })).toContain("does not let this caller upload");
-  expect(log.call("ann", encodeAnnouncement(FILE).subarray(0, 9))).toMatchObject({ code: OutcomeCode.Malformed });
+  expect(log.call("ann", encodeAnnouncement(FILE).subarray(0, 9))).toMatchObject({
+    code: OutcomeCode.Malformed,
+  });
   const store = new Stage({}, { service: new KeyValue() });
   const results = store.execute(...timed(START, request("ann", 1, [encodeAnnouncement(FILE)]))).flat();
   expect(results.map((each) => textOf(decodeOutcome(each))).join()).toContain("takes no attachments");

@@ -30,7 +30,12 @@ function open() {
   const tested = testService(folders);
   const [ann, bob] = [tested.client("ann"), tested.client("bob")];
   const upload = (text = "terms", type = "application/pdf") => tested.attachments(ann).upload(text, { type });
-  const read = (caller: object, file: Attachment) => tested.attachments(caller).download(file).text().catch(({ code }) => code);
+  const read = (caller: object, file: Attachment) =>
+    tested
+      .attachments(caller)
+      .download(file)
+      .text()
+      .catch(({ code }) => code);
   return { tested, ann, bob, upload, read };
 }
 
@@ -41,7 +46,9 @@ test("the service decides who uploads and downloads, and a query takes nothing",
   await ann.add({ list: [file] });
   const callers = [ann, bob, tested.user("eve", { roles: ["auditor"] })];
   expect(await Promise.all(callers.map((each) => read(each, file)))).toEqual(["terms", "FORBIDDEN", "terms"]);
-  await expect(tested.attachments(tested.client("banned")).upload("x")).rejects.toMatchObject({ code: "FORBIDDEN" });
+  await expect(tested.attachments(tested.client("banned")).upload("x")).rejects.toMatchObject({
+    code: "FORBIDDEN",
+  });
 });
 
 test("a seen reference reaches no command, with or without a schema", async () => {
@@ -57,7 +64,9 @@ test("a seen reference reaches no command, with or without a schema", async () =
 test("the schema limits size and type, and one upload fills one place", async () => {
   const { ann, upload } = open();
   await expect(ann.add({ list: [await upload("eleven bytes")] })).rejects.toThrow("may have 10");
-  await expect(ann.add({ list: [await upload("x", "text/html")] })).rejects.toThrow("must have application/pdf or");
+  await expect(ann.add({ list: [await upload("x", "text/html")] })).rejects.toThrow(
+    "must have application/pdf or",
+  );
   const image = await upload("x", "Image/PNG; a=b");
   await expect(ann.add({ list: [image, image] })).rejects.toThrow("occurs twice");
   await ann.add({ list: [image] });
@@ -87,6 +96,8 @@ test("a service without the member takes no uploads, and mistakes in it are name
   expect(await ann.has()).toBe(false);
   await expect(tested.attachments(ann).upload("x")).rejects.toThrow("lacks the member attachments");
   expect(() => defineService({ ...plain, attachments: {} })).toThrow('need rules: "0.7"');
-  expect(() => defineService({ ...plain, rules: "0.7", attachments: { mayDownlaod: 1 } as never })).toThrow("mayDownload");
+  expect(() => defineService({ ...plain, rules: "0.7", attachments: { mayDownlaod: 1 } as never })).toThrow(
+    "mayDownload",
+  );
   expect(() => attachment({ types: ["pdf"] })).toThrow("must list media types");
 });

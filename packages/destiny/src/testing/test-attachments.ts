@@ -8,7 +8,11 @@ import type { User } from "@destiny/core/wire/clients/user-id";
 import type { TestReplica } from "./test-replica.ts";
 
 /** The uploads and downloads of one caller of a tested service. The bytes stay in memory. */
-export function testAttachments(replica: TestReplica, key: string, user?: User): AttachmentAccess["attachments"] {
+export function testAttachments(
+  replica: TestReplica,
+  key: string,
+  user?: User,
+): AttachmentAccess["attachments"] {
   return {
     async upload(content, type, { signal, onProgress }) {
       const chunks: Uint8Array[] = [];
@@ -23,7 +27,10 @@ export function testAttachments(replica: TestReplica, key: string, user?: User):
       const { answer, error } = replica.download(id, key, user);
       if (answer === "forbidden") {
         const reason = error === undefined ? "" : `, because mayDownload has thrown ${String(error)}`;
-        throw new AttachmentError("forbidden", `the service does not let this caller download the attachment${reason}`);
+        throw new AttachmentError(
+          "forbidden",
+          `the service does not let this caller download the attachment${reason}`,
+        );
       }
       if (answer === "erased") throw new AttachmentError("absent", "the attachment is erased or has expired");
       if (answer === "unknown") throw new AttachmentError("absent", "no command has taken the attachment");

@@ -1,16 +1,16 @@
-import { FaultModel } from "@destiny/core/kernel/fault-model";
-import type { DownloadRefusal } from "@destiny/core/replica/execution/attachment-runner";
-import { AttachmentTable } from "@destiny/core/replica/state/attachments/attachment-table";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import type { DownloadRefusal } from "@destiny/core/replica/execution/attachment-runner";
 import type {
   ScheduledCommand,
   ScheduleSink,
 } from "@destiny/core/replica/execution/invocation/schedule-changes";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";
+import { AttachmentTable } from "@destiny/core/replica/state/attachments/attachment-table";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
 import {
@@ -230,7 +230,11 @@ export class TestReplica {
   }
 
   /** The chunks of an attachment, if the service gives them to this caller, and what the service threw. */
-  download(id: Digest, name: string, user?: User): { answer: readonly Uint8Array[] | DownloadRefusal; error: unknown } {
+  download(
+    id: Digest,
+    name: string,
+    user?: User,
+  ): { answer: readonly Uint8Array[] | DownloadRefusal; error: unknown } {
     const caller = this.#callerOf(name, user);
     const occasion = { caller, user, origin: null, isScheduled: false, seq: 0, entry: 0, time: this.#now };
     const nameOf = (uploader: Digest): string => present(this.#names.get(uploader), "an uploader's name");
@@ -267,7 +271,8 @@ export class TestReplica {
       }
     });
     this.#now = end;
-    while (this.#attachments.totals.uploads > 0 && this.#attachments.dueTime <= end) this.#attachments.expire(end);
+    while (this.#attachments.totals.uploads > 0 && this.#attachments.dueTime <= end)
+      this.#attachments.expire(end);
     return ran;
   }
 

@@ -73,7 +73,8 @@ export class Fetches {
     } else if (sources.length === 0) {
       const isDenied = state !== "announced" && wanted.denials + 1 >= faults.available;
       wanted.deniedRounds = isDenied ? wanted.deniedRounds + 1 : 0;
-      wanted.isLost = isDenied && (wanted.denials === peers.length || wanted.deniedRounds > SILENT_ROUNDS_MAX);
+      wanted.isLost =
+        isDenied && (wanted.denials === peers.length || wanted.deniedRounds > SILENT_ROUNDS_MAX);
       [wanted.asked, wanted.denials] = [[], 0];
       wanted.pauseMillis = Math.min(2 * wanted.pauseMillis || PAUSE_MILLIS.least, PAUSE_MILLIS.most);
       wanted.dueAt = this.#devices.now() + wanted.pauseMillis;

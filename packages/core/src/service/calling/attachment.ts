@@ -2,7 +2,12 @@ import { checkOptionNames } from "../../kernel/options.ts";
 import { ATTACHMENT_LIMITS, type Attachment } from "../../wire/attachments.ts";
 import { type Invocation, withAttachments } from "../interface/invocation.ts";
 import { InvalidArguments } from "../interface/service.ts";
-import { type Declaration, type DeclaredSchema, type DeclaredValue, declaredSchema } from "../values/declared/declared-schema.ts";
+import {
+  type Declaration,
+  type DeclaredSchema,
+  type DeclaredValue,
+  declaredSchema,
+} from "../values/declared/declared-schema.ts";
 import { countSize } from "../values/function-guard.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 
@@ -97,12 +102,17 @@ export function takeReferences(
   const nameOf = ({ attachment: id, size, type }: Attachment): string => `${id} ${size} ${type}`;
   const declared = new Map<string, Attachment>();
   for (const { declaration, value } of found ?? [])
-    if (declaration.kind === "attachment") declared.set(nameOf(value as Attachment), copyOf(value as Attachment));
+    if (declaration.kind === "attachment")
+      declared.set(nameOf(value as Attachment), copyOf(value as Attachment));
   const stray = found && sent.find((reference) => !declared.has(nameOf(reference)));
-  if (stray) throw new InvalidArguments(`the attachment ${stray.attachment} is at a place where the schema declares none`);
+  if (stray)
+    throw new InvalidArguments(
+      `the attachment ${stray.attachment} is at a place where the schema declares none`,
+    );
   for (const reference of sent) declared.delete(nameOf(reference));
   for (const reference of [...sent, ...declared.values()]) {
-    if (invocation === undefined) throw new Error("in a unit test, attachments need testService of destiny/testing");
+    if (invocation === undefined)
+      throw new Error("in a unit test, attachments need testService of destiny/testing");
     countSize(SIZE_STEPS.cancellation);
     const refusal = withAttachments(invocation).takeAttachment(reference);
     if (refusal !== null) throw new InvalidArguments(`the attachment ${reference.attachment} ${refusal}`);

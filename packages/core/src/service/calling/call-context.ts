@@ -1,4 +1,3 @@
-import { eraseReference } from "./attachment.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
@@ -16,6 +15,7 @@ import { copyData, encodeWrapped, readData } from "../values/plain-data.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 import { agreedRandom } from "./agreed-random.ts";
+import { eraseReference } from "./attachment.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
 import { requireRole } from "./roles.ts";

@@ -1,5 +1,12 @@
 import type { Refusal } from "../values/refusal.ts";
-import type { CallingUser, Erasure, NamedCaller, NamedCommandContext, QueryContext, RisingId } from "./context.ts";
+import type {
+  CallingUser,
+  Erasure,
+  NamedCaller,
+  NamedCommandContext,
+  QueryContext,
+  RisingId,
+} from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
 /** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */

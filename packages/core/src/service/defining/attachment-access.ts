@@ -9,7 +9,11 @@ export interface AttachmentAccess<State, Context> {
    * Runs at the replica that is asked, for an attachment that a command has taken. `uploader` is the `caller` of
    * that command. Without this function nobody downloads.
    */
-  readonly mayDownload?: (state: State, file: Attachment & { readonly uploader: string }, context: Context) => boolean;
+  readonly mayDownload?: (
+    state: State,
+    file: Attachment & { readonly uploader: string },
+    context: Context,
+  ) => boolean;
   /** Runs before the replicas accept any bytes. Without this function every client may upload. */
   readonly mayUpload?: (state: State, file: Omit<Attachment, "attachment">, context: Context) => boolean;
 }
@@ -24,14 +28,16 @@ export function attachmentQueries(definition: {
   const { name, attachments } = definition;
   if (attachments === undefined) return undefined;
   const fail = (message: string): Error => new TypeError(`the member attachments of ${name}: ${message}`);
-  if (typeof attachments !== "object" || attachments === null) throw fail("expected an object such as { mayDownload }");
+  if (typeof attachments !== "object" || attachments === null)
+    throw fail("expected an object such as { mayDownload }");
   checkOptionNames(attachments, { mayUpload: true, mayDownload: true }, fail);
   const queryOf = (member: keyof typeof DEFAULTS): [string, FunctionParts] => {
     const decide = (attachments[member] ?? (() => DEFAULTS[member])) as FunctionParts["run"];
     if (typeof decide !== "function") throw fail(`${member} must be a function`);
     const run: FunctionParts["run"] = (state, file, context) => {
       const answer = decide(state, file, context);
-      if (answer && answer !== true) throw new Error(`${member} must return true or false, and must not be async`);
+      if (answer && answer !== true)
+        throw new Error(`${member} must return true or false, and must not be async`);
       return answer ? ATTACHMENT_ANSWERS.yes : ATTACHMENT_ANSWERS.no;
     };
     return [ATTACHMENT_QUESTIONS[member], { run, schema: undefined }];

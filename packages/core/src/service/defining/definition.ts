@@ -1,4 +1,3 @@
-import type { AttachmentAccess } from "./attachment-access.ts";
 import type { CommandsOver, DefinedQueryContext, QueriesOver, Synchronous } from "../calling/call-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import type {
@@ -16,6 +15,7 @@ import type { DeclaredRefusal } from "../values/refusal.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import type { Compatibility, Signatures } from "../versions/from-previous.ts";
 import type { ServiceVersion } from "../versions/versions.ts";
+import type { AttachmentAccess } from "./attachment-access.ts";
 
 /** A version of a service whose functions get this state. */
 export interface Holding<State, Types = unknown> extends ServiceVersion {

@@ -1,9 +1,9 @@
-import { referencesIn, takeReferences } from "../calling/attachment.ts";
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import type { Behaviour } from "../behaviour.ts";
+import { referencesIn, takeReferences } from "../calling/attachment.ts";
 import type { CallContext, Declarations } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
 import { requireRole } from "../calling/roles.ts";
@@ -154,7 +154,11 @@ export class TypedService<State> implements Service {
     const context = behaviour.contextOf(invocation, declarations, this.#parts.roles);
     try {
       const given = convertForward(route, args);
-      const checked = this.#checkArgument(given, call, { invocation, context, isCommand: declarations !== null });
+      const checked = this.#checkArgument(given, call, {
+        invocation,
+        context,
+        isCommand: declarations !== null,
+      });
       const further = behaviour.furtherArguments(context, declarations !== null, target);
       const returned = this.#checkResult(run(state, checked, ...further));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
@@ -174,7 +178,11 @@ export class TypedService<State> implements Service {
   #checkArgument(
     given: unknown,
     { route, target: { schema } }: ParsedCall,
-    { invocation, context, isCommand }: { invocation: Invocation | undefined; context: CallContext; isCommand: boolean },
+    {
+      invocation,
+      context,
+      isCommand,
+    }: { invocation: Invocation | undefined; context: CallContext; isCommand: boolean },
   ): unknown {
     const sent = isCommand && this.#parts.attachments !== undefined ? referencesIn(given) : [];
     const { output, found } = withDeclared(() =>

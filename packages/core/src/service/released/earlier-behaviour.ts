@@ -26,7 +26,8 @@ export class EarlierBehaviour extends Behaviour {
   }
 
   override limitsOf({ name, limits, roles, attachments }: Limited): CallLimits {
-    if (attachments !== undefined) throw new TypeError(`${name} declares attachments, which need rules: "0.7"`);
+    if (attachments !== undefined)
+      throw new TypeError(`${name} declares attachments, which need rules: "0.7"`);
     if (roles !== undefined) throw new TypeError(`${name} declares roles, which need rules: "0.7"`);
     if (limits !== undefined)
       throw new TypeError('defineService: limits: the definition must name rules: "0.7"');

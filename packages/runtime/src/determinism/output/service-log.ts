@@ -231,7 +231,8 @@ function kindOf({ operation, outcome, occasion, error }: ObservedCall): Kind {
   if (outcome?.ok !== false) return "output";
   const { code, text = "" } = outcome;
   // A service without attachments does not know the replica's question about an upload.
-  if (operation[0] === OperationKind.Query && occasion.isScheduled && code === OutcomeCode.Malformed) return "output";
+  if (operation[0] === OperationKind.Query && occasion.isScheduled && code === OutcomeCode.Malformed)
+    return "output";
   if (occasion.isScheduled && code !== OutcomeCode.ResultTooLarge) return "untold";
   if (code === OutcomeCode.QuotaExceeded || code === OutcomeCode.ResultTooLarge) return "output";
   if (originalOf(error) !== error) return "untold";
