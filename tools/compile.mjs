@@ -224,7 +224,7 @@ for (const name of SHIPPED) {
   for (const file of readdirSync(join(ROOT, placeOf(name), "dist"), { recursive: true })) {
     const path = `${placeOf(name)}/dist/${file.replaceAll(sep, posix.sep)}`;
     const isForBrowsers =
-      /\/(gateway\/dist\/page\/|commands\/dist\/viewer\/|destiny\/dist\/browser\.js)/.test(path);
+      /\/(gateway\/dist\/page\/|commands\/dist\/viewer\/|destiny\/dist\/browser(-age)?\.js)/.test(path);
     if (RELEASED_IMPORTS.some(([released]) => path.startsWith(`${released}.`))) continue;
     const declared = /^(.*)\.d\.ts(\.map)?$/.exec(file)?.[1];
     // Without its record of the last build, tsc writes the declarations again if their source comes back.

@@ -32,8 +32,10 @@ const VARIABLES = {
     "The cluster's folder: the default of `--dir` for commands that use a running cluster, and for `connect()` without `DESTINY_CONNECT`.",
   DESTINY_LOCK_KEY: "Set by `destiny lock` for its command: the key that holds the lock.",
   DESTINY_LOCK_MARKS: "Set by `destiny lock` for its command: marks the processes that the command starts.",
+  DESTINY_GATEWAY_SEALING_KEY: "The default of `--sealing-key` for `destiny gateway`.",
   DESTINY_LOCK_TOKEN:
     "Set by `destiny lock` for its command: the fencing token, which is higher for each later holder.",
+  DESTINY_MIRROR_SEALING_KEY: "The default of `--sealing-key` for `destiny mirror`.",
   DESTINY_MIRROR_TO:
     "The default of `--to` for `destiny mirror`. It keeps a URL with a password out of the list of processes.",
   DESTINY_TSM_REPORTS:
