@@ -1,6 +1,10 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { OutcomeCode } from "@destiny/core/wire/clients/reply";
-import { decodeKeyHolder, encodeUserOperation, type KeyHolder } from "@destiny/core/wire/clients/user-operations";
+import {
+  decodeKeyHolder,
+  encodeUserOperation,
+  type KeyHolder,
+} from "@destiny/core/wire/clients/user-operations";
 import { SealedError } from "../sealed/sealed-error.ts";
 import type { Client } from "./client.ts";
 import type { SubmitOptions } from "./connect-options.ts";
@@ -11,9 +15,16 @@ import { resultOf } from "./operation-result.ts";
  * includes every earlier revocation, and the client knows the newest epoch afterwards. Rejects like
  * `Client.submit`, and with `UserRefusedError` if the key is not valid.
  */
-export async function holderOf(client: Client, key: Digest = client.id, options?: SubmitOptions): Promise<KeyHolder> {
+export async function holderOf(
+  client: Client,
+  key: Digest = client.id,
+  options?: SubmitOptions,
+): Promise<KeyHolder> {
   const [outcome] = (await client.submit(encodeUserOperation({ type: "identify", key }), options)).outcomes;
   if (outcome?.ok === false && outcome.code === OutcomeCode.Malformed)
-    throw new SealedError("no-key", "sealed values need feature level 8: raise the level with destiny upgrade");
+    throw new SealedError(
+      "no-key",
+      "sealed values need feature level 8: raise the level with destiny upgrade",
+    );
   return decodeKeyHolder(resultOf(outcome));
 }

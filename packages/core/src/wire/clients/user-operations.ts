@@ -1,6 +1,6 @@
-import { decodeUtf8, encodeUtf8 } from "../utf8.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { DecodeError, Reader } from "../reader.ts";
+import { decodeUtf8, encodeUtf8 } from "../utf8.ts";
 import { Writer } from "../writer.ts";
 import { type Registration, readRegistration, writeRegistration } from "./user-certificate.ts";
 import { readName, readUser, type User, writeName, writeUser } from "./user-id.ts";
@@ -88,7 +88,11 @@ export function decodeIssuerStatus(result: Uint8Array): IssuerStatus {
 }
 
 export function encodeKeyHolder(holder: KeyHolder): Uint8Array {
-  if (holder === null || typeof holder === "string") return new Writer().u8(0).raw(encodeUtf8(holder ?? "")).finish();
+  if (holder === null || typeof holder === "string")
+    return new Writer()
+      .u8(0)
+      .raw(encodeUtf8(holder ?? ""))
+      .finish();
   return writeUser(new Writer().u8(1), holder).finish();
 }
 
