@@ -3,6 +3,7 @@ import { command } from "@destiny/core/service/calling/checked-function";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Announcement, Attachment } from "@destiny/core/wire/attachments";
 import { toHex } from "@destiny/core/wire/hex";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
@@ -10,7 +11,7 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 export const START = 1_800_000_000_000;
 
 /** Keeps attachments by their ids. Only the uploader downloads. */
-export const archive = defineService({
+export const archive: Pick<ServiceVersion, "create"> = defineService({
   name: "archive",
   rules: "0.7",
   collections: { files: collection<Attachment>(), notes: collection<string>() },

@@ -16,7 +16,10 @@ export function testAttachments(
   return {
     async upload(content, type, { signal, onProgress }) {
       const chunks: Uint8Array[] = [];
-      for await (const chunk of chunksOf(content, signal)) chunks.push(new Uint8Array(chunk));
+      for await (const chunk of chunksOf(content)) {
+        signal?.throwIfAborted();
+        chunks.push(new Uint8Array(chunk));
+      }
       const { id, size } = await describeContent(chunks);
       resultOf(replica.execute(encodeAnnouncement({ id, size, type }), key, user).outcome);
       replica.hold(id, chunks);
