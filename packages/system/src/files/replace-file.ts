@@ -10,9 +10,8 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { rename } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { syncDirectory, syncNow, syncPath } from "./writing.ts";
+import { syncDirectory, syncNow } from "./writing.ts";
 
 /**
  * Writes a file durably. A crash leaves the old content or the new content. Each call has a draft of its own,
@@ -49,13 +48,6 @@ export function renameDurably(from: string, to: string, file?: number): void {
   renameSync(from, to);
   syncDirectory(dirname(to));
   if (dirname(from) !== dirname(to)) syncDirectory(dirname(from));
-}
-
-/** Like {@link renameDurably} for a file, on other threads. After a crash, the old name may exist too. */
-export async function renameInBackground(from: string, to: string): Promise<void> {
-  await syncPath(from);
-  await rename(from, to);
-  await syncPath(dirname(to));
 }
 
 function syncWithSubfolders(path: string): void {

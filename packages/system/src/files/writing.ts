@@ -8,7 +8,6 @@ import {
   write,
   writeSync,
 } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
 import { promisify } from "node:util";
 
 /**
@@ -73,13 +72,6 @@ export function writeAll(file: number, bytes: Uint8Array, position: number): voi
   while (at < bytes.length) at += writeSync(file, bytes, at, bytes.length - at, position + at);
 }
 
-/** Like {@link writeAll}, on another thread. */
-export async function writeAllAt(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
-  let at = 0;
-  while (at < bytes.length)
-    at += (await file.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
-}
-
 /**
  * Writes zeroes from `start` to before `end` and syncs them, on other threads. Ends early once `isWanted`
  * says no.
@@ -105,10 +97,4 @@ export function syncDirectory(directory: string): void {
   } finally {
     closeSync(fd);
   }
-}
-
-/** Makes a file, or the names in a directory, durable on another thread. */
-export async function syncPath(path: string): Promise<void> {
-  const file = await open(path, "r");
-  await file.sync().finally(() => file.close());
 }

@@ -18,8 +18,8 @@ import { unlessFailing } from "@destiny/core/kernel/thrown";
 import type { KeeperProgress } from "@destiny/core/replica/attachments/keeper-devices";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { renameInBackground } from "@destiny/system/files/replace-file";
-import { syncDirectory, syncPath } from "@destiny/system/files/writing";
+import { renameInBackground, syncPath } from "@destiny/system/files/background-writing";
+import { syncDirectory } from "@destiny/system/files/writing";
 import { Draft } from "./draft.ts";
 
 const DRAFTS = "drafts";

@@ -1,7 +1,6 @@
 import { open, rm } from "node:fs/promises";
 import type { ByteParts } from "@destiny/client/attachments/object";
-import { renameInBackground } from "@destiny/system/files/replace-file";
-import { writeAllAt } from "@destiny/system/files/writing";
+import { renameInBackground, writeAllAt } from "@destiny/system/files/background-writing";
 
 /** The bytes between two syncs. One sync of a large file would delay the log's syncs on the same disk. */
 const SYNC_BYTES = 4_194_304;
