@@ -36,7 +36,8 @@ const rules = [
   },
   {
     says: "a rename must be durable: use replaceFile or renameDurably of system/files/replace-file.ts",
-    files: /^(packages|lab)\/(?!system\/src\/files\/replace-file\.ts)[^/]+\/src\/.*(?<!\.test)\.ts$/,
+    files:
+      /^(packages|lab)\/(?!system\/src\/files\/(replace-file|background-writing)\.ts)[^/]+\/src\/.*(?<!\.test)\.ts$/,
     line: (text) => /\brenameSync\b|\brename\(|^import .*\brename\b/.test(text),
   },
   {

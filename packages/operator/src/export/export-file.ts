@@ -6,8 +6,8 @@ import type { ObjectName } from "@destiny/client/attachments/object";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
 import { ExportError, FORMAT_NAME } from "@destiny/node/host/export/format";
+import { writeAllAt } from "@destiny/system/files/background-writing";
 import { renameDurably } from "@destiny/system/files/replace-file";
-import { writeAllAt } from "@destiny/system/files/writing";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
 import { type AttachmentSupply, sectionBytesOf, writeAttachments } from "./exported-attachments.ts";
 import {
