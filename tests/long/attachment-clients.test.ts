@@ -101,7 +101,7 @@ test("the command line uploads and downloads a sealed file", async () => {
 
 test.each([false, true])("a disclosure proves the content, and a changed one does not (sealed: %s)", async (isSealed) => {
   const file = await db.upload(BYTES, { ...(isSealed && { seal: SEAL }) });
-  const { receipt } = await folder(db)[isSealed ? "offer" : "add"](file as SealedAttachment).withReceipt();
+  const receipt = await folder(db)[isSealed ? "offer" : "add"](file as SealedAttachment).withReceipt();
   const evidence = Buffer.from(await db.discloseAttachment(file, receipt).bytes());
   const verify = async (bytes: Uint8Array) => {
     writeFileSync(pathOf("evidence"), bytes);

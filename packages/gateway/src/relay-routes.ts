@@ -1,3 +1,4 @@
+import { discard } from "@destiny/client/attachments/discard";
 import type { IncomingMessage } from "node:http";
 import { TRANSFER_BYTES_MAX, TRANSFER_PATH } from "@destiny/client/attachments/transfer-messages";
 import { RELAY_SOCKET } from "@destiny/core/wire/clients/relayed";
@@ -34,6 +35,7 @@ export async function relayRoute(request: IncomingMessage, relays: ClientRelays)
     const replica = wholeNumberOf("replica", path.slice(TRANSFER_PATH.length)) ?? 0;
     const sent = await readBody(request, TRANSFER_BYTES_MAX, "A request of a transfer");
     const body = await relays.transfers.pass(replica, sent, request.socket, addressOf(request));
+    discard(sent);
     return { status: 200, headers: BYTES_TYPE, body };
   }
   if (path !== RELAY_PATH) {

@@ -66,8 +66,7 @@ export class AttachmentClient {
         options.signal?.throwIfAborted();
         bytes = bytes === undefined ? 0 : bytes + piece.length;
         options.onProgress?.({ bytes, total: name.size });
-        // A piece is a view of a frame, whose buffer may hold other bytes.
-        if (bytes > 0 || options.withHead) yield new Uint8Array(piece);
+        if (bytes > 0 || options.withHead) yield piece;
       }
     } finally {
       release();

@@ -2,6 +2,9 @@ import { discard } from "./discard.ts";
 import { CHUNK_BYTES } from "./object.ts";
 import { onAbort } from "./on-abort.ts";
 
+/** In a browser, each read of a file is a request to another process. */
+const READ_BYTES = 4 * CHUNK_BYTES;
+
 /** Bytes that can be read more than once: for their digest, and for each replica that gets them. */
 export interface Content {
   readonly size: number;
@@ -28,9 +31,9 @@ export async function* chunksOf(content: Content): AsyncGenerator<Uint8Array> {
 
 /** Leaves no garbage: a chunk is valid until the next one is asked for. */
 export async function* lentChunksOf({ size, read }: Content, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < size; at += CHUNK_BYTES) {
+  for (let at = 0; at < size; at += READ_BYTES) {
     signal?.throwIfAborted();
-    const chunk = await read(at, Math.min(size, at + CHUNK_BYTES));
+    const chunk = await read(at, Math.min(size, at + READ_BYTES));
     yield chunk;
     discard(chunk);
   }

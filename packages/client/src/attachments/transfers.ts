@@ -113,7 +113,8 @@ export class Transfers {
       for await (const answer of this.#run({ ...options, replica, size: name.size, from, request })) {
         const pieces = verifier.verify(answer.first, answer.bytes);
         if (pieces.length !== answer.count) throw new FalseBytesError();
-        yield* pieces;
+        for (const piece of pieces) yield new Uint8Array(piece);
+        discard(answer.bytes);
       }
     } catch (error) {
       throw error instanceof FalseBytesError ? new TransferError(replica, "false") : error;

@@ -26,8 +26,8 @@ export class GatewayTransfers {
     const gateway = this.#gateways[chosen % this.#gateways.length];
     const init = { method: "POST", body: request as Uint8Array<ArrayBuffer>, signal };
     const url = `${gateway}${TRANSFER_PATH}${replica}`;
-    const { ok, status, body } = await fetch(url, { ...init, headers: gatewayHeaders(this.#token) });
-    const answer = new Writer();
+    const { ok, status, body, headers } = await fetch(url, { ...init, headers: gatewayHeaders(this.#token) });
+    const answer = new Writer(Math.min(TRANSFER_BYTES_MAX, Number(headers.get("Content-Length")) >>> 0));
     for await (const part of body === null ? [] : partsOf<Uint8Array>(body))
       if (answer.raw(part).length > TRANSFER_BYTES_MAX)
         throw new Error(`${gateway} sends too long an answer`);
