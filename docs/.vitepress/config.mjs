@@ -16,6 +16,7 @@ const MANUAL = [
     "Writing a service": "/services",
     "Personal and confidential data": "/privacy",
     "Sealed values": "/sealed-values",
+    Attachments: "/attachments",
     "Collections and indexes": "/collections",
     "Data in and out": "/data",
     "Developing and testing": "/development",

@@ -94,8 +94,8 @@ export type ErrorCode =
    */
   | "ACCESS_DENIED"
   /**
-   * The command or query requires a role that the caller lacks, or a sealed value is for other readers. The message
-   * names them. Nothing has changed.
+   * The command or query requires a role that the caller lacks, a sealed value is for other readers, or the service
+   * refuses an attachment's transfer. The message says which. Nothing has changed.
    */
   | "FORBIDDEN"
   /** A sealed value is damaged, does not fit its schema, or belongs to another field, entry or writer. */

@@ -16,7 +16,6 @@ import { ATTACHMENT_LIMITS } from "@destiny/core/wire/attachments";
 import type { RouteContext } from "../backend/backend.ts";
 import { AddressShares } from "../http/address-shares.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
-import type { GatewayErrorCode } from "../http/error-codes.ts";
 import { HttpError, httpErrorOfOutcome, RETRY_HEADERS, toSentence } from "../http/http-error.ts";
 import { refuseEncoding } from "../http/read-body.ts";
 import { destroyWhenStalled } from "../http/stall.ts";
@@ -39,13 +38,13 @@ const INERT_HEADERS = {
   "X-Accel-Buffering": "no",
 };
 
-const ERRORS: Readonly<Record<AttachmentError["reason"], readonly [number, GatewayErrorCode]>> = {
-  absent: [404, "no-such-attachment"],
-  forbidden: [403, "forbidden"],
-  invalid: [400, "bad-argument"],
-  "too-large": [413, "too-large"],
-  timeout: [504, "transfer-failed"],
-  unsupported: [501, "unsupported"],
+const ERRORS: Readonly<Record<AttachmentError["reason"], (text: string) => HttpError>> = {
+  absent: (text) => new HttpError(404, "no-such-attachment", text),
+  forbidden: (text) => new HttpError(403, "forbidden", text),
+  invalid: (text) => new HttpError(400, "bad-argument", text),
+  "too-large": (text) => new HttpError(413, "too-large", text),
+  timeout: (text) => new HttpError(504, "transfer-failed", text),
+  unsupported: (text) => new HttpError(501, "unsupported", text),
 };
 
 /** `POST /attachments` uploads the body, and `GET /attachments/ID` downloads. `id` is empty for the former. */
@@ -62,7 +61,7 @@ export async function attachmentRoute(
     return await (id === "" ? upload(request, access) : download(request, id, access));
   } catch (error) {
     if (error instanceof AttachmentError)
-      throw new HttpError(...ERRORS[error.reason], toSentence(error.message));
+      throw ERRORS[error.reason](toSentence(error.message));
     if (!(error instanceof OperationFailedError)) throw error;
     throw httpErrorOfOutcome({ ok: false, code: error.code, text: error.message });
   }
