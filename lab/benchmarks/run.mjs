@@ -11,6 +11,7 @@ const BENCHMARKS = {
     "calls of services and order entry, compared with PostgreSQL or another build",
     MANY_CLIENTS,
   ],
+  attachments: ["memory, limited links, restarts and checkpoints with attachments"],
   audit: ["the commands that an audit checks in a second"],
   changes: ["the longest put while members change", SOURCES],
   cold: ["reads of a state that no cache holds, with and without reading ahead", SOURCES],

@@ -118,6 +118,7 @@ export const TLS_PROTOCOLS: Table = {
     ],
     ["destiny-epochs/1 destiny-probe/1", "anybody", SAME],
     ["destiny-export/1", "an administrator", "the connection for which the request is signed"],
+    ["destiny-transfer/1", "a named client, with the key's signature", SAME],
     ["destiny-backfill/1", "a member", "the connection for which the request is signed"],
     [
       "destiny/1 destiny/2 destiny/3 destiny/4",

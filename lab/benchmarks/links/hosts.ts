@@ -6,6 +6,15 @@ import { resourceUse } from "@destiny/operator/local/resource-use";
 /** `{i}` is a host's number. The range is reserved for benchmarks (RFC 2544). */
 export const ADDRESS_TEMPLATE = "198.18.{i}.2";
 
+/** The flags of `unshare` for a process that makes {@link Hosts}. */
+export const NAMESPACE_FLAGS: readonly string[] = [
+  "--net",
+  "--pid",
+  "--mount-proc",
+  "--kill-child",
+  ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
+];
+
 /**
  * Hosts in network namespaces, each behind a link that the kernel limits in both directions. This process is their router,
  * and its own traffic crosses only the link of the host that it calls. It must have network, mount and process namespaces of

@@ -11,6 +11,7 @@ import { Argument, Command } from "commander";
 import { measuredCommit } from "../cluster/commit.ts";
 import { etcdVersion } from "../peers/etcd-cluster.ts";
 import { renewedPages } from "../tables/speed-page.ts";
+import { NAMESPACE_FLAGS } from "./hosts.ts";
 import { type Choice, plansOf } from "./plans.ts";
 import { plotOf } from "./plot.ts";
 import { nameOf, type Plan, type Run, SCENARIOS, type Scenario } from "./record.ts";
@@ -76,17 +77,10 @@ async function runAlone(plan: Plan): Promise<Run> {
   const version = plan.system === "etcd" ? etcdVersion() : measuredCommit();
   const machine = `${cpus().length} cores (${cpus()[0]?.model})`;
   const folder = mkdtempSync(join(tmpdir(), "destiny-links-"));
-  const namespaces = [
-    "--net",
-    "--pid",
-    "--mount-proc",
-    "--kill-child",
-    ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
-  ];
   const program = [process.execPath, ...process.execArgv, join(import.meta.dirname, "run-main.ts")];
   const { PATH } = process.env;
   try {
-    const child = spawn("unshare", [...namespaces, ...program, folder, JSON.stringify(plan)], {
+    const child = spawn("unshare", [...NAMESPACE_FLAGS, ...program, folder, JSON.stringify(plan)], {
       stdio: "inherit",
       // No proxy and no setting of etcd or Destiny is inherited.
       env: Object.fromEntries([["PATH", `${PATH}:/usr/sbin:/sbin`]]),

@@ -117,8 +117,7 @@ export class AttachmentHost {
       table: () => this.#epoch?.table,
       now: () => performance.now(),
       settle: () => this.#epoch?.settle() ?? false,
-      // No report rests on the file of a taken attachment, so a restored cluster need not sync them all.
-      has: (id) => files.has(id) && (this.#epoch?.recordOf(id)?.state === "taken" || files.hasDurably(id)),
+      has: (id) => files.hasDurably(id),
       isIntact: (record) => this.#isIntact(record),
       remove: (ids) => {
         for (const id of ids) this.#uploads.drop(id);

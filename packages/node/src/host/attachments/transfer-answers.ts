@@ -12,6 +12,7 @@ import { accountOf } from "@destiny/core/wire/clients/user-id";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { type AttachmentFiles, isDamage } from "../../store/attachments/attachment-files.ts";
+import { DecisionBudget } from "./decision-budget.ts";
 import type { OnwardChain } from "./onward-chain.ts";
 import type { ServedEpoch } from "./served-epoch.ts";
 import type { Uploads } from "./uploads.ts";
@@ -36,6 +37,7 @@ interface AnswerParts {
 /** Decides who may get and put the bytes of attachments, and answers those requests. */
 export class TransferAnswers {
   readonly #parts: AnswerParts;
+  readonly #decisions = new DecisionBudget();
 
   constructor(parts: AnswerParts) {
     this.#parts = parts;
@@ -61,15 +63,17 @@ export class TransferAnswers {
 
     admit();
     if (kind === "put") return await this.#put(request, epoch);
-    return this.#refusalOfGet(request, epoch) ?? (await this.#get(request));
+    return (await this.#refusalOfGet(request, epoch)) ?? (await this.#get(request));
   }
 
-  #refusalOfGet({ key, id }: Ticket, epoch: ServedEpoch): TransferStatus | null {
+  async #refusalOfGet({ key, id }: Ticket, epoch: ServedEpoch): Promise<TransferStatus | null> {
     // The table may lag, so members and backups also get a file that it does not list.
     const record = epoch.recordOf(id);
     if (record !== undefined && isGone(record)) return "unknown";
     if (epoch.readsAll(key)) return null;
-    const refusal = epoch.ask((attachments) => attachments.refusalOfDownload(key, id));
+    const refusal = await this.#decisions.run(key, () =>
+      epoch.ask((attachments) => attachments.refusalOfDownload(key, id)),
+    );
     if (refusal === undefined) return "busy";
     return refusal === "erased" ? "unknown" : refusal;
   }

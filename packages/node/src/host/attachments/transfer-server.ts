@@ -14,7 +14,7 @@ import { sourceOf } from "@destiny/system/network/source";
 import { Countdown } from "@destiny/system/time/running-time";
 
 /** The limits of a replica's connections for attachments. */
-export const TRANSFER_LIMITS = {
+const TRANSFER_LIMITS = {
   /** Connections that have shown a valid ticket. Beyond it, the address with the most loses its oldest. */
   connections: 256,
   /** The bytes of one connection's requests in work and unread answers. Beyond it, the connection is not read. */

@@ -13,7 +13,7 @@ import type { AttachmentFiles } from "../../store/attachments/attachment-files.t
 import type { Draft } from "../../store/attachments/draft.ts";
 
 /** The uploads that a replica receives at once, each with its head in memory, and how long one may pause. */
-export const UPLOAD_LIMITS = { total: 1_024, perAccount: 256, idleMillis: 60_000 } as const;
+const UPLOAD_LIMITS = { total: 1_024, perAccount: 256, idleMillis: 60_000 } as const;
 const LAST_PIECES_MILLIS = 500;
 
 interface Announced extends ObjectName {

@@ -20,6 +20,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { renameInBackground, syncPath } from "@destiny/system/files/background-writing";
 import { syncDirectory } from "@destiny/system/files/writing";
+import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
 import { Draft } from "./draft.ts";
 
 const DRAFTS = "drafts";
@@ -33,6 +34,7 @@ const PROGRESS = "progress.json";
 export class AttachmentFiles {
   readonly #folder: string;
   readonly #drafts = new Set<Draft>();
+  readonly #syncedFolders = new Set<string>();
 
   /** Creates nothing before the first write. */
   constructor(dataDirectory: string) {
@@ -48,10 +50,13 @@ export class AttachmentFiles {
     return existsSync(this.#pathOf(id));
   }
 
-  /** A crash may have come between a file's rename and the sync of its name. */
+  /** A file's name may still lack its sync: after a crash, and while a draft is committed. */
   async hasDurably(id: Digest): Promise<boolean> {
     if (!this.has(id)) return false;
-    await syncPath(dirname(this.#pathOf(id)));
+    const path = this.#pathOf(id);
+    const isWritten = [...this.#drafts].some(({ target }) => target === path);
+    if (isWritten || !this.#syncedFolders.has(dirname(path))) await syncPath(dirname(path));
+    this.#syncedFolders.add(dirname(path));
     return true;
   }
 
@@ -81,6 +86,7 @@ export class AttachmentFiles {
         const bytes = new Uint8Array(pieceOffset(size, to) - pieceOffset(size, from));
         await file.read(bytes, 0, bytes.length, pieceOffset(size, from));
         verifier.verify(from, bytes);
+        countSpentBuffers(bytes.length);
         return bytes;
       };
       const isInside = first + count <= pieceCount(size);
@@ -99,7 +105,7 @@ export class AttachmentFiles {
   /** Reads the whole file. Rejects after a failure that says nothing about the file, such as EMFILE. */
   async isIntact(name: ObjectName): Promise<boolean> {
     try {
-      for await (const _ of this.pieces(name));
+      for await (const piece of this.pieces(name)) countSpentBuffers(piece.length);
       return true;
     } catch (error) {
       if (isDamage(error)) return false;

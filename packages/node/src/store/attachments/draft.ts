@@ -1,6 +1,7 @@
 import { open, rm } from "node:fs/promises";
 import type { ByteParts } from "@destiny/client/attachments/object";
 import { renameInBackground, writeAllAt } from "@destiny/system/files/background-writing";
+import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
 
 /** The bytes between two syncs. One sync of a large file would delay the log's syncs on the same disk. */
 const SYNC_BYTES = 4_194_304;
@@ -38,6 +39,7 @@ export class Draft {
       this.#exists = true;
       try {
         await writeAllAt(file, bytes, position);
+        countSpentBuffers(bytes.length);
         this.#unsyncedBytes += bytes.length;
         if (this.#unsyncedBytes < SYNC_BYTES) return;
         this.#unsyncedBytes = 0;

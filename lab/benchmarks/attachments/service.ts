@@ -1,0 +1,22 @@
+import { attachment, collection, command, defineService, sealedAttachment } from "destiny";
+import { z } from "zod";
+
+/** Keeps references, or rows that only look like them. */
+// biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
+export default defineService({
+  name: "files",
+  rules: "0.7",
+  collections: { rows: collection<object>() },
+  attachments: { mayDownload: () => true },
+  commands: {
+    keep: command(z.array(attachment()), ({ rows }, all) => {
+      for (const each of all) rows.insert(each.attachment, each);
+    }),
+    keepSealed: command(sealedAttachment("file"), ({ rows }, file) => {
+      rows.insert(file.attachment, file);
+    }),
+    note: command(z.array(z.string()), ({ rows }, ids) => {
+      for (const id of ids) rows.insert(id, { attachment: id, size: 20, type: "text/plain" });
+    }),
+  },
+});

@@ -1,0 +1,37 @@
+import { TransferError, type TransferFault } from "@destiny/client/attachments/transfers";
+import type { FaultModel } from "@destiny/core/kernel/fault-model";
+import { toDigest } from "@destiny/core/wire/reader";
+import { expect, test } from "vitest";
+import { AbsentAttachment } from "./exported-attachments.ts";
+import { AttachmentFetcher, UnreachedAttachment } from "./fetch-attachments.ts";
+
+/** Each of three replicas gives the next piece, and then fails as listed. */
+async function fetched(...faults: TransferFault[]): Promise<number[]> {
+  const fetcher = new AttachmentFetcher({
+    ...{ first: 0, signal: new AbortController().signal, rounds: [{ bytesPerSecond: 1, lagMillis: 60_000 }] },
+    faults: { n: 3, oneCorrect: 2, available: 2 } as FaultModel,
+    transfers: {
+      async *get(replica, _, options) {
+        yield Uint8Array.of(options?.from ?? 0);
+        if (faults[replica] !== undefined) throw new TransferError(replica, faults[replica]);
+      },
+    },
+  });
+  const pieces: number[] = [];
+  for await (const piece of fetcher.piecesOf({ id: toDigest(new Uint8Array(32)), size: 1 }))
+    pieces.push(...piece);
+  return pieces;
+}
+
+test("the next replica continues where one has lied", async () => {
+  expect(await fetched("unknown", "false")).toEqual([0, 1, 2]);
+});
+
+test("an export does without an attachment that is erased meanwhile, or that n − f replicas lack", async () => {
+  await expect(fetched("unknown", "silent", "unknown")).rejects.toThrow("it was erased");
+  await expect(fetched("missing", "silent", "missing")).rejects.toThrow(AbsentAttachment);
+});
+
+test("one replica's denial keeps no attachment out of an export", async () => {
+  await expect(fetched("unknown", "silent", "silent")).rejects.toThrow(UnreachedAttachment);
+});

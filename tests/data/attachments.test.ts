@@ -1,0 +1,190 @@
+import { randomBytes } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describeContent, type ObjectName } from "@destiny/client/attachments/object";
+import type { TicketKey } from "@destiny/client/attachments/transfer-messages";
+import { Transfers } from "@destiny/client/attachments/transfers";
+import { TransferLinks } from "@destiny/client/links/transfer-links";
+import { encodeAnnouncement } from "@destiny/core/wire/attachments";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { toDigest } from "@destiny/core/wire/reader";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { readExportKey } from "@destiny/operator/export/administrator-key";
+import { LocalCluster } from "@destiny/operator/local/local-cluster";
+import { type Attachment, type Connection, connect } from "destiny";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { followAndAudit } from "../support/clusters/audited.ts";
+import { succeeds } from "../support/clusters/operated-cluster.ts";
+import { TestCluster } from "../support/clusters/test-cluster.ts";
+import { destiny } from "../support/command.ts";
+import { until } from "../support/until.ts";
+import files from "./files-service.ts";
+
+const PROGRAM = join(import.meta.dirname, "files-service.ts");
+const NAME = "Ada Quillfeather";
+const CONTENT = randomBytes(700_000);
+const ALL = [0, 1, 2];
+
+let cluster: TestCluster;
+let db: Connection;
+let document: Attachment;
+let contact: Attachment;
+
+const beside = (name: string): string => join(cluster.local.directory, "..", name);
+const run = (...args: string[]): Promise<string> => succeeds(...args, "--dir", cluster.local.directory);
+const keyIn = (file: string) => openEd25519().keyFromSeed(readExportKey(join(cluster.local.directory, file)));
+const nameOf = ({ attachment, size }: Attachment): ObjectName => ({
+  id: toDigest(fromHex(attachment)),
+  size,
+});
+
+function fileAt(id: number, { attachment }: Attachment, local = cluster.local): string {
+  return join(local.replicaDirectory(id), "data/attachments", attachment.slice(0, 2), attachment);
+}
+
+function untilWholeAt(id: number): Promise<void> {
+  return until(`replica ${id} has the document`, () => readFileSync(fileAt(id, document)).includes(CONTENT));
+}
+
+function damage(path: string): void {
+  const bytes = readFileSync(path);
+  bytes.fill(0, 400_000, 400_016);
+  writeFileSync(path, bytes);
+}
+
+function filesWithName(): string[] {
+  const paths = readdirSync(beside(""), { recursive: true, encoding: "utf8" }).map(beside);
+  return paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(NAME));
+}
+
+function transfersOf(key: TicketKey): Transfers {
+  const { description } = cluster.local;
+  const links = new TransferLinks((id) => description.replicas[id]);
+  onTestFinished(() => links.close());
+  return new Transfers(description.cluster, key, links.exchange);
+}
+
+async function outcomeOf(transfer: AsyncIterable<unknown>): Promise<string> {
+  try {
+    for await (const _ of transfer);
+    return "done";
+  } catch (error) {
+    return Object(error).fault;
+  }
+}
+
+beforeAll(async () => {
+  cluster = await TestCluster.start({
+    replicas: 3,
+    module: PROGRAM,
+    service: { name: "files", version: "1" },
+  });
+  db = await connect(cluster.local.directory, { key: join(cluster.local.directory, "client.key") });
+});
+
+afterAll(async () => {
+  await db?.close();
+  await cluster?.close();
+});
+
+test("a command takes an upload, which reaches every replica and can be downloaded", async () => {
+  [document, contact] = await Promise.all([db.upload(CONTENT), db.upload(NAME)]);
+  await files(db).keep(document);
+  writeFileSync(beside("receipt.json"), JSON.stringify(await files(db).keep(contact).withReceipt()));
+  expect(CONTENT.equals(await db.download(document).bytes())).toBe(true);
+  await Promise.all(ALL.map(untilWholeAt));
+  await until("three files have the name", () => filesWithName().length === 3);
+});
+
+test("a replica gives bytes only to allowed keys, and takes only the announced bytes from their uploader", async () => {
+  const [seed, administrator] = [randomBytes(32), keyIn("admin.key")];
+  const other = openEd25519().keyFromSeed(seed);
+  const forged = { publicKey: administrator.publicKey, sign: (bytes: Uint8Array) => other.sign(bytes) };
+  const get = (key: TicketKey) => outcomeOf(transfersOf(key).get(0, nameOf(document)));
+  expect(await Promise.all([administrator, other, forged].map(get))).toEqual([
+    "done",
+    "forbidden",
+    "forbidden",
+  ]);
+
+  const head = await describeContent([Buffer.from("true")]);
+  const put = (key: TicketKey, text: string) =>
+    outcomeOf(transfersOf(key).put(0, { ...head, read: async () => Buffer.from(text) }));
+  expect(await put(other, "true")).toBe("unknown");
+  const client = await cluster.client({ seed });
+  await client.submit(encodeAnnouncement({ ...head, type: "text/plain" }));
+  await expect.poll(() => put(other, "fake"), { timeout: 60_000 }).toBe("invalid");
+  expect(await put(administrator, "true")).toBe("forbidden");
+  expect(await put(other, "true")).toBe("done");
+  const third = { attachment: toHex(head.id), size: 4, type: "text/plain" };
+  await until("the others have fetched it", () => ALL.every((id) => existsSync(fileAt(id, third))));
+});
+
+test("an export passes by a damaged and a missing file, which their replicas then fetch again", async () => {
+  damage(fileAt(0, document));
+  rmSync(fileAt(1, document));
+  await run("export", "--replica", "0", "--out", beside("backup"));
+  expect(readFileSync(beside("backup")).includes(CONTENT)).toBe(true);
+  // The export may have begun at another replica.
+  for (const id of [0, 1]) await outcomeOf(transfersOf(keyIn("admin.key")).get(id, nameOf(document)));
+  await Promise.all(ALL.map(untilWholeAt));
+  expect((await cluster.status(0)).attachments).toMatchObject({ count: 3, damaged: 1 });
+
+  damage(beside("backup"));
+  const { stderr } = await destiny("verify", beside("backup"), "--dir", cluster.local.directory);
+  expect(stderr).toContain(`the attachment ${document.attachment} does not match its digest`);
+  rmSync(beside("backup"));
+});
+
+test("an erasure leaves the bytes in no file, also of a replica that was away, and the audit and a receipt hold", async () => {
+  await cluster.local.kill(2);
+  await files(db).erase(contact.attachment);
+  await until("only the absent replica has the name", () => filesWithName().join() === fileAt(2, contact));
+  await expect(db.download(contact).text()).rejects.toMatchObject({ code: "NO_ATTACHMENT" });
+  await cluster.local.startReplica(2);
+  expect(await run("export", "--out", beside("backup"))).toMatch(/^attachments +2, of [^;]+$/m);
+  await followAndAudit(cluster.local.directory, "--program", PROGRAM);
+  await run("verify", beside("receipt.json"));
+  await until("no file has the name", () => filesWithName().length === 0);
+});
+
+test("a new member fetches the attachments, but not the erased one", async () => {
+  await cluster.local.replace(2);
+  await untilWholeAt(2);
+  expect(existsSync(fileAt(2, contact))).toBe(false);
+});
+
+test("the export of a stopped replica has its attachments, and says which it lacks", async () => {
+  await cluster.local.stop();
+  damage(fileAt(0, document));
+  const stopped = ["--config", cluster.local.replicaDirectory(0), "--program", PROGRAM];
+  const { stderr } = await destiny("export", ...stopped, "--out", beside("rescue"));
+  expect(stderr).toMatch(
+    new RegExp(`lacks the attachment ${document.attachment}: its file in .* is damaged`),
+  );
+  expect(await run("verify", beside("rescue"))).toMatch(/an incomplete export.*1, of 4 bytes; LACKS 1 more/s);
+});
+
+test("a restored cluster has the attachments at every replica, and erases them", async () => {
+  const directory = beside("restored");
+  await succeeds(
+    "init",
+    "--from",
+    beside("backup"),
+    "--program",
+    PROGRAM,
+    "--replicas",
+    "3",
+    "--dir",
+    directory,
+  );
+  const local = new LocalCluster(directory, { service: PROGRAM });
+  onTestFinished(() => local.stop());
+  for (const id of ALL) expect(readFileSync(fileAt(id, document, local)).includes(CONTENT)).toBe(true);
+  await local.start();
+  const restored = await connect(directory, { key: join(cluster.local.directory, "client.key") });
+  onTestFinished(() => restored.close());
+  expect(CONTENT.equals(await restored.download(document).bytes())).toBe(true);
+  await files(restored).erase(document.attachment);
+  await until("the files are gone", () => !ALL.some((id) => existsSync(fileAt(id, document, local))));
+});
