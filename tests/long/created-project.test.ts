@@ -9,6 +9,7 @@ import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
+import { filesWith } from "../support/files-with.ts";
 import { BLOCKS, commandsOf, patternOf, shownIn } from "../support/manual/manual-blocks.ts";
 import { withTestPorts } from "../support/manual/manual-project.ts";
 import { processesWith } from "../support/processes.ts";
@@ -90,7 +91,7 @@ async function sees(page: Page, text: string, picture?: string): Promise<void> {
 
 async function submit(page: Page, label: string, value: string): Promise<void> {
   await page.getByLabel(label).fill(value);
-  await page.locator("form", { hasText: label }).getByRole("button").click();
+  await page.locator("form", { hasText: label }).locator("button").click();
 }
 
 function press(page: Page, name: string): Promise<void> {
@@ -119,7 +120,7 @@ console.log(String((await tenders(db).newest().withSlot()).seq - seq));
 await db.close();`;
 
 test("the project's test passes, its versions are exact, and it is never overwritten", async () => {
-  expect(await shell("npm test")).toContain("pass 2");
+  expect(await shell("npm test")).toContain("pass 3");
   const { dependencies, devDependencies } = JSON.parse(read("package.json"));
   for (const version of Object.values({ ...dependencies, ...devDependencies }))
     expect(version).toMatch(/^(\d+\.\d+\.\d+|file:vendor\/.*)$/);
@@ -154,7 +155,67 @@ async function checkOnlyRelays(output: string): Promise<void> {
   }
 }
 
-test("one organisation's command changes another's page, edits apply, and keys stay here", async () => {
+const CONTACT = "Erika Müller-Lüdenscheidt";
+const TERMS = Buffer.alloc(1_000_000, "%PDF-1.7 ");
+
+async function tenderAndBid(acme: Page, globex: Page, initech: Page): Promise<void> {
+  const attach = (name: string, mimeType: string) =>
+    acme.getByLabel("Terms as PDF").setInputFiles({ name, mimeType, buffer: TERMS });
+  await acme.getByLabel("Minutes").fill("60");
+  await acme.getByLabel("Contact person").fill(CONTACT);
+  await attach("terms.html", "text/html");
+  await submit(acme, "What do you want", "40 pallets");
+  await sees(acme, "is not a PDF file", "wrong-file");
+  await attach("terms.pdf", "application/pdf");
+  await press(acme, "Invite bids");
+  await sees(globex, CONTACT);
+  const [download] = await Promise.all([globex.waitForEvent("download"), press(globex, "Download terms")]);
+  expect(readFileSync(await download.path()).equals(TERMS)).toBe(true);
+
+  await submit(globex, "Your price", "7391846205");
+  await sees(acme, "7,391,846,205");
+  await submit(initech, "Your price", "8264915730");
+  await sees(acme, "8,264,915,730", "buyer");
+  const pricesAt = (page: Page) =>
+    expect.poll(() => page.locator("li b").allTextContents(), { timeout: 90_000 });
+  await pricesAt(globex).toEqual(["7,391,846,205", "sealed"]);
+  await pricesAt(initech).toEqual(["sealed", "8,264,915,730"]);
+  await globex.getByRole("button", { name: "Bid", exact: true }).waitFor();
+  await sees(globex, "7,391,846,205", "bidder");
+  await submit(globex, "Your price", "800");
+  await sees(globex, "You have already bid.", "refused");
+  await acme.locator("li", { hasText: "globex" }).getByRole("button").click();
+  await sees(initech, "wins", "awarded");
+}
+
+/** Searches all servers, and the copies that initech can make, for globex's price and for the erased contact. */
+async function checkSecrets(acme: Page, initech: Page): Promise<void> {
+  const [servers, copies] = [join(project, ".destiny/cluster"), join(folder, "copies")];
+  const contacts = expect.poll(() => filesWith(CONTACT, servers), { timeout: 90_000, interval: 500 });
+  const destiny = (line: string) => shell(`node_modules/.bin/destiny ${line} --dir .destiny/cluster`);
+  const [once, program] = ["--key .destiny/cluster/admin.key --once", "--program service/tenders.ts"];
+  const mirror = `mirror ${once} ${program} --sealing-key .destiny/cluster/sealing/initech.key --to ../copies/mirror.db`;
+  await shell("mkdir ../copies");
+  await contacts.toHaveLength(4);
+  await destiny(mirror);
+
+  await press(acme, "Erase contact");
+  await initech.getByText(CONTACT).waitFor({ state: "detached" });
+  await contacts.toEqual([]);
+  await sees(acme, "wins", "erased");
+  await Promise.all(
+    [`follow ${once} --out ../copies/history`, "export --out ../copies/all.export"].map(destiny),
+  );
+  expect(await destiny(`audit ../copies/history ${program}`)).toContain("The history holds up to slot");
+
+  for (const place of ["replica-2", "history", "all.export", "mirror.db"])
+    expect([servers, copies].flatMap((each) => filesWith("40 pallets", each)).join()).toContain(place);
+  expect(filesWith("8264915730", copies).join()).toContain("mirror.db");
+  for (const secret of ["7391846205", CONTACT])
+    expect([...filesWith(secret, servers), ...filesWith(secret, copies)]).toEqual([]);
+}
+
+test("three organisations tender and bid in secret, edits apply, and keys stay here", async () => {
   const dev = await startDev(SITE);
   const shown = BLOCKS.find(({ source }) => source.startsWith("Your page:"))?.source;
   expect(dev.output.replace(SITE, "http://localhost:5173")).toMatch(patternOf(`…\n${shown}…\n`));
@@ -164,22 +225,16 @@ test("one organisation's command changes another's page, edits apply, and keys s
   await expect.poll(slots, { timeout: 60_000 }).toBeLessThan(20);
   expect(historyOf(new LocalCluster(join(project, ".destiny/cluster")).genesis).readers).toBe("auditors");
 
-  const [acme, globex] = await Promise.all([
+  const [acme, globex, initech] = await Promise.all([
     signIn(SITE, "Ann", "seller"),
     signIn(`${SITE}/?as=globex`, "Gus", "buyer"),
+    signIn(`${SITE}/?as=initech`, "Ida", "buyer"),
   ]);
   await sees(globex, "Gus · globex · seller");
   await sees(globex, "No tenders yet", "empty");
   await checkOnlyRelays(dev.output);
-  await acme.getByLabel("Minutes").fill("60");
-  await submit(acme, "What do you want", "40 pallets");
-  await submit(globex, "Your price", "900");
-  await sees(acme, "sealed", "buyer");
-  await sees(globex, "900");
-  await globex.getByRole("button", { name: "Bid", exact: true }).waitFor();
-  await sees(globex, "900", "bidder");
-  await submit(globex, "Your price", "800");
-  await sees(globex, "You have already bid.", "refused");
+  await tenderAndBid(acme, globex, initech);
+  await checkSecrets(acme, initech);
   const asUser = /With all roles: +npx (.*)/.exec(dev.output)?.[1] ?? "";
   await shell(`node_modules/.bin/${asUser.replace("NAME JSON", `open '{"title":"A tug","minutes":60}'`)}`);
   await sees(globex, "A tug");
@@ -194,6 +249,7 @@ test("one organisation's command changes another's page, edits apply, and keys s
     "acme.key",
     "users/acme/issuer.key",
     "cluster/admin.key?raw",
+    "cluster/sealing/acme.key",
     "cluster/replica-0/replica.json",
   ])
     expect((await fetch(`${SITE}/@fs${project}/.destiny/${path}`)).status, path).toBe(403);
@@ -272,7 +328,7 @@ test.runIf(IS_FULL_RUN)(
     await printed(preview, "Local");
     await sees(await logIn("visitor"), "has no role", "built-no-role");
     const [leaver, page] = [await logIn(SUBJECT), await logIn("gus")];
-    await sees(page, "900");
+    await sees(page, "7,391,846,205");
     await type("users certify");
     await sees(leaver, "12 barrels");
     await type("users revoke");

@@ -4,6 +4,7 @@ import pg from "pg";
 import { expect, onTestFinished, test } from "vitest";
 import { PostgresCluster } from "../../lab/benchmarks/applications/postgres-cluster.ts";
 import { TestProvider } from "../support/browsers/identity-provider.ts";
+import { checkClaims, fileClaims } from "../support/second-year/claims.ts";
 import { Consortium } from "../support/second-year/consortium.ts";
 import { type Employee, hire, openOffice, PAGE } from "../support/second-year/employees.ts";
 import { CHANGES, editRegistry, writeRegistry } from "../support/second-year/registry.ts";
@@ -39,6 +40,7 @@ test("no call fails through new versions, a fifth organisation, a departure and 
   employees.add(page);
   await step("import", () => consortium.type("import parcels.csv --command load --dir bolt"));
   await addAnalystsWork(reports);
+  await step("sealed values and attachments", () => fileClaims(consortium));
 
   for (const [index, changes] of VERSIONS.entries())
     await step(changes.join(", "), () => release(consortium, index + 2, changes));
@@ -49,6 +51,7 @@ test("no call fails through new versions, a fifth organisation, a departure and 
   await step("a founder's departure", () => retireFirst(consortium, leaver));
   await step("a lost server", () => replaceServer(consortium, "cora"));
   if (IS_FULL_RUN) await step("a rolling restart", () => consortium.restartInTurn());
+  await step("an erasure", () => checkClaims(consortium));
 
   await Promise.all([...employees].map(checkStreams));
   const registered = [leaver, ...employees].flatMap((each) => each.registered).length;

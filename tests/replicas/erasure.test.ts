@@ -1,4 +1,3 @@
-import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -6,15 +5,11 @@ import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
+import { filesWith } from "../support/files-with.ts";
 import { until } from "../support/until.ts";
 
 const SECRET = "a value that must disappear";
 const ERASED = ["history", "compacted", "replies", "audit"];
-
-function filesWithSecret(folder: string): string[] {
-  const paths = readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name));
-  return paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(SECRET));
-}
 
 test("after a raise from level 5, the manual's steps erase a value from all files, and lose no later event", async () => {
   const cluster = await TestCluster.start({ replicas: 3, parameters: { featureLevel: 5 } });
@@ -38,7 +33,7 @@ test("after a raise from level 5, the manual's steps erase a value from all file
   );
   await run("upgrade");
   await expect
-    .poll(() => filesWithSecret(join(directory, "replica-0")).join(), { timeout: 60_000 })
+    .poll(() => filesWith(SECRET, join(directory, "replica-0")).join(), { timeout: 60_000 })
     .toMatch(/audit.*nodes\.dat/);
 
   const { revision } = await db.range({ prefix: "kept" });
@@ -56,7 +51,7 @@ test("after a raise from level 5, the manual's steps erase a value from all file
   );
   for (const id of [0, 1, 2]) await cluster.local.kill(id);
   expect(await destiny("compact", directory)).toMatchObject({ code: 0 });
-  expect(filesWithSecret(directory)).toEqual([]);
+  expect(filesWith(SECRET, directory)).toEqual([]);
 
   await cluster.local.start();
   expect(await db.get("kept")).toBe("yes");

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-const SERVICE = `import { collection, command, defineService, query } from "destiny";
+const SERVICE = `import { attachment, collection, command, defineService, query, sealed } from "destiny";
 import { tidy } from "tidy";
 import { z } from "zod";
 
@@ -9,6 +9,7 @@ const FEE = 1;
 const Parcel = z.object({ id: z.string(), serial: z.string(), seal: z.string(), owner: z.string(), euros: z.int() });
 const Stored = z.object({ serial: z.string(), seal: z.string(), owner: z.string(), euros: z.int() });
 const toStored = ({ serial, seal, owner, euros }) => ({ serial, seal, owner, euros });
+const Claim = z.object({ id: z.string(), amount: sealed("amount", z.int()), witness: attachment() });
 
 export default defineService({
   name: "registry",
@@ -21,7 +22,9 @@ export default defineService({
       byOwner: ({ owner }) => owner,
     }),
     counts: collection(z.int()),
+    claims: collection(Claim),
   },
+  attachments: { mayDownload: () => true },
   events: { registered: z.object({ id: z.string() }) },
   commands: {
     load: command(z.array(Parcel), ({ parcels }, rows) => {
@@ -33,8 +36,11 @@ export default defineService({
       emit("registered", { id: parcel.id }, { readers: [caller] });
       return tidy("fee " + FEE);
     }),
+    claim: command(Claim, ({ claims }, claim) => void claims.insert(claim.id, claim)),
+    forget: command(z.string(), ({ claims }, id, { erase }) => void erase(claims.get(id).witness)),
   },
   queries: {
+    claimOf: query(z.string(), ({ claims }, id) => claims.get(id)),
     count: query(z.string(), ({ counts }, owner) => counts.get(owner) ?? 0),
     newest: query(z.string(), ({ parcels }, owner) =>
       [...parcels.index("byOwner").keys({ equals: owner, reverse: true, limit: 1 })][0] ?? null),

@@ -1,16 +1,18 @@
 import { command, internal } from "destiny";
 import { z } from "zod";
-import { model, title } from "./model.ts";
+import { contact, model, terms, title } from "./model.ts";
+
+const minutes = z.number().positive().max(10_000);
 
 export const buying = model.part({
   commands: {
     // `callerName` is the organisation of the user who signed the call.
     open: command(
-      { role: "buyer", argument: z.object({ title, minutes: z.number().positive().max(10_000) }) },
-      ({ tenders }, { title, minutes }, { callerName, now, schedule }) => {
+      { role: "buyer", argument: z.object({ title, terms, contact, minutes }) },
+      ({ tenders }, { minutes, ...details }, { callerName, now, schedule }) => {
         const id = String(tenders.size + 1).padStart(8, "0"); // keys are sorted as text
         const closesAt = now + minutes * 60_000;
-        tenders.set(id, { title, buyer: callerName, closesAt, isOpen: true, bids: [] });
+        tenders.set(id, { ...details, buyer: callerName, closesAt, isOpen: true, bids: [] });
         schedule<typeof buying>(closesAt, "close", { id });
         return id;
       },
@@ -19,9 +21,30 @@ export const buying = model.part({
     // Only `schedule` can run an internal command.
     close: internal(z.object({ id: z.string() }), ({ tenders }, { id }) => {
       const tender = tenders.get(id);
-      if (tender === undefined) return;
-      tender.isOpen = false;
-      tender.bids.sort((a, b) => a.price - b.price);
+      if (tender) tender.isOpen = false;
     }),
+
+    // A command cannot compare sealed prices, so the buyer chooses.
+    award: command(
+      { role: "buyer", argument: z.object({ id: z.string(), bidder: z.string() }) },
+      ({ tenders }, { id, bidder }, { callerName }) => {
+        const tender = tenders.get(id);
+        if (tender?.buyer !== callerName) throw new Error("This is not your tender.");
+        if (tender.winner) throw new Error("This tender is already awarded.");
+        if (!tender.bids.some((bid) => bid.bidder === bidder)) throw new Error(`${bidder} has not bid.`);
+        tender.winner = bidder;
+        tender.isOpen = false;
+      },
+    ),
+
+    eraseContact: command(
+      { role: "buyer", argument: z.object({ id: z.string() }) },
+      ({ tenders }, { id }, { callerName, erase }) => {
+        const tender = tenders.get(id);
+        if (tender?.buyer !== callerName) throw new Error("This is not your tender.");
+        if (tender.contact) erase(tender.contact);
+        delete tender.contact;
+      },
+    ),
   },
 });

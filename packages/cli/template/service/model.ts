@@ -1,16 +1,30 @@
 // The service's data and roles. Each part of the service gets its types from this model.
-import { collection, defineModel } from "destiny";
+import { attachment, collection, defineModel, sealed } from "destiny";
 import { z } from "zod";
 
+// Every organisation's server has all plain values, and the history keeps them for ever.
 export const title = z.string().trim().min(1).max(80);
-export const price = z.int().positive();
+
+// Attachments lie beside the history, so a command can erase them.
+export const terms = z.optional(attachment({ types: ["application/pdf"] }));
+export const contact = z.optional(attachment({ types: ["text/plain"], maxBytes: 1_000 }));
+
+// The page encrypts a sealed value for its readers. The service cannot read the value.
+export const Price = sealed("price", z.int().positive());
+export const readersOfPrice = (buyer: string, bidder: string) => [
+  { organisation: buyer, role: "buyer" },
+  { organisation: bidder, role: "seller" },
+];
 
 const Tender = z.object({
   title,
+  terms,
+  contact,
   buyer: z.string(),
   closesAt: z.number(),
   isOpen: z.boolean(),
-  bids: z.array(z.object({ bidder: z.string(), price })),
+  winner: z.string().optional(),
+  bids: z.array(z.object({ bidder: z.string(), price: Price })),
 });
 
 export const model = defineModel({

@@ -1,32 +1,55 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testService } from "destiny/testing";
+import { Price, readersOfPrice } from "./model.ts";
 import tenders from "./tenders.ts";
 
-test("bids are sealed until the deadline, and then the lowest comes first", async () => {
+function begin() {
   const tested = testService(tenders);
-  const acme = tested.user("ann", { organisation: "acme", roles: ["buyer", "seller"] });
+  const acme = tested.user("ann", { organisation: "acme", roles: ["buyer"] });
   const globex = tested.user("gus", { organisation: "globex", roles: ["seller"] });
-  const initech = tested.user("ida", { organisation: "initech", roles: ["seller"] });
-  const pricesForGlobex = async () => (await globex.newest())[0].bids.map((bid) => bid.price);
+  const initech = tested.user("ida", { organisation: "initech", roles: ["buyer", "seller"] });
+  const priceFor = (entry: string, readers = readersOfPrice("acme", "globex")) =>
+    tested.sealing(globex).seal(Price, 900, { entry, readers });
+  return { tested, acme, globex, initech, priceFor };
+}
 
+test("only buyer and bidder read a price, and the buyer awards", async () => {
+  const { tested, acme, globex, initech, priceFor } = begin();
   const id = await acme.open({ title: "40 pallets", minutes: 1 });
-  await globex.bid({ id, price: 900 });
-  await initech.bid({ id, price: 850 });
-  await assert.rejects(acme.bid({ id, price: 1 }), /your own tender/);
-  assert.deepEqual(await pricesForGlobex(), [900, null]);
+  await globex.bid({ id, price: await priceFor(id) });
 
-  tested.advance(60_000);
-  assert.deepEqual(await pricesForGlobex(), [850, 900]);
-  await assert.rejects(globex.bid({ id, price: 800 }), /not open/);
+  const [{ price }] = (await initech.newest())[0].bids;
+  assert.equal(await tested.sealing(acme).open(Price, price, { entry: id }), 900);
+  await assert.rejects(tested.sealing(initech).open(Price, price, { entry: id }), { code: "FORBIDDEN" });
+
+  await assert.rejects(initech.award({ id, bidder: "globex" }), /not your tender/);
+  await acme.award({ id, bidder: "globex" });
+  assert.equal((await globex.newest())[0].winner, "globex");
 });
 
-test("only a buyer invites bids, and only a seller bids", async () => {
-  const tested = testService(tenders);
-  const buyer = tested.user("ann", { organisation: "acme", roles: ["buyer"] });
-  const seller = tested.user("gus", { organisation: "globex", roles: ["seller"] });
+test("a bid needs a seller, the right readers and an open tender", async () => {
+  const { tested, acme, globex, priceFor } = begin();
+  const id = await acme.open({ title: "A crane", minutes: 1 });
+  const [price, hidden] = [
+    await priceFor(id),
+    await priceFor(id, [{ organisation: "globex", role: "seller" }]),
+  ];
 
-  await assert.rejects(seller.open({ title: "A crane", minutes: 1 }), { code: "FORBIDDEN" });
-  const id = await buyer.open({ title: "A crane", minutes: 1 });
-  await assert.rejects(buyer.bid({ id, price: 900 }), /needs the role "seller"/);
+  await assert.rejects(acme.bid({ id, price }), /needs the role "seller"/);
+  await assert.rejects(globex.bid({ id, price: hidden }), /must be for acme/);
+  tested.advance(60_000);
+  await assert.rejects(globex.bid({ id, price }), /not open/);
+});
+
+test("the buyer erases the contact person", async () => {
+  const { tested, acme, globex, initech } = begin();
+  const contact = await tested.attachments(acme).upload("Erika Example");
+  const id = await acme.open({ title: "A tug", minutes: 1, contact });
+  const read = () => tested.attachments(globex).download(contact).text();
+
+  await assert.rejects(initech.eraseContact({ id }), /not your tender/);
+  assert.equal(await read(), "Erika Example");
+  await acme.eraseContact({ id });
+  await assert.rejects(read(), { code: "NO_ATTACHMENT" });
 });

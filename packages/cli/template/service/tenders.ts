@@ -4,4 +4,11 @@ import { bidding } from "./bidding.ts";
 import { buying } from "./buying.ts";
 import { model } from "./model.ts";
 
-export default defineService({ name: "tenders", ...model.join(buying, bidding) });
+export default defineService({
+  name: "tenders",
+  ...model.join(buying, bidding),
+  attachments: {
+    mayUpload: (_state, _file, { roles }) => roles.includes("buyer"),
+    mayDownload: (_state, _file, { roles }) => roles.includes("buyer") || roles.includes("seller"),
+  },
+});

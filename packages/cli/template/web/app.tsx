@@ -28,7 +28,7 @@ export function App({ session }: { session: SignIn }) {
               Sign out
             </button>
           </div>
-          <Tenders db={db} roles={user.roles} />
+          <Tenders db={db} user={user} />
         </>
       )}
     </>

@@ -1,7 +1,7 @@
 import { DestinyError } from "destiny/browser";
 import { type ReactNode, type SubmitEvent, useState, useTransition } from "react";
 
-type Props = { button: string; send: (fields: FormData) => Promise<unknown>; children: ReactNode };
+type Props = { button: string; send: (fields: FormData) => Promise<unknown>; children?: ReactNode };
 
 /** A form that waits for a call, and shows the call's error. */
 export function Form({ button, send, children }: Props) {
@@ -18,7 +18,7 @@ export function Form({ button, send, children }: Props) {
   return (
     <form onSubmit={submit}>
       {children}
-      <button type="submit" disabled={isPending}>
+      <button type="submit" className={children ? undefined : "quiet"} disabled={isPending}>
         {isPending ? "Waiting…" : button}
       </button>
       {error && <p role="alert">{describe(error)}</p>}

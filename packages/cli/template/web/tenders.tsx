@@ -1,33 +1,19 @@
-import type { Connection } from "destiny/browser";
-import { useSyncExternalStore } from "react";
+import type { Connection, SignedInUser } from "destiny/browser";
+import { useState, useSyncExternalStore } from "react";
 import tenders from "../service/tenders.ts";
 import { Form } from "./form.tsx";
-
-type Tender = Awaited<ReturnType<ReturnType<typeof tenders>["newest"]>>[number];
+import { Readers } from "./readers.tsx";
+import { TenderCard } from "./tender-card.tsx";
 
 /** The roles only decide which forms appear. The replicas check them for each call. */
-export function Tenders({ db, roles }: { db: Connection; roles: readonly string[] }) {
+export function Tenders({ db, user }: { db: Connection; user: SignedInUser }) {
   // A live query: React renders again whenever anybody's command changes the result.
   const newest = db.live(tenders).newest();
   const { status, value, error, isStale } = useSyncExternalStore(newest.subscribe, newest.getSnapshot);
 
-  const open = (fields: FormData) =>
-    tenders(db).open({ title: String(fields.get("title")), minutes: Number(fields.get("minutes")) });
-
   return (
     <>
-      {roles.includes("buyer") && (
-        <section>
-          <Form button="Invite bids" send={open}>
-            <label>
-              What do you want to buy? <input name="title" placeholder="40 pallets" maxLength={80} required />
-            </label>
-            <label className="short">
-              Minutes <input name="minutes" type="number" step="any" defaultValue={2} required />
-            </label>
-          </Form>
-        </section>
-      )}
+      {user.roles.includes("buyer") && <NewTender db={db} />}
       {isStale && <p role="status">The cluster cannot be reached, so this list may be out of date.</p>}
       {status === "loading" && <p>Loading…</p>}
       {error && <p role="alert">{error.message}</p>}
@@ -35,38 +21,45 @@ export function Tenders({ db, roles }: { db: Connection; roles: readonly string[
         <p>No tenders yet. A buyer invites bids, and the sellers of other organisations bid.</p>
       )}
       {value?.map((tender) => (
-        <TenderCard key={tender.id} db={db} tender={tender} mayBid={roles.includes("seller")} />
+        <TenderCard key={tender.id} db={db} user={user} tender={tender} />
       ))}
+      <Readers />
     </>
   );
 }
 
-function TenderCard({ db, tender, mayBid }: { db: Connection; tender: Tender; mayBid: boolean }) {
-  const { id, title, buyer, closesAt, isOpen, isMine, bids } = tender;
-  const bid = (fields: FormData) => tenders(db).bid({ id, price: Number(fields.get("price")) });
+function NewTender({ db }: { db: Connection }) {
+  const [progress, onProgress] = useState<{ bytes: number; total: number }>();
+
+  async function open(fields: FormData) {
+    const [file, person] = [fields.get("terms") as File, String(fields.get("contact")).trim()];
+    if (file.name && file.type !== "application/pdf") throw new Error(`${file.name} is not a PDF file.`);
+    // The bytes go to the replicas first, and the command gets only their references.
+    const [terms, contact] = await Promise.all([
+      file.name ? db.upload(file, { onProgress }).finally(() => onProgress(undefined)) : undefined,
+      person ? db.upload(person) : undefined,
+    ]);
+    const [title, minutes] = [String(fields.get("title")), Number(fields.get("minutes"))];
+    await tenders(db).open({ title, minutes, terms, contact });
+  }
 
   return (
     <section>
-      <h2>{title}</h2>
-      <p>
-        For {buyer} · {isOpen ? "closes" : "closed"} {new Date(closesAt).toLocaleString()}
-        {bids.length === 0 && " · no bids"}
-      </p>
-      <ul>
-        {bids.map(({ bidder, price }, place) => (
-          <li key={bidder}>
-            {bidder} {!isOpen && place === 0 && <mark>wins</mark>}{" "}
-            <b>{price?.toLocaleString() ?? "sealed"}</b>
-          </li>
-        ))}
-      </ul>
-      {isOpen && !isMine && mayBid && (
-        <Form button="Bid" send={bid}>
-          <label>
-            Your price <input name="price" type="number" min={1} required />
-          </label>
-        </Form>
-      )}
+      <Form button="Invite bids" send={open}>
+        <label className="long">
+          What do you want to buy? <input name="title" placeholder="40 pallets" maxLength={80} required />
+        </label>
+        <label className="short">
+          Minutes <input name="minutes" type="number" step="any" defaultValue={2} required />
+        </label>
+        <label>
+          Contact person (optional) <input name="contact" maxLength={200} />
+        </label>
+        <label>
+          Terms as PDF (optional) <input name="terms" type="file" accept="application/pdf" />
+        </label>
+      </Form>
+      {progress && <progress value={progress.bytes} max={progress.total} />}
     </section>
   );
 }
