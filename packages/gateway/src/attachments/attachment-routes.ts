@@ -24,7 +24,7 @@ import { addressOf } from "../http/trusted-proxies.ts";
 import { allowSlowBody } from "./slow-bodies.ts";
 
 /** The bytes of the transfers that one address may have under way. Uploads wait in temporary files. */
-const UNDER_WAY_BYTES_MAX = 4 * ATTACHMENT_LIMITS.bytesMax;
+const UNDER_WAY_BYTES_MAX = 416 * 1_048_576;
 /** A transfer counts as at least this much, which covers its buffers. */
 const CHARGE_BYTES_MIN = 4 * 1_048_576;
 const STALL_MILLIS = 30_000;
