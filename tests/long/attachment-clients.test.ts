@@ -62,7 +62,9 @@ test("refusals and mistakes have their codes, and leave no file", async () => {
   expect(await codeOf(db.download(undefined as never).blob())).toBe("BAD_ARGUMENT");
   expect(await codeOf(db.upload("x", { type: "pdf" }))).toBe("BAD_ARGUMENT");
   expect(await codeOf(db.upload(Readable.from(["text"])))).toBe("BAD_ARGUMENT");
-  await expect(db.upload(new ReadableStream(), { signal: AbortSignal.timeout(1) })).rejects.toThrow("timeout");
+  await expect(db.upload(new ReadableStream(), { signal: AbortSignal.timeout(1) })).rejects.toThrow(
+    "timeout",
+  );
   await expect(add("Ann Smith" as never)).rejects.toThrow("Nothing was sent");
   await folder(db).erase(file.attachment);
   await expect.poll(() => codeOf(db.download(file).blob()), { timeout: 20_000 }).toBe("NO_ATTACHMENT");
@@ -83,7 +85,9 @@ test("a sealed attachment opens for its readers, also added ones, and only under
   expect(BYTES.equals(execFileSync("age", ["-d", "-i", pathOf("sealing/acme.key")], { input }))).toBe(true);
   expect(await codeOf(gus.download(offer).blob())).toBe("FORBIDDEN");
   expect(await codeOf(db.download(offer, { expect: { entry: "8" } }).blob())).toBe("BAD_SEALED_VALUE");
-  expect(await codeOf(db.download({ ...offer, label: { ...label, entry: "8" } }).blob())).toBe("BAD_SEALED_VALUE");
+  expect(await codeOf(db.download({ ...offer, label: { ...label, entry: "8" } }).blob())).toBe(
+    "BAD_SEALED_VALUE",
+  );
   const grant = await db.grantAttachment(offer, { entry: "7", readers: [{ organisation: "globex" }] });
   const shared = await folder(db).share({ id: offer.attachment, grant });
   expect(BYTES.equals(await gus.download(shared).bytes())).toBe(true);
@@ -93,27 +97,47 @@ test("the command line uploads and downloads a sealed file", async () => {
   writeFileSync(pathOf("offer.PDF"), BYTES);
   const seal = ["--seal", "offer", "--entry", "7", "--reader", "acme:buyer"];
   const { stdout } = await destiny("upload", pathOf("offer.PDF"), ...seal, ...flags());
-  expect(JSON.parse(stdout)).toMatchObject({ type: "application/pdf", label: { readers: [{ role: "buyer" }] } });
+  expect(JSON.parse(stdout)).toMatchObject({
+    type: "application/pdf",
+    label: { readers: [{ role: "buyer" }] },
+  });
   await folder(db).offer(JSON.parse(stdout));
-  expect(await destiny("download", stdout, "--out", pathOf("copy"), ...withKey())).toMatchObject({ code: 0, stderr: "" });
+  expect(await destiny("download", stdout, "--out", pathOf("copy"), ...withKey())).toMatchObject({
+    code: 0,
+    stderr: "",
+  });
   expect(BYTES.equals(readFileSync(pathOf("copy")))).toBe(true);
 });
 
-test.each([false, true])("a disclosure proves the content, and a changed one does not (sealed: %s)", async (isSealed) => {
-  const file = await db.upload(BYTES, { ...(isSealed && { seal: SEAL }) });
-  const receipt = await folder(db)[isSealed ? "offer" : "add"](file as SealedAttachment).withReceipt();
-  const evidence = Buffer.from(await db.discloseAttachment(file, receipt).bytes());
-  const verify = async (bytes: Uint8Array) => {
-    writeFileSync(pathOf("evidence"), bytes);
-    return (await destiny("verify", pathOf("evidence"), "--dir", cluster.directory, "--out", pathOf(file.attachment))).code;
-  };
-  expect(await verify(evidence)).toBe(0);
-  const [inId, inKey] = [50, 130];
-  for (const at of [inId, ...(isSealed ? [inKey] : []), evidence.length - 1])
-    expect(await verify(evidence.with(at, evidence[at] === 48 ? 49 : 48))).toBe(1);
-  expect(await verify(evidence.subarray(0, -1))).toBe(1);
-  expect(BYTES.equals(readFileSync(pathOf(file.attachment)))).toBe(true);
-});
+test.each([false, true])(
+  "a disclosure proves the content, and a changed one does not (sealed: %s)",
+  async (isSealed) => {
+    const file = await (isSealed ? db.upload(BYTES, { seal: SEAL }) : db.upload(BYTES));
+    const receipt = await folder(db)
+      [isSealed ? "offer" : "add"](file as SealedAttachment)
+      .withReceipt();
+    const evidence = Buffer.from(await db.discloseAttachment(file, receipt).bytes());
+    const verify = async (bytes: Uint8Array) => {
+      writeFileSync(pathOf("evidence"), bytes);
+      return (
+        await destiny(
+          "verify",
+          pathOf("evidence"),
+          "--dir",
+          cluster.directory,
+          "--out",
+          pathOf(file.attachment),
+        )
+      ).code;
+    };
+    expect(await verify(evidence)).toBe(0);
+    const [inId, inKey] = [50, 130];
+    for (const at of [inId, ...(isSealed ? [inKey] : []), evidence.length - 1])
+      expect(await verify(evidence.with(at, evidence[at] === 48 ? 49 : 48))).toBe(1);
+    expect(await verify(evidence.subarray(0, -1))).toBe(1);
+    expect(BYTES.equals(readFileSync(pathOf(file.attachment)))).toBe(true);
+  },
+);
 
 test("gateways transfer for HTTP callers, and the manual's nginx passes a large sealed upload", async () => {
   const nginx = await startNginx("localhost", (port, files) =>

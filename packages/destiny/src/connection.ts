@@ -7,10 +7,10 @@ import { checkOptionNames } from "@destiny/core/kernel/options";
 import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/key-value/key-value";
 import { encodePutCommand } from "@destiny/core/key-value/plain-operations";
 import type { SealedSchema } from "@destiny/core/service/calling/sealed";
+import type { SealedAttachment } from "@destiny/core/service/calling/sealed-attachment";
 import type { DefinedService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { ExpectedLabel, Sealed, SealedGrant } from "@destiny/core/service/values/declared/sealed-value";
-import type { SealedAttachment } from "@destiny/core/service/calling/sealed-attachment";
 import type { Attachment } from "@destiny/core/wire/attachments";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
@@ -225,10 +225,7 @@ export class Connection extends Store implements Sealing {
   }
 
   /** Lets further readers open a sealed attachment, once a command has passed the grant to `addReaders`. */
-  grantAttachment(
-    reference: SealedAttachment,
-    options: SealOptions,
-  ): Promise<SealedGrant> {
+  grantAttachment(reference: SealedAttachment, options: SealOptions): Promise<SealedGrant> {
     return grantAttachment(this.#transport, reference, options);
   }
 

@@ -237,17 +237,19 @@ function describe(error: unknown): Described | undefined {
     return [USER_CODES[error.reason] ?? "BAD_CERTIFICATE", "", error.sent];
   if (error instanceof AttachmentError) return [ATTACHMENT_CODES[error.reason], ""];
   if (error instanceof RemovedError) return ["NOT_ADMITTED", "", true];
-  if (error instanceof DeadlineError) {
-    return error.sent
-      ? ["TIMEOUT", ". The command may have executed, or may yet: read before you repeat it", true]
-      : ["TIMEOUT", ". It was not sent: try again"];
-  }
+  if (error instanceof DeadlineError) return describeLate(error);
   if (error instanceof RefusedError) return describeRefused(error);
   if (error instanceof UnlistedError) return describeRefused({ code: RefusalCode.NotAdmitted });
   if (error instanceof ReadRefusedError) return [READ_CODES.get(error.code) ?? "REFUSED", ""];
   if (error instanceof OperationFailedError) return describeFailed(error);
   if (error instanceof SealedError) return [SEALED_CODES[error.reason], ""];
   return OTHERS.find(([type]) => error instanceof type)?.[1];
+}
+
+function describeLate({ sent }: DeadlineError): Described {
+  return sent
+    ? ["TIMEOUT", ". The command may have executed, or may yet: read before you repeat it", true]
+    : ["TIMEOUT", ". It was not sent: try again"];
 }
 
 function describeFailed({ code }: OperationFailedError): Described {

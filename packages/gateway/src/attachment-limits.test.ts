@@ -48,7 +48,12 @@ test.each([1_000, 9_000_000])("an upload that trickles or has no end loses its c
 
 test("the pages of an address have a share of the relayed bytes, which ends with their connections", async () => {
   const relay = new RelayedTransfers((_, __, signal) => once(signal, "abort").then(() => Promise.reject()));
-  const ticket = { kind: "get", id: "i".repeat(32), key: "k".repeat(32), signature: new Uint8Array(64) } as const;
+  const ticket = {
+    kind: "get",
+    id: "i".repeat(32),
+    key: "k".repeat(32),
+    signature: new Uint8Array(64),
+  } as const;
   const get = encodeTransferRequest({ ...ticket, first: 0, count: 4, onward: [], bytes: new Uint8Array(0) });
   const statusOf = (bytes: Uint8Array) =>
     relay.pass(0, bytes, new PassThrough().destroy(), "127.0.0.1").catch(({ status }) => status);

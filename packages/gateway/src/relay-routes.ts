@@ -1,5 +1,5 @@
-import { discard } from "@destiny/client/attachments/discard";
 import type { IncomingMessage } from "node:http";
+import { discard } from "@destiny/client/attachments/discard";
 import { TRANSFER_BYTES_MAX, TRANSFER_PATH } from "@destiny/client/attachments/transfer-messages";
 import { RELAY_SOCKET } from "@destiny/core/wire/clients/relayed";
 import type { WebSocket } from "ws";

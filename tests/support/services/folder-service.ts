@@ -1,14 +1,25 @@
-import { type Attachment, attachment, command, defineService, type SealedAttachment, sealedAttachment } from "destiny";
+import {
+  type Attachment,
+  attachment,
+  command,
+  defineService,
+  type SealedAttachment,
+  sealedAttachment,
+} from "destiny";
 import { z } from "zod";
 
 /** A sealed attachment of the entry "7". */
 export const Offer = sealedAttachment("offer");
 
 /** Keeps attachments, and gives them to every client but those named "rival". */
+// biome-ignore lint/style/noDefaultExport: replicas load the default export.
 export default defineService({
   name: "folder",
   rules: "0.7",
-  initial: () => ({ files: {} as Record<string, Attachment>, offers: {} as Record<string, SealedAttachment> }),
+  initial: () => ({
+    files: {} as Record<string, Attachment>,
+    offers: {} as Record<string, SealedAttachment>,
+  }),
   attachments: {
     mayDownload: (_state, _file, { callerName }) => callerName !== "rival",
     mayUpload: (_state, _file, { callerName }) => callerName !== "rival",

@@ -1,5 +1,5 @@
-import { Failure } from "../output/failure.ts";
 import type { TransferOptions } from "destiny";
+import { Failure } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { invocation } from "../output/invocation.ts";
 import { inMegabytes } from "../output/print.ts";

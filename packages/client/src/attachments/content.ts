@@ -30,7 +30,10 @@ export async function* chunksOf(content: Content): AsyncGenerator<Uint8Array> {
 }
 
 /** Leaves no garbage: a chunk is valid until the next one is asked for. */
-export async function* lentChunksOf({ size, read }: Content, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+export async function* lentChunksOf(
+  { size, read }: Content,
+  signal?: AbortSignal,
+): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < size; at += READ_BYTES) {
     signal?.throwIfAborted();
     const chunk = await read(at, Math.min(size, at + READ_BYTES));

@@ -28,7 +28,10 @@ function statedLength(bytes: Uint8Array): number | undefined {
   return stated !== null && bytes.length === PADDED_BYTES ? Number(stated[1]) : undefined;
 }
 
-async function* replacingShort(parts: AsyncIterable<Uint8Array>, replace: (whole: Uint8Array) => Uint8Array): AsyncGenerator<Uint8Array> {
+async function* replacingShort(
+  parts: AsyncIterable<Uint8Array>,
+  replace: (whole: Uint8Array) => Uint8Array,
+): AsyncGenerator<Uint8Array> {
   const start = new Writer();
   for await (const part of parts) {
     if (start.length > PADDED_BYTES) yield part;

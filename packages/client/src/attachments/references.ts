@@ -18,8 +18,8 @@ import { sealGrant } from "../sealed/values.ts";
 import type { AttachmentClient, TransferOptions } from "./attachment-client.ts";
 import { AttachmentError } from "./attachment-error.ts";
 import { type Content, chunksOf, partsOf, streamOf } from "./content.ts";
-import { padded, unpadded } from "./padding.ts";
 import { spool } from "./local-files.ts";
+import { padded, unpadded } from "./padding.ts";
 
 /** The way to a cluster's attachments, and to the keys of sealed ones. */
 export interface AttachmentAccess {
@@ -48,7 +48,9 @@ export async function uploadSource(
   checkUpload("size" in source ? source.size : 0, type);
   const sealed = seal && (await labelAndKeys(seal, access.sealing));
   const plain = "size" in source ? chunksOf(source) : limited(source);
-  const stored = sealed ? limited(partsOf(await sealStream(streamOf(padded(plain)), ...sealed), signal)) : plain;
+  const stored = sealed
+    ? limited(partsOf(await sealStream(streamOf(padded(plain)), ...sealed), signal))
+    : plain;
   const content = "size" in source && !sealed ? source : await spool(stored);
   try {
     const { id, size } = await access.attachments.upload(content, type, options);
@@ -100,7 +102,7 @@ export function isReference(value: unknown): value is Reference {
   const { attachment, size, type, label } = Object(value);
   const isSize = Number.isInteger(size) && size >= 0 && size <= ATTACHMENT_LIMITS.bytesMax;
   const isId = typeof attachment === "string" && /^[0-9a-f]{64}$/.test(attachment);
-  return (isId && isSize && typeof type === "string" && (label === undefined || isAttachmentLabel(label)));
+  return isId && isSize && typeof type === "string" && (label === undefined || isAttachmentLabel(label));
 }
 
 /** Returns the value if it has the form of a reference. Otherwise throws an {@link AttachmentError}. */
@@ -123,13 +125,25 @@ export async function* downloadReference(
 }
 
 /** Decrypts the stored bytes of a sealed attachment. */
-export async function* openStored(stored: AsyncIterable<Uint8Array>, label: SealedLabel, opener: KeyOpener): AsyncGenerator<Uint8Array> {
+export async function* openStored(
+  stored: AsyncIterable<Uint8Array>,
+  label: SealedLabel,
+  opener: KeyOpener,
+): AsyncGenerator<Uint8Array> {
   yield* unpadded(partsOf(await openStream(streamOf(stored), label, opener)));
 }
 
 /** Downloads only the header of a sealed attachment. */
-export function fileKeyOfReference(access: AttachmentAccess, { label, ...plain }: Required<Reference>, options: TransferOptions): Promise<Uint8Array> {
-  return fileKeyOfStream(streamOf(downloadReference(access, plain, options)), label, openerOf(access.sealing));
+export function fileKeyOfReference(
+  access: AttachmentAccess,
+  { label, ...plain }: Required<Reference>,
+  options: TransferOptions,
+): Promise<Uint8Array> {
+  return fileKeyOfStream(
+    streamOf(downloadReference(access, plain, options)),
+    label,
+    openerOf(access.sealing),
+  );
 }
 
 /** Seals the key of a sealed attachment for further readers. */

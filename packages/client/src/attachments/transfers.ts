@@ -1,8 +1,8 @@
-import { discard } from "./discard.ts";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { Writer } from "@destiny/core/wire/writer";
 import { Countdown } from "@destiny/system/time/running-time";
+import { discard } from "./discard.ts";
 import {
   CHUNK_BYTES,
   FalseBytesError,

@@ -1,5 +1,4 @@
 import { discloseReference } from "@destiny/client/attachments/attachment-disclosure";
-import type { Receipt } from "@destiny/client/evidence/receipt";
 import {
   blobOf,
   contentOfBlob,
@@ -17,6 +16,7 @@ import {
   type Reference,
   uploadSource,
 } from "@destiny/client/attachments/references";
+import type { Receipt } from "@destiny/client/evidence/receipt";
 import { SealedError } from "@destiny/client/sealed/sealed-error";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { mismatchOf, type SealedGrant } from "@destiny/core/service/values/declared/sealed-value";
@@ -80,8 +80,11 @@ export function download(
 
 /** As `Connection.discloseAttachment`. */
 export function discloseAttachment(transport: Transport, reference: Reference, receipt: Receipt): Download {
-  const fetch: typeof downloadReference = (access, _, options) => discloseReference(access, reference, receipt, options);
-  return downloadOf({ ...reference, type: UNKNOWN_TYPE }, () => partsOfReference(transport, reference, {}, fetch));
+  const fetch: typeof downloadReference = (access, _, options) =>
+    discloseReference(access, reference, receipt, options);
+  return downloadOf({ ...reference, type: UNKNOWN_TYPE }, () =>
+    partsOfReference(transport, reference, {}, fetch),
+  );
 }
 
 function downloadOf(reference: Reference, parts: () => AsyncGenerator<Uint8Array>): Download {

@@ -13,6 +13,7 @@ import {
 import { attachmentsOf } from "@destiny/client/calls/client-attachments";
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { ATTACHMENT_LIMITS } from "@destiny/core/wire/attachments";
+import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
 import type { RouteContext } from "../backend/backend.ts";
 import { AddressShares } from "../http/address-shares.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
@@ -60,8 +61,7 @@ export async function attachmentRoute(
   try {
     return await (id === "" ? upload(request, access) : download(request, id, access));
   } catch (error) {
-    if (error instanceof AttachmentError)
-      throw ERRORS[error.reason](toSentence(error.message));
+    if (error instanceof AttachmentError) throw ERRORS[error.reason](toSentence(error.message));
     if (!(error instanceof OperationFailedError)) throw error;
     throw httpErrorOfOutcome({ ok: false, code: error.code, text: error.message });
   }
@@ -70,11 +70,13 @@ export async function attachmentRoute(
 /** Only a sealed attachment makes the gateway ask the cluster about its caller. */
 function sealingOf({ backend, deadlineMillis }: RouteContext): AttachmentAccess["sealing"] {
   const ask = backend.sealing?.bind(backend, deadlineMillis);
-  return ask && {
-    writer: async () => (await ask()).writer,
-    publicKeys: async () => (await ask()).publicKeys,
-    opener: { fileKeys: async (headers) => (await ask()).opener.fileKeys(headers) },
-  };
+  return (
+    ask && {
+      writer: async () => (await ask()).writer,
+      publicKeys: async () => (await ask()).publicKeys,
+      opener: { fileKeys: async (headers) => (await ask()).opener.fileKeys(headers) },
+    }
+  );
 }
 
 async function upload(request: IncomingMessage, access: AttachmentAccess): Promise<Answer> {
@@ -94,7 +96,7 @@ async function upload(request: IncomingMessage, access: AttachmentAccess): Promi
   const { signal, end } = begin(request, size);
   allowSlowBody(request, 2 * size);
   try {
-    const body = request.iterator({ destroyOnReturn: false });
+    const body = counted(request.iterator({ destroyOnReturn: false }));
     return json(
       await uploadSource(access, body, { type, seal, signal, timeoutMillis: STALL_MILLIS }),
       {},
@@ -130,7 +132,7 @@ async function download(
     const finish = response.end.bind(response);
     response.end = () => response.destroy();
     if (!first.done) response.write(first.value);
-    void pipeline(parts, response, { end: false })
+    void pipeline(counted(parts), response, { end: false })
       .then(
         () => finish(),
         () => response.destroy(),
@@ -165,6 +167,13 @@ function begin(request: IncomingMessage, bytes: number): { signal: AbortSignal; 
   };
   socket.once("close", end);
   return { signal: ended.signal, end };
+}
+
+async function* counted(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const part of parts) {
+    countSpentBuffers(part.length);
+    yield part;
+  }
 }
 
 function brokenOff(): HttpError {

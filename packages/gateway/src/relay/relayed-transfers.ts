@@ -3,6 +3,7 @@ import { CHUNK_BYTES } from "@destiny/client/attachments/object";
 import { decodeTransferRequest, type Exchange } from "@destiny/client/attachments/transfer-messages";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { unlessMalformed } from "@destiny/core/wire/reader";
+import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
 import { AddressShares } from "../http/address-shares.ts";
 import { HttpError, RETRY_HEADERS } from "../http/http-error.ts";
 
@@ -39,6 +40,7 @@ export class RelayedTransfers {
       socket.off("close", giveUp);
       clearTimeout(late);
       free();
+      countSpentBuffers(bytes);
     }
   }
 }

@@ -1,8 +1,10 @@
 import { createHash } from "node:crypto";
 import { openAsBlob, statSync } from "node:fs";
-import { looksLikeAttachmentDisclosure, openAttachmentDisclosure } from "@destiny/client/attachments/attachment-disclosure";
+import {
+  looksLikeAttachmentDisclosure,
+  openAttachmentDisclosure,
+} from "@destiny/client/attachments/attachment-disclosure";
 import { saveAs } from "@destiny/client/attachments/local-files";
-import { unlessUnwritable } from "../../client/transfer-progress.ts";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/evidence/receipt";
@@ -13,6 +15,7 @@ import { looksLikeExport, readExportFile } from "@destiny/operator/export/export
 import { parseJson } from "@destiny/system/files/read-json";
 import { readInput, readText } from "@destiny/system/files/read-text";
 import { Command } from "commander";
+import { unlessUnwritable } from "../../client/transfer-progress.ts";
 import { type ClientOptions, findCluster, withClusterOptions } from "../../cluster/find-cluster.ts";
 import { factsOfExport, rowsOfExport, withProgress } from "../../export/describe-export.ts";
 import { jsonOption } from "../../options/options.ts";
@@ -54,7 +57,10 @@ export function verifyCommand(): Command {
       "[file]",
       "the receipt, the proof or the export; - or none for a receipt or a proof on standard input",
     )
-    .option("--out <file>", "for the result of db.discloseAttachment(): write the proven content to this file")
+    .option(
+      "--out <file>",
+      "for the result of db.discloseAttachment(): write the proven content to this file",
+    )
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES);
   return withClusterOptions(command).action(verify);

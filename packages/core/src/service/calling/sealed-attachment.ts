@@ -2,7 +2,8 @@ import { ATTACHMENT_LIMITS, type Attachment } from "../../wire/attachments.ts";
 import { type DeclaredSchema, declaredSchema } from "../values/declared/declared-schema.ts";
 import {
   type ExpectedLabel,
-  isAttachmentLabel, SEALED_LIMITS,
+  isAttachmentLabel,
+  SEALED_LIMITS,
   type SealedGrant,
   type SealedReader,
 } from "../values/declared/sealed-value.ts";
