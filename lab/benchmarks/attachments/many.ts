@@ -18,16 +18,16 @@ const BATCH = 500;
 const SLOTS = 20;
 const [CHECKPOINTS, RESTARTS] = [15, 5];
 
-/** Compares a lone replica that has many attachments with one that has only their rows. The two take turns. */
+/** Compares a cluster that has many attachments with one that has only their rows. The two take turns. */
 export async function measureMany({ count }: Options): Promise<object> {
   const sides = [];
-  for (const name of ["rows", "attachments"]) {
-    const cluster = await startCluster(name, { replicas: 1 });
+  for (const name of ["attachments", "rows"]) {
+    const cluster = await startCluster(name);
     await fill(cluster, count, name === "attachments");
     // Both begin with new processes, because the uploads have warmed up more code.
     await checkpointMillis(cluster);
-    await cluster.stopReplica(0);
-    await cluster.startReplica(0);
+    for (const id of [0, 1, 2]) await cluster.stopReplica(id);
+    await cluster.start();
     const samples = { checkpointMillis: [], restartMillis: [], restartCpuMillis: [] };
     sides.push({ name, cluster, samples: samples as Record<keyof typeof samples, number[]> });
   }
@@ -35,10 +35,10 @@ export async function measureMany({ count }: Options): Promise<object> {
     for (const { cluster, samples } of sides) samples.checkpointMillis.push(await checkpointMillis(cluster));
   for (let round = 0; round < RESTARTS; round += 1)
     for (const { cluster, samples } of sides) {
-      await cluster.stopReplica(0);
-      samples.restartMillis.push(await millisOf(() => cluster.startReplica(0)));
+      await cluster.stopReplica(2);
+      samples.restartMillis.push(await millisOf(() => cluster.startReplica(2)));
       samples.restartCpuMillis.push(
-        1_000 * Number(resourceUse(cluster.processes.get(0)?.pid ?? 0)?.cpuSeconds),
+        1_000 * Number(resourceUse(cluster.processes.get(2)?.pid ?? 0)?.cpuSeconds),
       );
     }
   await Promise.all(sides.map(({ cluster }) => cluster.stop()));
@@ -54,7 +54,7 @@ async function fill(cluster: LocalCluster, count: number, hasAttachments: boolea
   const client = await connectClient({ cluster: cluster.description, seed: readClientKey(key) });
   const attach = async (texts: readonly string[]): Promise<void> => {
     const objects = await Promise.all(texts.map((text) => placeFile(cluster, text)));
-    await Promise.all(objects.map((each) => client.calls.execute(encodeAnnouncement(each), { resultBytesMax: 256 })));
+    await Promise.all(objects.map((each) => client.calls.execute(encodeAnnouncement(each), { resultBytesMax: 256, deadlineMillis: 60_000 })));
     const references = objects.map(({ id, ...rest }) => ({ attachment: toHex(id), ...rest })).reverse();
     await until("the attachments are taken", async () => files(db).keep(references).then(() => true), 50);
   };

@@ -15,7 +15,7 @@ export interface Options {
   readonly count: number;
 }
 
-/** Starts three replicas, or those of the plan. They end with this process. */
+/** Starts three replicas, which end with this process. */
 export async function startCluster(
   directory: string,
   plan: Partial<ClusterPlan> = {},
