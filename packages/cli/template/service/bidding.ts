@@ -19,8 +19,8 @@ export const bidding = model.part({
   },
 
   queries: {
-    // Everybody gets the sealed prices, and only their readers can open them.
+    // Everybody gets the sealed prices, and only their readers can open them. A result has room for about 250.
     newest: ({ tenders }) =>
-      [...tenders.entries({ reverse: true, limit: 20 })].map(([id, tender]) => ({ ...tender, id })),
+      [...tenders.entries({ reverse: true, limit: 10 })].map(([id, tender]) => ({ ...tender, id })),
   },
 });
