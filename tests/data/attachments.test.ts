@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeContent, type ObjectName } from "@destiny/client/attachments/object";
 import type { TicketKey } from "@destiny/client/attachments/transfer-messages";
@@ -17,6 +17,7 @@ import { followAndAudit } from "../support/clusters/audited.ts";
 import { succeeds } from "../support/clusters/operated-cluster.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
+import { filesWith } from "../support/files-with.ts";
 import { until } from "../support/until.ts";
 import files from "./files-service.ts";
 
@@ -53,8 +54,7 @@ function damage(path: string): void {
 }
 
 function filesWithName(): string[] {
-  const paths = readdirSync(beside(""), { recursive: true, encoding: "utf8" }).map(beside);
-  return paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(NAME));
+  return filesWith(NAME, beside(""));
 }
 
 function transfersOf(key: TicketKey): Transfers {

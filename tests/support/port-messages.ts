@@ -71,6 +71,7 @@ export const HTTP_PATHS: Table = {
       TOKEN_HOLDER,
       SAME,
     ],
+    ["/attachments /sealed/ /sealed/seal /sealed/open /sealed/grant", TOKEN_HOLDER, SAME],
     [
       "/relay",
       TOKEN_HOLDER,
@@ -161,7 +162,7 @@ export const TABLES: Readonly<Record<string, Table>> = {
     sources: ["gateway/src/sign-in/sign-in-routes.ts"],
     pattern: /step === "(\w+)"/g,
     rows: [
-      ["begin finish renew end", "a named client, with the key's signature", SAME],
+      ["begin finish renew end open", "a named client, with the key's signature", SAME],
       ["provider", "anybody", `${SAME}; only destiny dev serves it, on this machine`],
     ],
   },
