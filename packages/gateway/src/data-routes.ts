@@ -34,6 +34,7 @@ export function isDataPath(path: string): boolean {
     isStorePath(path) ||
     path === EVENTS_PATH ||
     ATTACHMENTS_PATH.test(path) ||
+    path.startsWith(SEALED_PREFIX) ||
     path.startsWith(SUBSCRIBE_PREFIX) ||
     path.startsWith(`${RECEIPTS_PATH}/`)
   );
