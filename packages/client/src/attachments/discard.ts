@@ -11,7 +11,8 @@ let closedPort: InstanceType<typeof MessageChannel>["port1"] | undefined;
  */
 export function discard({ buffer, length }: Uint8Array): void {
   if (length < BYTES_MIN || buffer.byteLength > length + SLACK_BYTES_MAX) return;
-  if ("transfer" in buffer) return void Object(buffer).transfer(0);
+  // In a replica on Node 20, the guard of the service defines this member as undefined.
+  if (typeof Object(buffer).transfer === "function") return void Object(buffer).transfer(0);
   // In Node 20, a closed port takes the buffer and drops it.
   if (closedPort === undefined) {
     closedPort = new MessageChannel().port1;
