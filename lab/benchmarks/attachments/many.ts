@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeContent } from "@destiny/client/attachments/object";
+import { connect as connectClient } from "@destiny/client/client";
 import { type Announcement, encodeAnnouncement } from "@destiny/core/wire/attachments";
+import { Control } from "@destiny/core/wire/clients/control-operations";
 import { toHex } from "@destiny/core/wire/hex";
 import { readClientKey } from "@destiny/node/configuration/key-files";
-import { connect as connectClient } from "@destiny/client/client";
-import { Control } from "@destiny/core/wire/clients/control-operations";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { resourceUse } from "@destiny/operator/local/resource-use";
 import { connect } from "destiny";
@@ -54,9 +54,20 @@ async function fill(cluster: LocalCluster, count: number, hasAttachments: boolea
   const client = await connectClient({ cluster: cluster.description, seed: readClientKey(key) });
   const attach = async (texts: readonly string[]): Promise<void> => {
     const objects = await Promise.all(texts.map((text) => placeFile(cluster, text)));
-    await Promise.all(objects.map((each) => client.calls.execute(encodeAnnouncement(each), { resultBytesMax: 256, deadlineMillis: 60_000 })));
+    await Promise.all(
+      objects.map((each) =>
+        client.calls.execute(encodeAnnouncement(each), { resultBytesMax: 256, deadlineMillis: 60_000 }),
+      ),
+    );
     const references = objects.map(({ id, ...rest }) => ({ attachment: toHex(id), ...rest })).reverse();
-    await until("the attachments are taken", async () => files(db).keep(references).then(() => true), 50);
+    await until(
+      "the attachments are taken",
+      async () =>
+        files(db)
+          .keep(references)
+          .then(() => true),
+      50,
+    );
   };
   for (let left = count; left > 0; left -= BATCH) {
     const ids = randomIds(Math.min(BATCH, left));
