@@ -5,6 +5,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { mendBugWhileWatched } from "../support/manual/daily-loop.ts";
 import { installedNode } from "../support/other-node.ts";
+import { LAST_RELEASE, releasedBuild } from "../support/releases/released-builds.ts";
 import { checksumOfPowers, POWERS_OF_NODE_20 } from "../support/services/powers.ts";
 import { LOADED, loadTypeScriptServices } from "../support/services/typescript-services.ts";
 import { Program, run } from "../support/shell.ts";
@@ -82,14 +83,15 @@ async function runProgram(path: string, node: string): Promise<void> {
   }
 }
 
+function packedFile(): string {
+  return join(clone, readdirSync(clone).find((name) => name.endsWith(".tgz")) ?? "no tarball");
+}
+
 beforeAll(async () => {
   await timed("git clone", () => run(folder, "git", "clone", "--quiet", ROOT, clone));
   await timed("npm pack", () => run(clone, "npm", "pack"));
-  const tarball = readdirSync(clone).find((name) => name.endsWith(".tgz")) ?? "no tarball";
   writeProgram(installed);
-  await timed("npm install of the tarball", () =>
-    run(installed, "npm", "install", join(clone, tarball), ZOD),
-  );
+  await timed("npm install of the tarball", () => run(installed, "npm", "install", packedFile(), ZOD));
 }, HANG_MILLIS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -125,6 +127,22 @@ test(
     writeFileSync(join(installed, "offer.ts"), shown("docs/services.md", "offer.ts"));
     writeFileSync(join(installed, "cluster-test.ts"), shown("docs/development.md", "cluster-test.ts"));
     expect(await run(installed, process.execPath, ...TYPESCRIPT, "cluster-test.ts")).toBe("open at 5\n");
+  },
+  HANG_MILLIS,
+);
+
+test(
+  "a project that the last release has created passes its tests and its type check, and builds its page",
+  async () => {
+    const released = join(await releasedBuild(LAST_RELEASE.commit), "bin/destiny.mjs");
+    await run(folder, process.execPath, released, "create", "earlier");
+    const project = join(folder, "earlier");
+    await run(project, "npm", "install", packedFile());
+    expect(await run(project, "node_modules/.bin/destiny", "--version")).toBe(
+      await run(installed, "node_modules/.bin/destiny", "--version"),
+    );
+    expect(await run(project, "npm", "test")).toMatch(/pass [1-9]/);
+    await run(project, "npm", "run", "build");
   },
   HANG_MILLIS,
 );

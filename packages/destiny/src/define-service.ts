@@ -14,6 +14,7 @@ import type {
   ConvertEach,
   RepairEach,
 } from "@destiny/core/service/collections/collection";
+import type { AccessKeys, NamingAccess } from "@destiny/core/service/defining/attachment-access";
 import {
   type AnyDefinition,
   buildService,
@@ -93,6 +94,7 @@ export function defineService<
   Names extends PropertyKey = never,
   Rules extends RulesName | undefined = undefined,
   const Role extends string = string,
+  Access extends AccessKeys = never,
 >(
   definition: CollectionsDefinition<
     Kinds,
@@ -104,9 +106,11 @@ export function defineService<
     Before,
     Schedulable<Names, Rules>,
     Rules,
-    Role
+    Role,
+    Access
   > &
-    Naming<Names, Rules>,
+    Naming<Names, Rules> &
+    NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds, Rules>>;
 export function defineService<
   State extends object,
@@ -119,6 +123,7 @@ export function defineService<
   Names extends PropertyKey = never,
   Rules extends RulesName | undefined = undefined,
   const Role extends string = string,
+  Access extends AccessKeys = never,
 >(
   definition: ServiceDefinition<
     State,
@@ -130,9 +135,11 @@ export function defineService<
     Before,
     Schedulable<Names, Rules>,
     Rules,
-    Role
+    Role,
+    Access
   > &
-    Naming<Names, Rules>,
+    Naming<Names, Rules> &
+    NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
   return callableService(definition);

@@ -2,6 +2,8 @@
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import {
+  type Attachment,
+  attachment,
   type ContextOf,
   collection,
   command,
@@ -12,7 +14,7 @@ import {
   query,
   type StateOf,
 } from "./index.ts";
-import { testService } from "./testing.ts";
+import { attachmentsOf, testService } from "./testing.ts";
 
 const model = defineModel({
   rules: "0.7",
@@ -89,4 +91,38 @@ test("mistakes in joining are named", () => {
   // @ts-expect-error: the role is misspelt
   const wrong = model.part({ commands: { count: command({ role: "clark" }, ({ stock }) => stock.size) } });
   expect(() => defineService({ name: "store", ...model.join(wrong) })).toThrow('the role "clark"');
+});
+
+test("a test can build the context of a model without attachments", () => {
+  const plain = defineModel({ rules: "0.7", initial: () => ({}) });
+  const part = plain.part({ commands: { who: (_state, _: null, context) => context.caller } });
+  const context: ContextOf<typeof plain> = {
+    ...{ caller: "ann", callerName: "acme", user: undefined, roles: [], now: 0, id: "", risingId: "" },
+    ...{ scheduled: false, random: () => 0, emit: () => undefined, schedule: () => "", cancel: () => true },
+  };
+  expect(part.commands.who({}, null, context)).toBe("ann");
+  defineService({
+    name: "plain",
+    rules: "0.7",
+    initial: () => ({}),
+    // @ts-expect-error: the service has no attachments
+    commands: { drop: command(z.null(), (_state, _, { erase }) => erase) },
+  });
+});
+
+test("the attachments of a model give its parts and helpers erase", async () => {
+  const filing = defineModel({
+    rules: "0.7",
+    roles: ["clerk"],
+    collections: { files: collection<Attachment>() },
+    attachments: { mayUpload: ({ files }, _file, { roles }) => files.size === 0 && roles.includes("clerk") },
+  });
+  const drop = (file: Attachment, { erase }: ContextOf<typeof filing>): boolean => erase(file);
+  const part = filing.part({
+    commands: { drop: command(attachment(), (_, file, context) => drop(file, context)) },
+  });
+  const tested = testService(defineService({ name: "files", ...filing.join(part) }));
+  const clerk = tested.user("cal", { roles: ["clerk"] });
+  expect(await clerk.drop(await attachmentsOf(clerk).upload("Ann"))).toBe(true);
+  await expect(attachmentsOf(tested.client("bo")).upload("Bo")).rejects.toMatchObject({ code: "FORBIDDEN" });
 });

@@ -108,13 +108,6 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
    */
   as(key: string): Calls<Commands> & Calls<Queries>;
   /**
-   * Seals and opens values as the caller that `client` or `user` has returned. Every organisation has a key. A user
-   * opens what its roles allow, and a client all that is for its name.
-   */
-  sealing(caller: object): Omit<Sealing, "disclose">;
-  /** Uploads and downloads as the caller that `client` or `user` has returned. */
-  attachments(caller: object): Pick<Connection, "upload" | "download" | "grantAttachment">;
-  /**
    * Moves the clock forward, runs each scheduled command that is due at its own time, and returns those
    * commands in order.
    */
@@ -168,8 +161,6 @@ function testedOn<Commands, Queries, Events, State>(
   service: Service<Commands, Queries, Events, State>,
 ): TestedService<Commands, Queries, Events, State> {
   return {
-    sealing: connectionOf,
-    attachments: connectionOf,
     upgrade(next, options) {
       checkOptionNames(options, UPGRADE_OPTIONS, badArgument);
       const steps = checkSteps(options?.steps);
@@ -222,10 +213,23 @@ function bind<Bound extends object>(service: (db: Connection) => Bound, transpor
   return calls;
 }
 
+/**
+ * Seals and opens values as the caller that `client` or `user` of `testService` has returned. Every organisation has a key. A user
+ * opens what its roles allow, and a client all that is for its name.
+ */
+export function sealingOf(caller: object): Omit<Sealing, "disclose"> {
+  return connectionOf(caller);
+}
+
+/** Uploads and downloads as the caller that `client` or `user` of `testService` has returned. */
+export function attachmentsOf(caller: object): Pick<Connection, "upload" | "download" | "grantAttachment"> {
+  return connectionOf(caller);
+}
+
 function connectionOf(caller: object): Connection {
   const db = connections.get(caller);
   if (db === undefined)
-    throw badArgument("sealing and attachments take what client() or user() has returned");
+    throw badArgument("sealingOf and attachmentsOf take what client() or user() of testService has returned");
   return db;
 }
 

@@ -32,4 +32,8 @@ export const model = defineModel({
   // Each organisation gives these roles to its own people.
   roles: ["buyer", "seller"],
   collections: { tenders: collection(Tender) },
+  attachments: {
+    mayUpload: (_state, _file, { roles }) => roles.includes("buyer"),
+    mayDownload: (_state, _file, { roles }) => roles.includes("buyer") || roles.includes("seller"),
+  },
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { testService } from "destiny/testing";
+import { attachmentsOf, sealingOf, testService } from "destiny/testing";
 import { Price, readersOfPrice } from "./model.ts";
 import tenders from "./tenders.ts";
 
@@ -10,18 +10,18 @@ function begin() {
   const globex = tested.user("gus", { organisation: "globex", roles: ["seller"] });
   const initech = tested.user("ida", { organisation: "initech", roles: ["buyer", "seller"] });
   const priceFor = (entry: string, readers = readersOfPrice("acme", "globex")) =>
-    tested.sealing(globex).seal(Price, 900, { entry, readers });
+    sealingOf(globex).seal(Price, 900, { entry, readers });
   return { tested, acme, globex, initech, priceFor };
 }
 
 test("only buyer and bidder read a price, and the buyer awards", async () => {
-  const { tested, acme, globex, initech, priceFor } = begin();
+  const { acme, globex, initech, priceFor } = begin();
   const id = await acme.open({ title: "40 pallets", minutes: 1 });
   await globex.bid({ id, price: await priceFor(id) });
 
   const [{ price }] = (await initech.newest())[0].bids;
-  assert.equal(await tested.sealing(acme).open(Price, price, { entry: id }), 900);
-  await assert.rejects(tested.sealing(initech).open(Price, price, { entry: id }), { code: "FORBIDDEN" });
+  assert.equal(await sealingOf(acme).open(Price, price, { entry: id }), 900);
+  await assert.rejects(sealingOf(initech).open(Price, price, { entry: id }), { code: "FORBIDDEN" });
 
   await assert.rejects(initech.award({ id, bidder: "globex" }), /not your tender/);
   await acme.award({ id, bidder: "globex" });
@@ -43,10 +43,10 @@ test("a bid needs a seller, the right readers and an open tender", async () => {
 });
 
 test("the buyer erases the contact person", async () => {
-  const { tested, acme, globex, initech } = begin();
-  const contact = await tested.attachments(acme).upload("Erika Example");
+  const { acme, globex, initech } = begin();
+  const contact = await attachmentsOf(acme).upload("Erika Example");
   const id = await acme.open({ title: "A tug", minutes: 1, contact });
-  const read = () => tested.attachments(globex).download(contact).text();
+  const read = () => attachmentsOf(globex).download(contact).text();
 
   await assert.rejects(initech.eraseContact({ id }), /not your tender/);
   assert.equal(await read(), "Erika Example");

@@ -7,8 +7,4 @@ import { model } from "./model.ts";
 export default defineService({
   name: "tenders",
   ...model.join(buying, bidding),
-  attachments: {
-    mayUpload: (_state, _file, { roles }) => roles.includes("buyer"),
-    mayDownload: (_state, _file, { roles }) => roles.includes("buyer") || roles.includes("seller"),
-  },
 });

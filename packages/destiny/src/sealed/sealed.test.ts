@@ -13,7 +13,7 @@ import {
   type StandardSchema,
   sealed,
 } from "../index.ts";
-import { testService } from "../testing.ts";
+import { sealingOf, testService } from "../testing.ts";
 
 const Price = sealed("price", z.int().positive());
 const readers = [{ organisation: "acme", role: "buyer" }, { organisation: "globex" }];
@@ -44,7 +44,7 @@ async function afterBid() {
   const acme = tested.user("ann", { organisation: "acme", roles: ["buyer"] });
   const globex = tested.user("gus", { organisation: "globex" });
   const initech = tested.user("ida", { organisation: "initech" });
-  const price = await tested.sealing(globex).seal(Price, 900, { entry, readers });
+  const price = await sealingOf(globex).seal(Price, 900, { entry, readers });
   await globex.bid({ id: entry, price });
   return { tested, acme, globex, initech, price };
 }
@@ -63,7 +63,7 @@ test("a service refuses a value of another writer, entry, field or role", async 
     await refused(
       globex.bid({
         id: entry,
-        price: await tested.sealing(globex).seal(Price, 900, { entry, readers: others }),
+        price: await sealingOf(globex).seal(Price, 900, { entry, readers: others }),
       }),
       "must be for acme (buyer) and globex",
     );
@@ -74,26 +74,24 @@ test("a service refuses a value of another writer, entry, field or role", async 
 test("a reader opens a value only where it belongs, also in another cluster", async () => {
   const { price } = await afterBid();
   const other = testService(tenders, { names: { acme: ["books"] } });
-  const db = other.sealing(other.client("books"));
+  const db = sealingOf(other.client("books"));
   expect(await db.open(Price, price, { entry, writer: "globex" })).toBe(900);
   const wrong = { code: "BAD_SEALED_VALUE" };
   await expect(db.open(Price, price, { entry: "8" })).rejects.toMatchObject(wrong);
   await expect(db.open(Price, price, { entry, writer: "initech" })).rejects.toMatchObject(wrong);
   await expect(db.open(sealed("tax", z.int()), price, { entry })).rejects.toMatchObject(wrong);
   await expect(db.open(Price, price, {} as never)).rejects.toThrow("open needs the option entry");
-  await expect(other.sealing(other.user("al")).open(Price, price, { entry })).rejects.toMatchObject({
+  await expect(sealingOf(other.user("al")).open(Price, price, { entry })).rejects.toMatchObject({
     code: "FORBIDDEN",
     message: "the price is sealed for acme (buyer) and globex",
   });
 });
 
 test("bad values do not break a reader's list", async () => {
-  const { tested, acme, initech, price } = await afterBid();
+  const { acme, initech, price } = await afterBid();
   const lax = sealed("price", z.any());
-  await expect(tested.sealing(initech).seal(Price, -1, { entry, readers })).rejects.toThrow(
-    "price: Too small",
-  );
-  const rubbish = await tested.sealing(initech).seal(lax, "cheap", { entry, readers });
+  await expect(sealingOf(initech).seal(Price, -1, { entry, readers })).rejects.toThrow("price: Too small");
+  const rubbish = await sealingOf(initech).seal(lax, "cheap", { entry, readers });
   for (const bad of [
     rubbish,
     { ...price, writer: "initech" },
@@ -101,7 +99,7 @@ test("bad values do not break a reader's list", async () => {
   ])
     await initech.bid({ id: entry, price: bad });
   const list = async () =>
-    (await acme.prices()).map((each) => tested.sealing(acme).tryOpen(Price, each, { entry }));
+    (await acme.prices()).map((each) => sealingOf(acme).tryOpen(Price, each, { entry }));
   const [first, second] = [await list(), await list()];
   const shown = (await Promise.all(first)).map(({ status, value }) => value ?? status);
   expect(shown).toEqual([900, "invalid", "invalid", "invalid"]);
@@ -109,8 +107,8 @@ test("bad values do not break a reader's list", async () => {
 });
 
 test("a value is no longer than its schema allows, whatever its label is", async () => {
-  const { tested, globex } = await afterBid();
-  const [db, Short] = [tested.sealing(globex), sealed("price", z.any())];
+  const { globex } = await afterBid();
+  const [db, Short] = [sealingOf(globex), sealed("price", z.any())];
   const long = await db.seal(sealed("price", z.any(), { maxBytes: 129 }), "x".repeat(127), {
     entry,
     readers,
@@ -122,18 +120,18 @@ test("a value is no longer than its schema allows, whatever its label is", async
 });
 
 test("only a reader adds a reader, and only so often", async () => {
-  const { tested, acme, initech, price } = await afterBid();
+  const { acme, initech, price } = await afterBid();
   const further = { entry, readers: [{ organisation: "initech" }] };
-  await expect(tested.sealing(initech).grant(Price, price, further)).rejects.toMatchObject({
+  await expect(sealingOf(initech).grant(Price, price, further)).rejects.toMatchObject({
     code: "FORBIDDEN",
   });
-  const grant = await tested.sealing(acme).grant(Price, price, further);
+  const grant = await sealingOf(acme).grant(Price, price, further);
   await expect(initech.share({ ...grant, writer: "initech" })).rejects.toThrow("initech is no reader");
   await expect(acme.share({ ...grant, entry: "8" })).rejects.toThrow("belongs to the entry");
   await acme.share(grant);
   const [shared = price] = await initech.prices();
   expect(Price.readersOf(shared)).toEqual([...readers, ...further.readers]);
-  expect(await tested.sealing(initech).open(Price, shared, { entry, writer: "globex" })).toBe(900);
+  expect(await sealingOf(initech).open(Price, shared, { entry, writer: "globex" })).toBe(900);
   for (let grants = 1; grants < 16; grants += 1) await acme.share(grant);
   await expect(acme.share(grant)).rejects.toThrow("16 grants");
 });

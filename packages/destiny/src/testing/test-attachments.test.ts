@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { type Attachment, attachment, collection, command, defineService, internal } from "../index.ts";
-import { testId, testService } from "../testing.ts";
+import { attachmentsOf, testId, testService } from "../testing.ts";
 
 const Pdf = attachment({ maxBytes: 10, types: ["application/pdf", "image/*"] });
 const folders = defineService({
@@ -29,10 +29,9 @@ const BANNED = testId("banned");
 function open() {
   const tested = testService(folders);
   const [ann, bob] = [tested.client("ann"), tested.client("bob")];
-  const upload = (text = "terms", type = "application/pdf") => tested.attachments(ann).upload(text, { type });
+  const upload = (text = "terms", type = "application/pdf") => attachmentsOf(ann).upload(text, { type });
   const read = (caller: object, file: Attachment) =>
-    tested
-      .attachments(caller)
+    attachmentsOf(caller)
       .download(file)
       .text()
       .catch(({ code }) => code);
@@ -46,7 +45,7 @@ test("the service decides who uploads and downloads, and a query takes nothing",
   await ann.add({ list: [file] });
   const callers = [ann, bob, tested.user("eve", { roles: ["auditor"] })];
   expect(await Promise.all(callers.map((each) => read(each, file)))).toEqual(["terms", "FORBIDDEN", "terms"]);
-  await expect(tested.attachments(tested.client("banned")).upload("x")).rejects.toMatchObject({
+  await expect(attachmentsOf(tested.client("banned")).upload("x")).rejects.toMatchObject({
     code: "FORBIDDEN",
   });
 });
@@ -94,7 +93,7 @@ test("a service without the member takes no uploads, and mistakes in it are name
   );
   const ann = tested.client("ann");
   expect(await ann.has()).toBe(false);
-  await expect(tested.attachments(ann).upload("x")).rejects.toThrow("lacks the member attachments");
+  await expect(attachmentsOf(ann).upload("x")).rejects.toThrow("lacks the member attachments");
   expect(() => defineService({ ...plain, attachments: {} })).toThrow('need rules: "0.7"');
   expect(() => defineService({ ...plain, rules: "0.7", attachments: { mayDownlaod: 1 } as never })).toThrow(
     "mayDownload",

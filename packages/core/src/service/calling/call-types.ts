@@ -9,11 +9,14 @@ import type {
 } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
-/** The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown. */
+/**
+ * The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown.
+ * Tests build such objects, so a new member must depend on a new name in the union `Rules`.
+ */
 export type DefinedContext<Events, Names, Rules = "0.7", Role = string> = TypedScheduling &
   Pick<CallingUser<Role>, "0.7" extends Rules ? keyof CallingUser : never> &
   Pick<RisingId, "0.7" extends Rules ? keyof RisingId : never> &
-  Pick<Erasure, "0.7" extends Rules ? keyof Erasure : never> &
+  Pick<Erasure, "attachments" extends Rules ? keyof Erasure : never> &
   NamedCommandContext<Events, Names>;
 
 /** The context that a definition gives its queries. */

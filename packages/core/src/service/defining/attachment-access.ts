@@ -18,6 +18,17 @@ export interface AttachmentAccess<State, Context> {
   readonly mayUpload?: (state: State, file: Omit<Attachment, "attachment">, context: Context) => boolean;
 }
 
+/** The keys of a definition's member `attachments`. */
+export type AccessKeys = keyof AttachmentAccess<never, never>;
+
+/** Lets TypeScript infer {@link AccessKeys} before it checks any function. */
+export interface NamingAccess<Keys extends AccessKeys> {
+  readonly attachments?: { readonly [Key in Keys]?: unknown };
+}
+
+/** The `Rules` of a command's context, which has `erase` only if the definition has `attachments`. */
+export type RulesWith<Rules, Keys> = [Keys] extends [never] ? Rules : "0.7" | "attachments";
+
 const DEFAULTS = { mayUpload: true, mayDownload: false } as const;
 
 /** The internal queries for the member `attachments` of a definition. Throws a TypeError. */

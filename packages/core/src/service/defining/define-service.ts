@@ -40,7 +40,7 @@ import { contractAfter, inPlaceOf, withoutConversions } from "../versions/in-pla
 import { withReversions } from "../versions/reversion.ts";
 import { unchangedSince } from "../versions/routes.ts";
 import { checkSuccession, type ServiceVersion } from "../versions/versions.ts";
-import { attachmentQueries } from "./attachment-access.ts";
+import { type AccessKeys, attachmentQueries, type NamingAccess } from "./attachment-access.ts";
 import { declaredRoles } from "./declared-roles.ts";
 import type { AnyDefinition, CollectionsDefinition, Holding, ServiceDefinition } from "./definition.ts";
 import { describeService } from "./describe-service.ts";
@@ -95,6 +95,7 @@ export function defineService<
   Old = unknown,
   Before = unknown,
   Rules extends RulesName | undefined = undefined,
+  Access extends AccessKeys = never,
 >(
   definition: CollectionsDefinition<
     Kinds,
@@ -105,8 +106,10 @@ export function defineService<
     Old,
     Before,
     string,
-    Rules
-  > & { readonly rules?: Rules },
+    Rules,
+    string,
+    Access
+  > & { readonly rules?: Rules } & NamingAccess<Access>,
 ): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds, Rules>>;
 /**
  * Makes a service of functions over one state. Throws a TypeError for a definition that contradicts itself.

@@ -15,7 +15,7 @@ import type { DeclaredRefusal } from "../values/refusal.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import type { Compatibility, Signatures } from "../versions/from-previous.ts";
 import type { ServiceVersion } from "../versions/versions.ts";
-import type { AttachmentAccess } from "./attachment-access.ts";
+import type { AttachmentAccess, RulesWith } from "./attachment-access.ts";
 
 /** A version of a service whose functions get this state. */
 export interface Holding<State, Types = unknown> extends ServiceVersion {
@@ -26,8 +26,19 @@ export interface Holding<State, Types = unknown> extends ServiceVersion {
 }
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
-interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Rules, Role>
-  extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
+interface CommonDefinition<
+  State,
+  Commands,
+  Queries,
+  Events,
+  Founding,
+  Old,
+  Before,
+  Names,
+  Rules,
+  Role,
+  Access,
+> extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
    * The version of the service, `1` if absent. Raise the version when the same commands would lead to
@@ -69,7 +80,13 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
    */
   readonly allow?: readonly Resource[];
   readonly commands: Commands &
-    CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">, Names, Rules, NoInfer<Role>> &
+    CommandsOver<
+      NoInfer<State>,
+      EventsOf<NoInfer<Events>, "input">,
+      Names,
+      RulesWith<Rules, Access>,
+      NoInfer<Role>
+    > &
     Synchronous<Commands>;
   readonly queries?: Queries & QueriesOver<State, NoInfer<Rules>, NoInfer<Role>> & Synchronous<Queries>;
 }
@@ -95,7 +112,20 @@ export interface ServiceDefinition<
   Names = string,
   Rules = "0.7",
   Role = string,
-> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Rules, Role> {
+  Access = never,
+> extends CommonDefinition<
+    State,
+    Commands,
+    Queries,
+    Events,
+    Founding,
+    Old,
+    Before,
+    Names,
+    Rules,
+    Role,
+    Access
+  > {
   /**
    * The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside
    * `command(…)` and `query(…)`.
@@ -141,6 +171,7 @@ export interface CollectionsDefinition<
   Names = string,
   Rules = "0.7",
   Role = string,
+  Access = never,
 > extends CommonDefinition<
     Collections<Kinds, Rules>,
     Commands,
@@ -151,7 +182,8 @@ export interface CollectionsDefinition<
     Before,
     Names,
     Rules,
-    Role
+    Role,
+    Access
   > {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */

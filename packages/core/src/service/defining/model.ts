@@ -12,6 +12,7 @@ import type { CollectionKinds, Collections } from "../collections/collection.ts"
 import type { RulesName } from "../interface/service-rules.ts";
 import { countSize } from "../values/function-guard.ts";
 import { SIZE_STEPS } from "../values/work.ts";
+import type { AccessKeys, AttachmentAccess, NamingAccess, RulesWith } from "./attachment-access.ts";
 
 /** Some of a service's commands and queries. */
 export interface ServicePart<Commands = object, Queries = object> {
@@ -79,15 +80,29 @@ interface CommonMembers<Events, Rules, Role> {
   readonly roles?: readonly Role[];
 }
 
-type ModelOf<Stored, State, Events, Rules, Role> = Model<
-  Stored & CommonMembers<Events, Rules, Role>,
+interface AccessMember<State, Rules, Role> {
+  /** As in `defineService`. It gives the commands of all parts `context.erase`. */
+  readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Rules, Role>>>;
+}
+
+type ModelOf<Stored, State, Events, Rules, Role, Access> = Model<
+  Stored &
+    CommonMembers<Events, Rules, Role> &
+    ([Access] extends [never] ? unknown : Required<AccessMember<State, Rules, Role>>),
   State,
   EventsOf<Events, "input">,
-  Rules,
+  RulesWith<Rules, Access>,
   Role
 >;
 
-const MODEL_NAMES = { rules: true, roles: true, events: true, collections: true, initial: true } as const;
+const MODEL_NAMES = {
+  rules: true,
+  roles: true,
+  events: true,
+  collections: true,
+  initial: true,
+  attachments: true,
+} as const;
 const PART_NAMES = { commands: true, queries: true } as const;
 
 /**
@@ -99,18 +114,24 @@ export function defineModel<
   Rules extends RulesName,
   Events extends EventKinds = EventKinds,
   const Role extends string = string,
+  Access extends AccessKeys = never,
 >(
-  members: { readonly collections: Kinds } & CommonMembers<Events, Rules, Role>,
-): ModelOf<{ readonly collections: Kinds }, Collections<Kinds, Rules>, Events, Rules, Role>;
+  members: { readonly collections: Kinds } & CommonMembers<Events, Rules, Role> &
+    AccessMember<Collections<Kinds, Rules>, Rules, Role> &
+    NamingAccess<Access>,
+): ModelOf<{ readonly collections: Kinds }, Collections<Kinds, Rules>, Events, Rules, Role, Access>;
 export function defineModel<
   State extends object,
   Rules extends RulesName,
   Founding = unknown,
   Events extends EventKinds = EventKinds,
   const Role extends string = string,
+  Access extends AccessKeys = never,
 >(
-  members: { readonly initial: (founding: Founding) => State } & CommonMembers<Events, Rules, Role>,
-): ModelOf<{ readonly initial: (founding: Founding) => State }, State, Events, Rules, Role>;
+  members: { readonly initial: (founding: Founding) => State } & CommonMembers<Events, Rules, Role> &
+    AccessMember<State, Rules, Role> &
+    NamingAccess<Access>,
+): ModelOf<{ readonly initial: (founding: Founding) => State }, State, Events, Rules, Role, Access>;
 export function defineModel(members: object): object {
   countSize(SIZE_STEPS.definition);
   checkOptionNames(members, MODEL_NAMES, (message) => new TypeError(`defineModel: ${message}`));
