@@ -54,6 +54,14 @@ test("a program opens with its organisation's key, and adds a reader", async () 
   expect(await globex.open(Price, await bids(globex).price(entry), { entry })).toBe(PRICE);
 });
 
+test("a program seals with a client.json from which an earlier release has dropped the keys", async () => {
+  const description = JSON.parse(readFileSync(join(cluster.directory, "client.json"), "utf8"));
+  const file = saved("earlier.json", { ...description, sealingKeys: undefined });
+  const db = await connect(file, { key: cluster.keyFile("globex") });
+  const value = await db.seal(Price, 5, { entry, readers }).finally(() => db.close());
+  expect(await acme.open(Price, value, { entry })).toBe(5);
+});
+
 test("the module for pages seals under its key's name, and opens nothing without a sign-in", async () => {
   const page = await import(BROWSER);
   const description = JSON.parse(readFileSync(join(cluster.directory, "client.json"), "utf8"));

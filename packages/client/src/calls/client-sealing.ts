@@ -6,7 +6,8 @@ import { toHex } from "@destiny/core/wire/hex";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
 import { DeadlineError, RemovedError } from "../client-errors.ts";
-import { sealingKeysOf } from "../cluster-description.ts";
+import { type ClusterDescription, sealingKeysOf } from "../cluster-description.ts";
+import type { PublicKeys } from "../sealed/age-file.ts";
 import { batching, type KeyOpener } from "../sealed/key-opener.ts";
 import type { SealingAccess } from "../sealed/sealing-access.ts";
 import { callerOf } from "../users/client-key.ts";
@@ -15,6 +16,13 @@ import { holderOf } from "./key-holder.ts";
 
 /** An idle client may have missed an epoch, and seals with a replaced key for at most this long. */
 const FRESH_MILLIS = 60_000;
+
+/** The answer to a read of the topic `Sealing`, which is sent as JSON. */
+export interface SealingAnswer extends Pick<ClusterDescription, "sealingKeys"> {
+  readonly functions: SealedFunction[];
+}
+
+const answers = new WeakMap<ClusterDescription, SealingAnswer>();
 
 interface SealingOptions {
   readonly opener?: KeyOpener | undefined;
@@ -54,20 +62,29 @@ export function sealingAccessOf(
     functions: async () =>
       isInForce?.() === false || client.cluster.replyScheme.kind === "plain"
         ? []
-        : readFunctions(client, timeoutMillis),
+        : (await readSealing(client, timeoutMillis)).functions,
     async writer() {
       const found = (await holder(FRESH_MILLIS)) ?? toHex(callerOf(client.key));
       return typeof found === "string" ? found : found.organisation;
     },
     async publicKeys(organisations = []) {
-      const known = sealingKeysOf(client.cluster);
+      const known = sealingKeysOf(answers.get(client.cluster) ?? client.cluster);
       await holder(organisations.every((each) => known.has(each)) ? FRESH_MILLIS : 0);
-      return sealingKeysOf(client.cluster);
+      return publicKeysOf(client, timeoutMillis);
     },
   };
 }
 
-async function readFunctions({ reader, timing }: Client, timeoutMillis: number): Promise<SealedFunction[]> {
+/** Programs before 0.8.0 drop the keys when they save a `client.json`. The replicas then certify the keys. */
+export async function publicKeysOf(client: Client, timeoutMillis: number): Promise<PublicKeys> {
+  const { cluster } = client;
+  const mayLackKeys = cluster.sealingKeys === undefined && client.rules().sealingKeys;
+  if (mayLackKeys && cluster.replyScheme.kind !== "plain" && !answers.has(cluster))
+    answers.set(cluster, await readSealing(client, timeoutMillis));
+  return sealingKeysOf(answers.get(cluster) ?? cluster);
+}
+
+async function readSealing({ reader, timing }: Client, timeoutMillis: number): Promise<SealingAnswer> {
   const accepts = (question: Uint8Array): boolean =>
     sameBytes(question, new Writer(4).u32(reader.cluster.epoch ?? 0).finish());
   const late = new AbortController();

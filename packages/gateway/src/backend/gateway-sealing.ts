@@ -1,8 +1,8 @@
 // For whom a gateway uses its organisation's sealing key.
 
 import type { Client } from "@destiny/client/calls/client";
+import { publicKeysOf } from "@destiny/client/calls/client-sealing";
 import { holderOf } from "@destiny/client/calls/key-holder";
-import { sealingKeysOf } from "@destiny/client/cluster-description";
 import type { PublicKeys } from "@destiny/client/sealed/age-file";
 import type { KeyOpener, Keyring } from "@destiny/client/sealed/key-opener";
 import type { Digest } from "@destiny/core/kernel/ids";
@@ -34,7 +34,7 @@ export function sealingOf(
     const certified = client.key.user?.registration.certificate;
     return {
       writer: certified?.organisation ?? (typeof holder === "string" ? holder : toHex(client.id)),
-      publicKeys: sealingKeysOf(client.cluster),
+      publicKeys: await publicKeysOf(client, deadlineMillis),
       opener: openerOf(keys, certified && confirmed(certified, holder)),
     };
   };

@@ -1,3 +1,4 @@
+import type { SealingAnswer } from "@destiny/client/calls/client-sealing";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
@@ -33,7 +34,7 @@ export function withDescription<Options extends Pick<ReplicaOptions, "service" |
   const rules = rulesOf(parametersOf(genesis));
   if (!rules.certifiedDescriptions) return options;
   const source = descriptionSource(options.service, genesis.epoch ?? 0);
-  const sealing = rules.sealingKeys ? [sealingSource(options.service, genesis.epoch ?? 0)] : [];
+  const sealing = rules.sealingKeys ? [sealingSource(options.service, genesis)] : [];
   return { ...options, readSources: [...(options.readSources ?? []), source, ...sealing] };
 }
 
@@ -67,8 +68,8 @@ function encodeAnswer(service: Pick<Service, "id" | "describe">): Uint8Array | "
   }
 }
 
-/** Lets a client read where arguments have sealed values, even if the whole description is too large for an answer. */
-function sealingSource(service: Pick<Service, "describe">, epoch: number): ReadSource {
+/** Lets a client read the sealing keys and the sealed places, even if the whole description is too large for an answer. */
+function sealingSource(service: Pick<Service, "describe">, { epoch = 0, sealingKeys }: Genesis): ReadSource {
   const own = descriptionQuestion(epoch);
   let answer: Uint8Array | undefined;
   return {
@@ -76,7 +77,9 @@ function sealingSource(service: Pick<Service, "describe">, epoch: number): ReadS
     allows: () => true,
     resolve: () => own,
     answer(question) {
-      answer ??= encodeUtf8(JSON.stringify(sealedFunctionsOf(service)));
+      answer ??= encodeUtf8(
+        JSON.stringify({ functions: sealedFunctionsOf(service), sealingKeys } satisfies SealingAnswer),
+      );
       return sameBytes(question, own) && answer.length <= ANSWER_BYTES_MAX ? answer : "unknown";
     },
   };
