@@ -18,7 +18,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends chromium nginx-light postgresql
+      - run: .ci/install --all
       - run: npm ci
       - run: npm run release:check -- "$GITHUB_REF_NAME" --jobs 3 --seeds 10
       - run: npm pack
