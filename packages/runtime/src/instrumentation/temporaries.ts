@@ -1,7 +1,9 @@
 // Instrumented code keeps operands in local variables and tests their types in place. V8 removes these tests from
 // optimised code, whereas a call of the runtime for each operator would stay.
 import type { AnyNode as Node } from "acorn";
+import { unwrapped } from "./expression-kinds.ts";
 import { RUNTIME } from "./insertions.ts";
+import { nameOf } from "./node-steps.ts";
 import type { Wraps } from "./wraps.ts";
 
 interface Scope {
@@ -13,6 +15,10 @@ interface Scope {
 /** The code in these nodes runs later than the code around them, and so cannot share its variables. */
 const DEFERRED = /^(Function|ArrowFunction|StaticBlock)/;
 const USES_VARIABLES = /^((Call|Chain|Binary|Unary|Assignment|Update)Expression)$/;
+
+/** Such a call needs no variables, and a function around it would get the variables that it declares. */
+const isEval = (node: Node): boolean =>
+  node.type === "CallExpression" && nameOf(unwrapped(node.callee)) === "eval";
 
 /** The variables that instrumentation adds to each function. */
 export class Temporaries {
@@ -33,7 +39,7 @@ export class Temporaries {
     if (scope !== undefined) scope.held += held;
     if (node.type === "PropertyDefinition" && node.value) this.#fieldValues.add(node.value);
     if (DEFERRED.test(node.type) || this.#fieldValues.has(node)) this.#scope = undefined;
-    if (this.#scope === undefined && USES_VARIABLES.test(node.type)) {
+    if (this.#scope === undefined && USES_VARIABLES.test(node.type) && !isEval(node)) {
       const declaration = this.#begin();
       this.#wraps.add(node, "(()=>{return ", () => `;${declaration()}})()`);
     }

@@ -98,6 +98,7 @@ const k = "a"; return [({ a, ...b }) => 1, ({ a = 1, ...b }) => 1, ({ "a-b": a, 
 for (const { a, ...b } of [null]);
 const a = new Proxy([NaN, 0, , "a"], {}); return [NaN, -0, undefined, "a", 1].map((each) => a.includes(each))
 let f; return f()
+const a = 1; return ((_ = eval("var a = " + 2), b = a) => b)()
 const f = () => {}; const [a] = f();
 const f = (a) => a; const [a, ...b] = f("xy"), [c] = f({});
 const f = () => {}; const { a } = f();
