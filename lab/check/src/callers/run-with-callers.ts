@@ -31,11 +31,10 @@ const WORKLOADS: readonly (() => Workload)[] = [
 const LOOK_MICROS: Micros = 200_000;
 
 /** Plays a plan whose callers run the shipped client and gateway, and judges what they were told. */
-export async function runWithCallers({
-  plan,
-  protocol,
-}: Pick<RunOptions, "plan" | "protocol">): Promise<RunResult> {
-  const workload = workloadOf(plan);
+export async function runWithCallers(
+  { plan, protocol }: Pick<RunOptions, "plan" | "protocol">,
+  workload: Workload = workloadOf(plan),
+): Promise<RunResult> {
   const tally = new Tally();
   const cluster = new EpochCluster(plan, protocol, tally, workload);
   const stage = new Stage(cluster);

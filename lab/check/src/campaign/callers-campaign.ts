@@ -32,7 +32,8 @@ export async function replayCallers(subject: Subject, seed: number): Promise<Rep
   return { seed, traceHash, finding, plan, decisions, decisionsDrawn: drawn.length, shrunkFinding };
 }
 
-function planWithCallers(subject: Subject, seed: number): Plan {
+/** The faults, lies and changes of a seed with callers. */
+export function planWithCallers(subject: Subject, seed: number): Plan {
   const { kind, n, c } = subject.protocol.faults(subject.n, subject.slow ?? 0);
   const draw = subject.users === true ? withUsers : withCallers;
   return draw(planOf(subject, seed), majorities(kind, n, c).faulty);

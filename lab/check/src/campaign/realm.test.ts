@@ -1,0 +1,59 @@
+import { present } from "@destiny/core/kernel/invariant";
+import type { Service } from "@destiny/core/service/interface/service";
+import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { CURRENT_HOSTING, lineInRealm, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { expect, test } from "vitest";
+import { AccountsWorkload } from "../callers/accounts-workload.ts";
+import { runWithCallers } from "../callers/run-with-callers.ts";
+import { planWithCallers } from "./callers-campaign.ts";
+import { subjectOf } from "./subject.ts";
+
+/** The accounts, with a module's variable that queries change and commands store. Only the realm makes replicas agree on it. */
+const content = `import { collection, defineService } from "destiny";
+  let reads = 0;
+  const balance = ({ balances }, account) => (reads += 1, balances.get(account) ?? 0);
+  export default defineService({
+    name: "accounts",
+    rules: "0.7",
+    collections: { balances: collection(), deposits: collection() },
+    commands: {
+      deposit(state, { account, amount }) {
+        state.balances.set(account, balance(state, account) + amount);
+        state.deposits.set(account + "/" + amount, reads);
+        return balance(state, account);
+      },
+    },
+    queries: {
+      balance,
+      count: ({ deposits }, prefix) => [...deposits.keys({ prefix })].length,
+      isOdd: (state, account) => balance(state, account) % 2,
+    },
+  });`;
+const MODULES = [{ path: "/app/service.mjs", content, exports: null, imports: {} }];
+const source = () => MODULES;
+const SUBJECT = subjectOf({ protocol: "destiny", n: 3, slow: 0 });
+const SEEDS_MAX = 60;
+
+class RealmWorkload extends AccountsWorkload {
+  override createService(): Service {
+    const version = present(lineInRealm(source)?.at(-1), "a service in the realm");
+    const placed = present(CURRENT_HOSTING.place(source, version, NEW_VERSION), "a place");
+    if (typeof placed === "string") throw new Error(placed);
+    const service = new placed.Service(placed);
+    tellLevels(service.state, NEW_VERSION, {});
+    return service;
+  }
+}
+
+test("replicas agree on a module's variable in the realm, under faults, lies and changes", async () => {
+  let transfers = 0;
+  for (let seed = 1; seed <= SEEDS_MAX && (IS_FULL_RUN || transfers === 0); seed += 1) {
+    const plan = planWithCallers(SUBJECT, seed);
+    if (plan.isDirected || plan.parameters.featureLevel !== undefined) continue;
+    const { finding, tally } = await runWithCallers({ ...SUBJECT, plan }, new RealmWorkload());
+    expect(finding, `seed ${seed}`).toBeNull();
+    transfers += tally.get("state transfers");
+  }
+  expect(transfers).toBeGreaterThan(0);
+}, 900_000);
