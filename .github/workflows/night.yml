@@ -27,3 +27,16 @@ jobs:
         with:
           name: test-results
           path: test-results
+  test262:
+    runs-on: ubuntu-24.04
+    container:
+      image: node:20-bookworm
+      options: --init
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - run: npm run build
+      - run: node --experimental-vm-modules tools/test262.mjs
