@@ -78,8 +78,7 @@ export function sealingAccessOf(
 /** Programs before 0.8.0 drop the keys when they save a `client.json`. The replicas then certify the keys. */
 export async function publicKeysOf(client: Client, timeoutMillis: number): Promise<PublicKeys> {
   const { cluster } = client;
-  const mayLackKeys = cluster.sealingKeys === undefined && client.rules().sealingKeys;
-  if (mayLackKeys && cluster.replyScheme.kind !== "plain" && !answers.has(cluster))
+  if (cluster.sealingKeys === undefined && cluster.replyScheme.kind !== "plain" && !answers.has(cluster))
     answers.set(cluster, await readSealing(client, timeoutMillis));
   return sealingKeysOf(answers.get(cluster) ?? cluster);
 }
