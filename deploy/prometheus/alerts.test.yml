@@ -339,6 +339,26 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyAttachmentsLost fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_attachments_lost{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyAttachmentsLost",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyAttachmentsLost stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_attachments_lost{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyAttachmentsLost",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyDiskNearlyFull fires
     interval: 1m
     input_series:

@@ -123,6 +123,13 @@ groups:
         annotations:
           summary: A replica's disk has little room left for the state
           description: Delete data, or enlarge the disk. When f + 1 disks have no room, writes that grow the state are refused.
+      - alert: DestinyAttachmentsLost
+        expr: destiny_attachments_lost > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: No replica has the bytes of an attachment
+          description: New exports lack the attachment, so keep the older ones. See "Lost attachments" in docs/recovery.md.
       - alert: DestinyWritesRefused
         expr: increase(destiny_quota_refusals_total[5m]) > 0
         for: 1m
