@@ -122,8 +122,11 @@ export function functionOf(
 ): { readonly kind: string; readonly sealed?: readonly SealedPlace[] | undefined } {
   const { functions, formerFunctions = [] } = service;
   const isNamed = (each: { readonly name: string }): boolean => each.name === name;
-  const called =
+  const called: ReturnType<typeof functionOf> | undefined =
     functions.find(isNamed) ?? (stated === service.version ? undefined : formerFunctions.find(isNamed));
+  // The argument of another version may have other members.
+  if (called?.sealed && (stated ?? service.version) !== service.version)
+    return { ...called, sealed: called.sealed.map((place) => ({ ...place, members: [] })) };
   if (called !== undefined) return called;
   // The service refuses the call and names the cause.
   if (service.internalCommands?.includes(name)) return { kind: "command" };

@@ -32,7 +32,8 @@ const tenders = defineService({
     share: command(Price.grant, (state, grant) => {
       state.prices = state.prices.map((price) => Price.addReaders(price, grant));
     }),
-    wrapped: (state, price: Sealed<number>, context) => take(state, price, context),
+    wrapped: command(Price, (state, price, context) => take(state, price, context)),
+    hidden: (state, price: Sealed<number>, context) => take(state, price, context),
     award: ({ prices }, _, { schedule, now }) => prices.map((price) => schedule(now, "record", price)),
     record: internal(Price, () => undefined),
   },
@@ -56,6 +57,7 @@ test("a service refuses a value of another writer, entry, field or role", async 
   await refused(initech.bid({ id: entry, price }), "names the writer globex, but the caller is initech");
   await refused(initech.wrapped(price), "names the writer globex");
   expect(await globex.wrapped(price)).toBe("taken");
+  await expect(globex.hidden(price)).rejects.toThrow("a wrapper hides the schema of the sealed price");
   await refused(globex.bid({ id: "8", price }), 'belongs to the entry "7", not to "8"');
   await refused(globex.bid({ id: entry, price: { ...price, name: "tax" } }), "not a sealed tax");
   await refused(globex.bid({ id: entry, price: { ...price, added: [price] } }), "only a command can add");
@@ -179,6 +181,8 @@ describe.each(Object.entries(SCHEMAS))("with %s", (_, schema: StandardSchema) =>
       { id: entry, price: { ...price, plain: 900 }, lots: [] },
       { id: entry, price: { ...price, sealed: "900" }, lots: [] },
       { id: entry, prise: 900, lots: [] },
+      { id: entry, price, lots: [{ prise: 900 }] },
+      { id: entry, price, lots: [], amount: 900 },
       900,
     ]) {
       const refusal = {
@@ -204,6 +208,19 @@ test.each<[string, StandardSchema, unknown, unknown]>([
   ["a recursive schema", Tree, { parts: [] }, { parts: [{ price: 900, parts: [] }] }],
   ["a union", plainOrSealed, { kind: "none" }, { kind: "none", price: 900 }],
   ["a union with a text", z.union([z.literal("none"), z.object({ price: Price })]), "none", 900],
+  [
+    "a union's other members",
+    z.union([z.object({ a: z.int() }), z.object({ price: Price })]),
+    { a: 1 },
+    { a: 1, prise: 900 },
+  ],
+  [
+    "a union of ArkType",
+    type({ a: "1", b: "unknown", c: "number = 1" }).or({ a: "2", price: Price }),
+    { a: 1, b: 1, c: 1 },
+    { a: 1, b: 1, prise: 900 },
+  ],
+  ["a loose object", v.looseObject({ price: v.optional(Price) }), { a: 1 }, { price: 900 }],
   ["a record", z.record(z.string(), z.nullable(Price)), { a: null }, { a: 900 }],
   ["further members", z.object({ id: z.string() }).catchall(Price), { id: "7" }, { id: "7", a: 900 }],
   ["a tuple", v.tuple([v.string(), v.nullable(Price)]), ["a", null], ["a", 900]],

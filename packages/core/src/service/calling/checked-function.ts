@@ -12,7 +12,7 @@ import type { DefinedContext, DefinedQueryContext } from "./call-types.ts";
 import type { CallingUser, CommandContext, Context, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { checkRoles, requireRole } from "./roles.ts";
-import { checkWriters } from "./sealed.ts";
+import { checkInnerCall } from "./sealed.ts";
 
 /** A command or query with the types erased. */
 export type AnyFunction = (state: never, args: never, context: never) => unknown;
@@ -286,7 +286,7 @@ function checked(maker: string, schemas: unknown, inner: AnyFunction | undefined
       schema ? applySchema(schema, args, `the arguments of ${name}`) : args,
     );
     if (found.length > 0 && !(maker !== "query" && Object(context).scheduled))
-      checkWriters(found, Object(context));
+      checkInnerCall(found, Object(context));
     const result = run(state, output, context);
     return resultSchema ? applyResultSchema(resultSchema, result, name) : result;
   };

@@ -143,3 +143,26 @@ export function checkWriters(found: readonly DeclaredValue[], caller: { readonly
       throw new InvalidArguments(`the sealed ${label.name} has grants, which only a command can add`);
   }
 }
+
+let isCallUndeclared = false;
+
+/** Says whether a client's call is running whose own schema has found no sealed value. */
+export function setCallUndeclared(isUndeclared: boolean): void {
+  isCallUndeclared = isUndeclared;
+}
+
+/**
+ * {@link checkWriters} for a function that another one calls. Clients see only the outer schema, and would send
+ * a plain value for the inner one. So the call fails also with a sealed value, which the first test shows.
+ */
+export function checkInnerCall(
+  found: readonly DeclaredValue[],
+  caller: { readonly callerName: string },
+): void {
+  const name = found.find(({ declaration }) => declaration.sealed)?.declaration.sealed?.name;
+  if (isCallUndeclared && name !== undefined)
+    throw new InvalidArguments(
+      `a wrapper hides the schema of the sealed ${name}, so clients cannot hold back a plain value: write command(schema, wrapper(run))`,
+    );
+  checkWriters(found, caller);
+}

@@ -7,7 +7,7 @@ import { referencesIn, takeReferences } from "../calling/attachment.ts";
 import type { CallContext, Declarations } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
 import { requireRole } from "../calling/roles.ts";
-import { checkWriters } from "../calling/sealed.ts";
+import { checkWriters, setCallUndeclared } from "../calling/sealed.ts";
 import { behaviourOf } from "../choose-behaviour.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import { MalformedOperation, type PagedState, type Service, type ServiceId } from "../interface/service.ts";
@@ -167,6 +167,7 @@ export class TypedService<State> implements Service {
       // A replica copies the result at once. A caller without an invocation may keep it.
       return invocation === undefined ? bytes.slice() : bytes;
     } finally {
+      setCallUndeclared(false);
       context.end();
       // Throws `TimeNeeded` again, in case the function has caught it and then returned or thrown another
       // error.
@@ -187,6 +188,9 @@ export class TypedService<State> implements Service {
     const sent = isCommand && this.#parts.attachments !== undefined ? referencesIn(given) : [];
     const { output, found } = withDeclared(() =>
       schema === undefined ? given : applyToCopy(schema, given, route.name, this.#behaviour.Failure),
+    );
+    setCallUndeclared(
+      invocation?.isScheduled !== true && !found.some(({ declaration }) => declaration.sealed),
     );
     // The service itself has chosen the argument of a scheduled command.
     if (sent.length + found.length === 0 || invocation?.isScheduled === true) return output;

@@ -10,6 +10,8 @@ export interface SealedPlace {
   readonly path: readonly (string | readonly string[])[];
   /** Whether an argument without this value is known to be refused. */
   readonly isRequired: boolean;
+  /** For each step, all members that the schema names there; null if it takes any, or an earlier place lists them. */
+  readonly members?: readonly (readonly string[] | null)[];
   /** Whether the value is the reference to an attachment. The name is then "attachment". */
   readonly isAttachment?: true;
 }
@@ -23,29 +25,27 @@ export interface SealedFunction {
 /** The places of a schema's sealed values and attachments. */
 export function sealedPlacesOf(schema: StandardSchema): SealedPlace[] {
   const places = new Map<string, SealedPlace>();
-  for (const { declaration, path, isRequired } of placesOf(schema)) {
+  for (const { declaration, ...place } of placesOf(schema)) {
     const isAttachment = declaration.kind === "attachment";
     const name = isAttachment ? "attachment" : declaration.sealed?.name;
-    const key = JSON.stringify([name, path]);
+    const key = JSON.stringify([name, place.path]);
     if (name !== undefined && !places.has(key))
-      places.set(key, { name, path, isRequired, ...(isAttachment && { isAttachment }) });
+      places.set(key, { name, ...place, ...(isAttachment && { isAttachment }) });
   }
   return [...places.values()];
 }
 
 /**
  * Why an argument must not be sent; undefined if it may. Replicas log a call before they refuse it. A missing
- * value counts too, as the plain value may be under a misspelt name. The message does not show the value.
+ * value and an unknown member count too, as the plain value may be under another name. The message does not show the value.
  */
 export function plainValueIn(
   places: readonly SealedPlace[] | undefined,
   argument: unknown,
 ): string | undefined {
   for (const place of places ?? []) {
-    const path = pathOfPlain(place, argument, []);
-    const wanted = place.isAttachment ? "the reference to an attachment" : `a sealed ${place.name}`;
-    if (path !== undefined)
-      return `${path.join(".") || "the argument"} must be ${wanted}, because every replica would keep a plain value`;
+    const flaw = flawAt(place, argument, []);
+    if (flaw !== undefined) return `${flaw}, because every replica would keep a plain value`;
   }
   return undefined;
 }
@@ -54,20 +54,22 @@ function fits({ isAttachment }: SealedPlace, value: unknown): boolean {
   return isAttachment ? /^[0-9a-f]{64}$/.test(Object(value).attachment) : isSealed(value);
 }
 
-function pathOfPlain(
-  place: SealedPlace,
-  value: unknown,
-  path: readonly string[],
-): readonly string[] | undefined {
+function flawAt(place: SealedPlace, value: unknown, path: readonly string[]): string | undefined {
   const step = place.path[path.length];
   if ((value ?? null) === null && !place.isRequired) return undefined;
-  if (step === undefined) return fits(place, value) ? undefined : path;
+  const wanted = place.isAttachment ? "the reference to an attachment" : `a sealed ${place.name}`;
+  if (step === undefined)
+    return fits(place, value) ? undefined : `${path.join(".") || "the argument"} must be ${wanted}`;
   for (const key of keysAt(step, value)) {
     const member = Object.hasOwn(Object(value), key) ? Object(value)[key] : undefined;
-    const found = pathOfPlain(place, member, [...path, key]);
+    const found = flawAt(place, member, [...path, key]);
     if (found !== undefined) return found;
   }
-  return undefined;
+  const known = place.members?.[path.length];
+  if (!known || typeof value !== "object" || value === null) return undefined;
+  const unknown = keysAt(known, value).find((key) => Object(value)[key] !== undefined);
+  if (unknown === undefined) return undefined;
+  return `the unknown member ${[...path, unknown].join(".")} is not allowed in a call that takes ${wanted}`;
 }
 
 /** Where a list or record is missing, "*" stands for its members. */
