@@ -4,9 +4,17 @@ import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { sealValue } from "@destiny/client/sealed/values";
 import { readClientKey } from "@destiny/node/configuration/key-files";
-import { type Connection, connect, type Receipt, type Sealed, verifyDisclosure } from "destiny";
+import {
+  type Connection,
+  connect,
+  defineService,
+  type Receipt,
+  type Sealed,
+  verifyDisclosure,
+} from "destiny";
 import { startCluster, type TestCluster, testService } from "destiny/testing";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { startGateway, untilReady } from "../support/clusters/gateway-process.ts";
 import { destiny } from "../support/command.ts";
 import bids, { Price } from "../support/services/sealed-bids-service.ts";
 
@@ -91,7 +99,13 @@ test("a disclosure proves the content, and a false one is refused", async () => 
   const keys = sealingKeysOf(readClusterFile(join(directory, "client.json"), ""));
   const forged = await sealValue(1, price, keys);
   const argument = { id: "other", price: await acme.seal(Price, 2, { entry: "other", readers }), forged };
-  const own = await acme.disclose(forged, await bids(acme).bid(argument).withReceipt());
+  const unchecked = defineService({
+    name: "sealed-bids",
+    rules: "0.7",
+    initial: () => ({}),
+    commands: { bid: (_, _bid: typeof argument) => undefined },
+  });
+  const own = await acme.disclose(forged, await unchecked(acme).bid(argument).withReceipt());
   expect(await verifyDisclosure(own, directory)).toMatchObject({ content: 1, writer: acme.id });
   const refused = await bids(acme).bid({ id: entry, price: forged }).withReceipt();
   await expect(acme.disclose(forged, refused)).rejects.toThrow("a successful call");
@@ -106,12 +120,29 @@ test("a disclosure proves the content, and a false one is refused", async () => 
     await expect(verifyDisclosure(wrong, directory)).rejects.toMatchObject({ code: "BAD_RECEIPT" });
 });
 
+test("a gateway with a listed key opens only for those who may use that key", async () => {
+  const { directory } = cluster;
+  const keys = ["--key", cluster.keyFile("acme"), "--sealing-key", join(directory, "sealing/acme.key")];
+  const flags = ["--dir", directory, ...keys, "--origin", "https://app.example.org"];
+  expect((await destiny("gateway", ...flags)).stderr).toContain("could open your sealed values");
+  const token = "t".repeat(32);
+  writeFileSync(join(directory, "token"), token, { mode: 0o600 });
+  const gateway = await startGateway(...flags, "--token-file", join(directory, "token"));
+  onTestFinished(async () => void (await gateway.command.interrupt()));
+  await untilReady(gateway);
+  const body = JSON.stringify([{ name: "price", entry, value: price }]);
+  const open = (headers = {}) => fetch(`${gateway.url}/sealed/open`, { method: "POST", body, headers });
+  expect((await open()).status).toBe(401);
+  expect(await (await open({ Authorization: `Bearer ${token}` })).json()).toMatchObject([{ content: PRICE }]);
+});
+
 test("no plain price reaches a replica's files", async () => {
   const plain = { id: entry, price: PRICE };
   const flags = ["--dir", cluster.directory, "--key", cluster.keyFile("globex")];
   await expect(bids(globex).bid(plain as never)).rejects.toThrow("Nothing was sent");
   for (const [words, message] of [
     [["call", "bid", JSON.stringify(plain)], "price must be a sealed price"],
+    [["call", "bid", JSON.stringify({ id: entry, price, prise: PRICE })], "unknown member prise"],
     [["call", "bit", JSON.stringify(plain)], 'no command or query "bit"'],
     [["import", saved("rows.jsonl", plain), "--command", "bid", "--types-only"], "Nothing was sent"],
   ] as const) {

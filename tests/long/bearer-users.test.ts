@@ -89,9 +89,9 @@ async function run(...args: string[]): Promise<string> {
 async function signIn(name: string, group: string) {
   const seed = randomBytes(32);
   const key = openEd25519().keyFromSeed(seed);
-  const ask = async (step: keyof SignInRequests, request: object) => {
+  const ask = async (step: keyof SignInRequests, request: object, signer = key) => {
     const content = JSON.stringify(request);
-    const signature = toHex(key.sign(signedStep(step, content)));
+    const signature = toHex(signer.sign(signedStep(step, content)));
     const body = JSON.stringify({ content, signature, key: toHex(key.publicKey) });
     return JSON.parse(await (await fetch(`${gateway.url}/sign-in/${step}`, { method: "POST", body })).text());
   };
@@ -103,11 +103,11 @@ async function signIn(name: string, group: string) {
   provider.accounts.set(name, [group]);
   const { url } = await ask("begin", { page: PAGE, asksAgain: false });
   const grant = await ask("finish", { answer: await provider.logIn(url, name) });
-  const open = async (values: Sealed[], session = grant.session) => {
+  const open = async (values: Sealed[], session = grant.session, signer = key) => {
     const headers = values.map(({ sealed }) =>
       Buffer.from(headerOf(Buffer.from(sealed, "base64")) ?? []).toString("base64"),
     );
-    const { fileKeys, error } = await ask("open", { session, headers });
+    const { fileKeys, error } = await ask("open", { session, headers }, signer);
     return fileKeys ?? error.message;
   };
   const certify = async (roles: string[]) =>
@@ -131,6 +131,9 @@ test("a page gets file keys only for its own session, organisation and roles, an
   ]);
   expect(await viewer.open([own])).toEqual(["forbidden"]);
   expect(await viewer.open([own], clerk.grant.session)).toContain("another key");
+  // A replica can ask for a read in a caller's name, but cannot sign in that name.
+  const stranger = openEd25519().keyFromSeed(randomBytes(32));
+  expect(await clerk.open([own], clerk.grant.session, stranger)).toMatch(/signed|signature/);
   // Whoever only has a key that the cluster accepts, such as another organisation's user, has no session.
   expect(await clerk.open([own], clerk.grant.certificate)).toContain("Sign in again");
 

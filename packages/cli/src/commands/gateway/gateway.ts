@@ -21,7 +21,7 @@ import {
 import { keepClientFile } from "../../cluster/keep-client-file.ts";
 import { type CallerFlags, callerOptions, readCaller } from "../../gateway/caller-flags.ts";
 import { type EtcdFlags, etcdOptions, etcdSettingsOf } from "../../gateway/etcd-flags.ts";
-import { checkExposure, parseListenAddress } from "../../gateway/listen-address.ts";
+import { checkExposure, checkSealingExposure, parseListenAddress } from "../../gateway/listen-address.ts";
 import { lockIdempotencyFile } from "../../gateway/released/lock-idempotency-file.ts";
 import { type TlsFlags, tlsFilesOf, tlsOptions } from "../../gateway/tls-flags.ts";
 import { idempotencyOptions } from "../../options/idempotency-flags.ts";
@@ -132,7 +132,10 @@ function addHostName(text: string, others: readonly string[] = []): readonly str
 
 async function gateway(options: GatewayOptions): Promise<void> {
   const tlsFiles = tlsFilesOf(options);
-  if (options.signIn === undefined) checkExposure("--listen", options.listen, options);
+  if (options.signIn === undefined) {
+    checkExposure("--listen", options.listen, options);
+    checkSealingExposure(options);
+  }
   if (options.etcd !== undefined) checkExposure("--etcd", options.etcd, options);
   const etcdSettings = etcdSettingsOf(options);
   restartWithRuntimeOptions();
