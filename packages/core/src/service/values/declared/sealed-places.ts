@@ -50,6 +50,10 @@ export function plainValueIn(
   return undefined;
 }
 
+function wanted({ isAttachment, name }: SealedPlace): string {
+  return isAttachment ? "the reference to an attachment" : `a sealed ${name}`;
+}
+
 function fits({ isAttachment }: SealedPlace, value: unknown): boolean {
   return isAttachment ? /^[0-9a-f]{64}$/.test(Object(value).attachment) : isSealed(value);
 }
@@ -57,19 +61,22 @@ function fits({ isAttachment }: SealedPlace, value: unknown): boolean {
 function flawAt(place: SealedPlace, value: unknown, path: readonly string[]): string | undefined {
   const step = place.path[path.length];
   if ((value ?? null) === null && !place.isRequired) return undefined;
-  const wanted = place.isAttachment ? "the reference to an attachment" : `a sealed ${place.name}`;
   if (step === undefined)
-    return fits(place, value) ? undefined : `${path.join(".") || "the argument"} must be ${wanted}`;
+    return fits(place, value) ? undefined : `${path.join(".") || "the argument"} must be ${wanted(place)}`;
   for (const key of keysAt(step, value)) {
     const member = Object.hasOwn(Object(value), key) ? Object(value)[key] : undefined;
     const found = flawAt(place, member, [...path, key]);
     if (found !== undefined) return found;
   }
+  return unknownMemberAt(place, value, path);
+}
+
+function unknownMemberAt(place: SealedPlace, value: unknown, path: readonly string[]): string | undefined {
   const known = place.members?.[path.length];
   if (!known || typeof value !== "object" || value === null) return undefined;
   const unknown = keysAt(known, value).find((key) => Object(value)[key] !== undefined);
   if (unknown === undefined) return undefined;
-  return `the unknown member ${[...path, unknown].join(".")} is not allowed in a call that takes ${wanted}`;
+  return `the unknown member ${[...path, unknown].join(".")} is not allowed in a call that takes ${wanted(place)}`;
 }
 
 /** Where a list or record is missing, "*" stands for its members. */
