@@ -33,6 +33,7 @@ const BENCHMARKS = {
   peers: ["puts and gets, compared with etcd or another build"],
   prices: ["operations whose count of work does not match their time or memory"],
   range: ["the time to read a range of keys", SOURCES],
+  sealed: ["the time in which a signed-in page in Chromium opens sealed prices"],
   sim: ["the speed at which a large cluster is simulated", ["--max-old-space-size=8000"]],
   start: ["the processor time to found, start and stop a cluster"],
   state: ["memory, restarts and checkpoints with a large state", SOURCES],

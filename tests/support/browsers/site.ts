@@ -13,7 +13,8 @@ export async function serveSite(description: ClusterDescription): Promise<{ url:
     "/browser-age.js": ["text/javascript", readFileSync(new URL("browser-age.js", MODULE), "utf8")],
     "/client.json": ["application/json", JSON.stringify(clusterDescriptionToJson(description))],
   };
-  const server = createServer(({ url = "" }, response) => {
+  const server = createServer((request, response) => {
+    const [url = ""] = String(request.url).split("?");
     const [type, body] = files[url] ?? ["text/plain", ""];
     response.writeHead(files[url] === undefined ? 404 : 200, { "Content-Type": type }).end(body);
   });
