@@ -35,7 +35,7 @@ beforeAll(async () => {
     program: new URL("../support/services/folder-service.ts", import.meta.url),
     names: { acme: ["ann"], globex: ["gus"], rival: ["rex"] },
   });
-  gateway = await startGateway(...withKey(), "--origin", "*");
+  gateway = await startGateway(...withKey(), "--without-token", "--origin", "*");
   db = await cluster.client("ann");
   await untilReady(gateway);
 });
