@@ -209,11 +209,11 @@ export default {
       name: "cli-uses-the-public-client",
       comment:
         "A command connects by connect of destiny. The exceptions need what that connection hides: " +
-        "a command's position in its slot and queries that no service has (up), and raw operations (export).",
+        "a command's position in its slot and queries that no service has (up), and raw operations (export, dev).",
       severity: "error",
       from: {
         path: "^packages/cli/src/",
-        pathNot: [TESTS, "^packages/cli/src/(up/|commands/(run/up|back-up/export)\\.ts$)"],
+        pathNot: [TESTS, "^packages/cli/src/(up/|dev/dev-openers|commands/(run/up|back-up/export)\\.ts$)"],
       },
       to: { path: "^packages/client/src/(calls/open-client\\.ts$|released/)" },
     },

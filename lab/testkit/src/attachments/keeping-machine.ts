@@ -31,7 +31,7 @@ interface Operation {
 const TURNS = 6;
 
 /** Whether these bytes are the object, by the verifier of the transfers. */
-export function isObject(name: ObjectName, bytes: Uint8Array | undefined): boolean {
+function isObject(name: ObjectName, bytes: Uint8Array | undefined): boolean {
   try {
     return bytes !== undefined && new ObjectVerifier(name).verify(0, bytes).length > 0;
   } catch (error) {
