@@ -12,7 +12,11 @@ import {
 } from "./transfer-messages.ts";
 import { Transfers } from "./transfers.ts";
 
-beforeAll(() => void vi.useFakeTimers());
+beforeAll(() => {
+  vi.useFakeTimers();
+  // If an earlier file has started the running clock with a real timer, every long wait would look like a suspension.
+  setInterval(REAL_TIMING.runningMillis, 250);
+});
 afterAll(() => void vi.useRealTimers());
 
 const LIMITS = { timeoutMillis: 30_000 };

@@ -88,7 +88,7 @@ interface AccessMember<State, Rules, Role> {
 type ModelOf<Stored, State, Events, Rules, Role, Access> = Model<
   Stored &
     CommonMembers<Events, Rules, Role> &
-    ([Access] extends [never] ? unknown : Required<AccessMember<State, Rules, Role>>),
+    Pick<Required<AccessMember<State, Rules, Role>>, [Access] extends [never] ? never : "attachments">,
   State,
   EventsOf<Events, "input">,
   RulesWith<Rules, Access>,
