@@ -1,6 +1,8 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodeAnnouncement } from "@destiny/core/wire/attachments";
+import { DISK_ROUND, readingOf } from "@destiny/core/wire/peers/clock-reading";
+import { Forward } from "@destiny/core/wire/peers/forward";
 import { expect, test } from "vitest";
 import { Simulation } from "../simulation.ts";
 import { keyOf } from "../time/stage.ts";
@@ -30,3 +32,21 @@ test.each(["destiny", "dqpbft", "single-pbft", "chained-hotstuff", "mirbft"])(
     expect(cluster.world.reports).toEqual([]);
   },
 );
+
+test("a primary cannot leave out reports while it orders the same members' clock readings", () => {
+  const protocol = present(findProtocol("single-pbft"), "a protocol");
+  const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create() });
+  const [{ world }, ann] = [cluster, cluster.addClient(0)];
+  world.network.drop(
+    ({ content }) => content instanceof Forward && readingOf(content.request)?.round === DISK_ROUND,
+  );
+  ann.submit([encodeAnnouncement(FILE)]);
+  cluster.run(2_000_000);
+  // With a wrong clock in the primary's batches, the next command needs a round of readings.
+  world.setClockOffset(0, -3_600_000);
+  for (const self of [1, 2, 3])
+    world.host(self).act(() => cluster.replica(self).attachments?.report([FILE.id], 1));
+  ann.submit([encodeAnnouncement({ ...FILE, id: keyOf("next") })]);
+  cluster.run(500_000);
+  expect(cluster.replica(1).attachments?.table.get(FILE.id)?.state).toBe("available");
+});

@@ -120,7 +120,7 @@ export class Replica {
     this.#jobs = new Jobs(this.#port);
     const state = createExecutionState({ ...options, ...this.#stateHooks() });
     [this.#state, this.time] = [state, state.time];
-    const { clients, roster: members, members: epoch, executor, time, unfinished, quota, users } = state;
+    const { clients, roster: members, members: epoch, executor, time, quota, users } = state;
     [this.#epoch, this.#history] = [epoch, historyInEpoch(given.history, epoch)];
     const silence = new Silence(peersOf(self, faults.n));
     const context = { members, superior: createSuperior(() => this.#parts), ...silence, ...options };
@@ -143,7 +143,7 @@ export class Replica {
     });
     [this.#handler, this.gate] = [handler, handler.gate];
     const clocked = { ...options, ...common, time, rounds: executor.rounds, orderer, handler };
-    this.#clock = new ClockReader({ ...clocked, unfinished, quota, isBehind: () => checkpointer.behind });
+    this.#clock = new ClockReader({ ...state, ...clocked, isBehind: () => checkpointer.behind });
     const { witness } = this.#clock;
     this.#batches = new BatchSource({ ...clocked, witness, checkpointer, epoch });
     const { window, timed } = this.#batches;

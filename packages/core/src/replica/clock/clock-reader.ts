@@ -10,6 +10,7 @@ import type { AgreedTime } from "../execution/time/agreed-time.ts";
 import type { CountedReading } from "../execution/time/agreement.ts";
 import { LocalClock, withinRange } from "../execution/time/local-clock.ts";
 import type { Rounds } from "../execution/time/rounds.ts";
+import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import type { StateQuota } from "../state/quota/state-quota.ts";
 import { ClockWitness } from "./clock-witness.ts";
 import { DiskReporter } from "./disk-reporter.ts";
@@ -70,6 +71,7 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
   readonly time: AgreedTime;
   readonly rounds: Rounds;
   readonly unfinished: { readonly isPending: boolean };
+  readonly attachments?: AttachmentTable | undefined;
   readonly quota?: StateQuota | undefined;
   readonly epoch?: { readonly number: number } | undefined;
   /** Whether this replica is catching up with its peers. It then submits no readings. */
@@ -121,6 +123,8 @@ export class ClockReader {
   #readingCount = 0;
   #nextReadingAt = 0;
   #timestamp = 0;
+  /** The attachments of a repeated report. Readings carry them too, or a primary could order only the readings. */
+  #overdue: readonly Digest[] = [];
   #isTimerSet = false;
   #disagreedRound = 0;
   /**
@@ -181,6 +185,7 @@ export class ClockReader {
 
   /** Submits the report that this replica's disk has these attachments. */
   reportHeld(held: readonly Digest[], repeats: number): void {
+    this.#overdue = repeats > 0 ? held : [];
     // The report's later timestamp would end the peers' wait for a reading that the primary withholds.
     const { round, readings } = this.#time;
     if (this.#round === round && this.#readingCount > 1 && !readings.has(this.#options.self)) return;
@@ -296,7 +301,9 @@ export class ClockReader {
     const repeats = this.#readingCount;
     this.#readingCount += 1;
     if (repeats > 1) this.#noteDisagreement();
-    this.#submit(this.#takeReading(clock), repeats);
+    const { attachments } = this.#options;
+    this.#overdue = this.#overdue.filter((id) => attachments?.get(id)?.state === "announced");
+    this.#submit({ ...this.#takeReading(clock), held: this.#overdue }, repeats);
   }
 
   #submit(reading: ClockReading, repeats: number): void {

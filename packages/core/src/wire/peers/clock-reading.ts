@@ -18,8 +18,8 @@ export interface ClockReading {
   /** The replica's elapsed time, from feature level 4. Absent if it is the clock minus the agreed offset. */
   readonly elapsed?: number | undefined;
   /**
-   * From feature level 8, makes a reading of {@link DISK_ROUND} the report that the replica's disk has these
-   * attachments. Its `clock` means nothing.
+   * From feature level 8, reports that the replica's disk has these attachments. In {@link DISK_ROUND}, `clock`
+   * then means nothing.
    */
   readonly held?: readonly Digest[] | undefined;
 }
@@ -36,18 +36,17 @@ export const HELD_IDS_MAX = 256;
 /** Encodes a reading as an operation. */
 export function encodeReading({ round, clock, elapsed, held = [] }: ClockReading): Uint8Array {
   const out = new Writer(WITH_ELAPSED_BYTES).u8(Control.Reading).u48(round).u48(clock);
-  return (elapsed === undefined ? out.digests(held) : out.u48(elapsed)).finish();
+  return (elapsed === undefined ? out : out.u48(elapsed)).digests(held).finish();
 }
 
 /** The reading that is a request's only operation; null for any other request. */
 export function readingOf({ soleOperation: operation }: Request): ClockReading | null {
   if (operation?.[0] !== Control.Reading) return null;
-  const ids = (operation.length - READING_BYTES) / DIGEST_BYTES;
-  if (Number.isInteger(ids) ? ids > HELD_IDS_MAX : operation.length !== WITH_ELAPSED_BYTES) return null;
+  const [ids, rest] = [Math.floor(operation.length / DIGEST_BYTES), operation.length % DIGEST_BYTES];
+  if (ids > HELD_IDS_MAX || (rest !== READING_BYTES && rest !== WITH_ELAPSED_BYTES)) return null;
   const input = new Reader(operation.subarray(1));
-  const reading = { round: input.u48(), clock: input.u48() };
-  if (input.remaining === 0) return reading;
-  if (operation.length === WITH_ELAPSED_BYTES) return { ...reading, elapsed: input.u48() };
-  if (reading.round !== DISK_ROUND) return null;
+  const time = { round: input.u48(), clock: input.u48() };
+  const reading = rest === READING_BYTES ? time : { ...time, elapsed: input.u48() };
+  if (ids === 0) return reading;
   return { ...reading, held: Array.from({ length: ids }, () => input.digest()) };
 }
