@@ -47,10 +47,12 @@ test("an erasure that a crash could undo deletes nothing", () => {
   expect(devices.remove).not.toHaveBeenCalled();
 });
 
-test("an attachment is lost only if all peers deny it, or all but f for ten minutes", () => {
+test("an attachment is lost only if all peers deny it, however long one is silent", () => {
   const unsure = open(1, { has: () => false, fetch: (peer) => (peer === 1 ? "denied" : "failed") });
-  expect([590, 660].map((seconds) => unsure.run(seconds).isComplete)).toEqual([false, true]);
-  expect(open(1, { has: () => false }).run(660).isComplete).toBe(false);
+  const keeper = unsure.run(3_600);
+  expect([keeper.isComplete, keeper.unobtainable]).toEqual([false, keyOf("0")]);
+  unsure.table.advance(unsure.table.at(1), "erased");
+  expect(unsure.run(1, keeper).isComplete).toBe(true);
   const fetch = vi.fn(() => "denied" as const);
   expect(open(1, { has: () => false, fetch }).run(60).status).toEqual({ missing: 1, lost: 1 });
   expect(fetch.mock.calls.length).toBeLessThan(20);

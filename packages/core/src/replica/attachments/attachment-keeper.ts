@@ -54,6 +54,12 @@ export class AttachmentKeeper {
     return { missing: this.#missing.size, lost };
   }
 
+  /** A missing attachment for which all peers were asked in vain, although one of them may have it. */
+  get unobtainable(): Digest | undefined {
+    for (const [id, { isLost, pauseMillis }] of this.#missing) if (!isLost && pauseMillis > 0) return id;
+    return undefined;
+  }
+
   /** Whether the disk has every accepted attachment that any member has. */
   get isComplete(): boolean {
     const table = this.#currentTable();

@@ -9,8 +9,6 @@ import type { FetchResult, KeeperDevices } from "./keeper-devices.ts";
 const FETCHES_PER_PEER = 4;
 /** After all sources have failed, the pause doubles between these limits. */
 const PAUSE_MILLIS = { least: 500, most: 60_000 } as const;
-/** After so many rounds, about ten minutes, up to f peers that have neither sent nor denied the bytes count as faulty. */
-const SILENT_ROUNDS_MAX = 16;
 
 /** An attachment for which a replica has yet to fetch the bytes, or to report them. */
 export class Wanted {
@@ -18,10 +16,8 @@ export class Wanted {
   record: AttachmentRecord;
   isHeld = false;
   isFetching = false;
-  /** Whether all other members deny the bytes, apart from those that count as faulty. */
+  /** Whether all other members deny the bytes. A silent one may be the only correct holder. */
   isLost = false;
-  /** The successive rounds in which all but f members have lacked the bytes. */
-  deniedRounds = 0;
   /** The peers that were asked since the last pause, and how many of them lack the bytes. */
   asked: ReplicaId[] = [];
   denials = 0;
@@ -58,7 +54,7 @@ export class Fetches {
   }
 
   /** Returns false if the remaining sources are busy. */
-  #tryNext(wanted: Wanted, peers: readonly ReplicaId[], { self, faults }: AttachmentTable): boolean {
+  #tryNext(wanted: Wanted, peers: readonly ReplicaId[], { self }: AttachmentTable): boolean {
     const { state, holders, number } = wanted.record;
     const sources = peers.filter(
       (peer) => (state !== "announced" || holders.includes(peer)) && !wanted.asked.includes(peer),
@@ -71,10 +67,7 @@ export class Fetches {
       this.#running.add(peer, 1);
       this.#devices.spawn(this.#run(wanted, peer));
     } else if (sources.length === 0) {
-      const isDenied = state !== "announced" && wanted.denials + 1 >= faults.available;
-      wanted.deniedRounds = isDenied ? wanted.deniedRounds + 1 : 0;
-      wanted.isLost =
-        isDenied && (wanted.denials === peers.length || wanted.deniedRounds > SILENT_ROUNDS_MAX);
+      wanted.isLost = state !== "announced" && wanted.denials === peers.length;
       [wanted.asked, wanted.denials] = [[], 0];
       wanted.pauseMillis = Math.min(2 * wanted.pauseMillis || PAUSE_MILLIS.least, PAUSE_MILLIS.most);
       wanted.dueAt = this.#devices.now() + wanted.pauseMillis;

@@ -11,6 +11,8 @@ export interface ReplicaAttachments {
   readonly table: AttachmentTable;
   /** Whether this key may call the cluster now. */
   admits(key: Digest): boolean;
+  /** The user of a certified key, and otherwise the key. */
+  callerOf(key: Digest): Digest;
   /** Whether the caller of this key has announced the attachment, which is neither erased nor expired. */
   mayUpload(key: Digest, id: Digest): boolean;
   /** Runs the service's decision on this replica's state. Null if the key may download. */
@@ -28,12 +30,14 @@ export function attachmentsOf(
   clock: ClockReader,
 ): ReplicaAttachments | undefined {
   if (table === undefined) return undefined;
+  const callerOf = (key: Digest): Digest => users?.callerOf(key) ?? key;
   return {
     table,
+    callerOf,
     admits: (key) => queries.admits(key),
     mayUpload(key, id) {
       const record = table.get(id);
-      return record?.uploader === (users?.callerOf(key) ?? key) && !isGone(record) && queries.admits(key);
+      return record?.uploader === callerOf(key) && !isGone(record) && queries.admits(key);
     },
     refusalOfDownload: (key, id) => queries.refusalOfDownload(key, id),
     report: (ids, repeats) => clock.reportHeld(ids, repeats),

@@ -87,9 +87,9 @@ export class AttachmentHost {
     return { count, bytes, ...this.#keeper.status, damaged: this.#damaged };
   }
 
-  /** Whether the disk has every accepted attachment that any member has. */
-  get isComplete(): boolean {
-    return this.#keeper.isComplete;
+  /** What the disk lacks. */
+  get keeper(): Pick<AttachmentKeeper, "isComplete" | "unobtainable"> {
+    return this.#keeper;
   }
 
   /** Continues with a new run. */

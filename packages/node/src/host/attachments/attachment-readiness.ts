@@ -1,3 +1,4 @@
+import { toHex } from "@destiny/core/wire/hex";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import type { AttachmentHost } from "./attachment-host.ts";
@@ -15,7 +16,7 @@ interface PendingChange {
  * next epoch, so a correct member that has all of them must stay.
  */
 export function riskToAttachments(
-  host: Pick<AttachmentHost, "status" | "isComplete">,
+  host: Pick<AttachmentHost, "status" | "keeper">,
   { epoch, next, required, ownKey }: PendingChange,
 ): string | null {
   const keysOf = ({ replicas }: Genesis): string[] => replicas.map(({ hostKey }) => hostKey).sort();
@@ -24,5 +25,7 @@ export function riskToAttachments(
   const { oneCorrect } = faultsOfGenesis(epoch);
   if (staying < oneCorrect)
     return `attachments could be lost: ${oneCorrect} of the present members must run, stay and keep their keys, and the change has ${staying}`;
-  return host.isComplete ? null : "it is fetching attachments";
+  const { isComplete, unobtainable } = host.keeper;
+  if (unobtainable === undefined) return isComplete ? null : "it is fetching attachments";
+  return `it cannot fetch the attachment ${toHex(unobtainable)}: start the member that has it, or erase it ("Lost attachments" in docs/recovery.md)`;
 }

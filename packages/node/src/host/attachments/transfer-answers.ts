@@ -71,7 +71,8 @@ export class TransferAnswers {
     const record = epoch.recordOf(id);
     if (record !== undefined && isGone(record)) return "unknown";
     if (epoch.readsAll(key)) return null;
-    const refusal = await this.#decisions.run(key, () =>
+    const caller = epoch.ask((attachments) => attachments.callerOf(key)) ?? key;
+    const refusal = await this.#decisions.run(caller, () =>
       epoch.ask((attachments) => attachments.refusalOfDownload(key, id)),
     );
     if (refusal === undefined) return "busy";

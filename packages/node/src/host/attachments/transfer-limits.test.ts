@@ -8,7 +8,9 @@ import {
   type TransferRequest,
   transferFrameStart,
 } from "@destiny/client/attachments/transfer-messages";
+import { userIdOf } from "@destiny/core/wire/clients/user-id";
 import { toDigest } from "@destiny/core/wire/reader";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { riskToAttachments } from "./attachment-readiness.ts";
@@ -103,6 +105,17 @@ test("a key with costly decisions waits for the next period, and another key doe
   expect(await budget.run(ONE, () => 1)).toBe(1);
 });
 
+test("the users of one organisation leave time for the decisions about others", async () => {
+  const [budget, clock] = [new DecisionBudget(), vi.spyOn(performance, "now").mockReturnValue(0)];
+  onTestFinished(() => clock.mockRestore());
+  await budget.run(ONE, () => 1);
+  for (const user of "abcdef") {
+    clock.mockReturnValue(939);
+    await budget.run(userIdOf("acme", user, digestOf), () => clock.mockReturnValue(999));
+  }
+  expect(await budget.run(userIdOf("globex", "a", digestOf), () => 1)).toBe(1);
+});
+
 test("members change only if f + 1 stay, and these have all attachments", () => {
   const epochOf = (keys: string) =>
     ({
@@ -110,12 +123,13 @@ test("members change only if f + 1 stay, and these have all attachments", () => 
       parameters: {},
       replicas: [...keys].map((hostKey) => ({ hostKey })),
     }) as unknown as Genesis;
-  const riskOf = (next: string, isComplete: boolean, count = 1) =>
+  const riskOf = (next: string, isComplete: boolean, count = 1, unobtainable?: string) =>
     riskToAttachments(
-      { isComplete, status: { count, bytes: 0, missing: 0, lost: 0, damaged: 0 } },
+      { keeper: { isComplete, unobtainable }, status: { count, bytes: 0, missing: 0, lost: 0, damaged: 0 } },
       { epoch: epochOf("abc"), next: epochOf(next), required: [...next], ownKey: "a" },
     );
   expect([riskOf("abc", false), riskOf("abx", true), riskOf("axy", true, 0)]).toEqual([null, null, null]);
   expect(riskOf("abx", false)).toBe("it is fetching attachments");
+  expect(riskOf("abx", false, 1, OTHER)).toContain(`the attachment ${"01".repeat(32)}`);
   expect(riskOf("axy", true)).toContain("could be lost");
 });
