@@ -124,6 +124,18 @@ test("many transfers wait for a silent replica only once, and later ones leave i
   expect(bed.requests.at(-1)).toMatchObject({ replica: 1, onward: [2, 3] });
 });
 
+test.each([
+  { slow: 1, seconds: 7 },
+  { slow: 4, seconds: 70 },
+])("a download leaves a replica that answers just in time, unless all do: %j", async ({ slow, seconds }) => {
+  const [bed, bytes, start] = [new Bed(), randomBytes(50 * CHUNK_BYTES), performance.now()];
+  const name = await bed.upload(bytes);
+  const late: Conduct = (honest) => new Promise((resolve) => setTimeout(resolve, 3_000, honest()));
+  bed.conducts = Array(slow).fill(late);
+  expect(bytes.equals(await settled(bed.download(name)))).toBe(true);
+  expect(performance.now() - start).toBeLessThan(1_000 * seconds);
+});
+
 test("a refusal needs n − f replicas, and no other that serves", async () => {
   const bed = new Bed();
   const name = await bed.upload(Buffer.from("Ann"));

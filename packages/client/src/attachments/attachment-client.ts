@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { pause } from "@destiny/system/time/waits";
 import { type Content, lentChunksOf } from "./content.ts";
-import { describeContent, type ObjectName, ObjectVerifier } from "./object.ts";
+import { describeContent, type ObjectName, ObjectVerifier, pieceCount } from "./object.ts";
 import { onAbort } from "./on-abort.ts";
 import { type Members, ReplicaRounds, type TransferLimits } from "./replica-rounds.ts";
 import { ONWARD_MAX } from "./transfer-messages.ts";
@@ -78,17 +78,22 @@ export class AttachmentClient {
       new ReplicaRounds(this.#port, this.#suspects, limits),
       new ObjectVerifier(name),
     ];
+    const { timing } = this.#port;
     for (let from = 0; ; ) {
       const replica = await rounds.next();
+      let since = timing.runningMillis();
       try {
         for await (const piece of this.#port.transfers.get(replica, name, {
           ...rounds.attempt,
           from,
           verifier,
         })) {
+          const [bytes, millis] = [piece.length, timing.runningMillis() - since];
           yield piece;
           from += 1;
           rounds.onProgress();
+          if (from < pieceCount(name.size) - 1) rounds.checkRate(replica, bytes, millis);
+          since = timing.runningMillis();
         }
         return void this.#suspects.delete(replica);
       } catch (error) {

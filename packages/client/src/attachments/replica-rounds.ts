@@ -10,6 +10,8 @@ const PATIENCE_MILLIS_MAX = 25_000;
 /** For this time a replica that has failed is asked last. */
 const SUSPICION_MILLIS = 60_000;
 const PAUSE_MILLIS_MAX = 1_000;
+/** A download leaves a slower replica. After f + 1 such replicas the own link is slow, and a quarter is enough. */
+const BYTES_PER_MILLI_MIN = 1_000;
 
 /** The faults that a correct replica shows if the attachment or the caller is at fault. */
 const REFUSALS: Partial<Record<TransferFault, ConstructorParameters<typeof AttachmentError>>> = {
@@ -48,6 +50,9 @@ export class ReplicaRounds {
   #patienceMillis = PATIENCE_MILLIS;
   #pauseMillis = 50;
   #deadline = 0;
+  /** How far the present replica is behind the least rate. */
+  #lagMillis = 0;
+  #slowReplicas = 0;
 
   constructor(members: Members, suspects: Map<ReplicaId, number>, limits: TransferLimits) {
     this.#members = members;
@@ -80,6 +85,7 @@ export class ReplicaRounds {
       if (replica !== undefined) {
         this.#asked.add(replica);
         this.#failures.delete(replica);
+        this.#lagMillis = 0;
         return replica;
       }
       await pause(timing, this.#pauseMillis);
@@ -90,6 +96,15 @@ export class ReplicaRounds {
 
   onProgress(): void {
     this.#deadline = this.#members.timing.runningMillis() + this.#limits.timeoutMillis;
+  }
+
+  /** Counts the wait for some bytes. Throws if the replica has fallen too far behind the least rate. */
+  checkRate(replica: ReplicaId, bytes: number, millis: number): void {
+    const rate = BYTES_PER_MILLI_MIN / 4 ** Math.floor(this.#slowReplicas / (this.#members.faulty() + 1));
+    this.#lagMillis += millis - bytes / rate;
+    if (this.#lagMillis <= this.#patienceMillis) return;
+    this.#slowReplicas += 1;
+    throw new TransferError(replica, "slow");
   }
 
   /** Throws the error again, unless another replica may do better. */

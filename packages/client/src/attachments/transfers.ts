@@ -32,6 +32,7 @@ const NO_BYTES = new Uint8Array(0);
 export type TransferFault =
   | Exclude<TransferStatus, "ok" | "complete">
   | "silent"
+  | "slow"
   | "unreachable"
   | "false"
   | "unconfirmed";
@@ -43,6 +44,7 @@ const FAULT_TEXTS: Readonly<Record<TransferFault, string>> = {
   invalid: "says that the bytes do not match their digest",
   busy: "is busy",
   silent: "did not answer in time",
+  slow: "sends slowly",
   unreachable: "cannot be reached",
   false: "sent false bytes",
   unconfirmed: "has taken the bytes, but too few replicas report them",
