@@ -14,7 +14,8 @@ import { SealedError } from "../sealed/sealed-error.ts";
 import { parseFileKey } from "../sealed/values.ts";
 import type { TransferOptions } from "./attachment-client.ts";
 import { AttachmentError } from "./attachment-error.ts";
-import { chunksOf, contentOfBlob } from "./content.ts";
+import { chunksOf } from "./content.ts";
+import { contentOfBlob } from "./local-files.ts";
 import { FalseBytesError, verifiedPieces } from "./object.ts";
 import {
   type AttachmentAccess,

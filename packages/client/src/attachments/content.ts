@@ -18,12 +18,6 @@ export function contentOfBytes(bytes: Uint8Array): Content {
   return { size: bytes.length, read: async (start, end) => new Uint8Array(bytes.subarray(start, end)) };
 }
 
-export function contentOfBlob(blob: Blob): Content {
-  const read: Content["read"] = async (start, end) =>
-    new Uint8Array(await blob.slice(start, end).arrayBuffer());
-  return { size: blob.size, read };
-}
-
 /** Reads from the start. */
 export async function* chunksOf(content: Content): AsyncGenerator<Uint8Array> {
   for await (const chunk of lentChunksOf(content)) yield chunk.slice();

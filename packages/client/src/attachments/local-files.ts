@@ -32,6 +32,12 @@ export async function spool(parts: AsyncIterable<Uint8Array>): Promise<Content> 
   return file === undefined ? contentOfBytes(start.finish()) : contentOfFile(file, size);
 }
 
+export function contentOfBlob(blob: Blob): Content {
+  const read: Content["read"] = async (start, end) =>
+    new Uint8Array(await blob.slice(start, end).arrayBuffer());
+  return { size: blob.size, read };
+}
+
 function contentOfFile(file: FileHandle, size: number): Content {
   const read: Content["read"] = async (start, end) => {
     const { buffer, bytesRead } = await file.read(new Uint8Array(end - start), 0, end - start, start);

@@ -18,6 +18,7 @@ import { sealGrant } from "../sealed/values.ts";
 import type { AttachmentClient, TransferOptions } from "./attachment-client.ts";
 import { AttachmentError } from "./attachment-error.ts";
 import { type Content, chunksOf, partsOf, streamOf } from "./content.ts";
+import { discard } from "./discard.ts";
 import { spool } from "./local-files.ts";
 import { padded, unpadded } from "./padding.ts";
 
@@ -47,16 +48,41 @@ export async function uploadSource(
   const { type, seal, signal } = options;
   checkUpload("size" in source ? source.size : 0, type);
   const sealed = seal && (await labelAndKeys(seal, access.sealing));
-  const plain = "size" in source ? chunksOf(source) : limited(source);
-  const stored = sealed
-    ? limited(partsOf(await sealStream(streamOf(padded(plain)), ...sealed), signal))
-    : plain;
-  const content = "size" in source && !sealed ? source : await spool(stored);
+  const stored = sealed ? sealedParts(source, ...sealed, signal) : source;
+  const content = "size" in stored ? stored : await spool(limited(stored));
   try {
     const { id, size } = await access.attachments.upload(content, type, options);
     return { attachment: toHex(id), size, type, ...(sealed && { label: sealed[0] }) };
   } finally {
     await content.close?.();
+  }
+}
+
+/** Encrypts without leaving garbage: a part is valid until the next one is asked for. */
+async function* sealedParts(
+  source: Source,
+  label: SealedLabel,
+  keys: PublicKeys,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Uint8Array> {
+  const given: { readonly chunk: Uint8Array; readonly end: number }[] = [];
+  let [read, written] = [0, 0];
+  async function* plain(): AsyncGenerator<Uint8Array> {
+    if (!("size" in source)) return yield* limited(source);
+    for await (const chunk of chunksOf(source)) {
+      read += chunk.length;
+      given.push({ chunk, end: read });
+      yield chunk;
+    }
+  }
+  const stream = await sealStream(streamOf(padded(plain())), label, keys);
+  for await (const part of partsOf(stream, signal)) {
+    written += part.length;
+    yield part;
+    discard(part);
+    // The library reads ahead, so only its output shows which chunks it no longer needs.
+    for (; given[0] !== undefined && stream.size(given[0].end) <= written; given.shift())
+      discard(given[0].chunk);
   }
 }
 

@@ -1,12 +1,6 @@
 import { discloseReference } from "@destiny/client/attachments/attachment-disclosure";
-import {
-  blobOf,
-  contentOfBlob,
-  contentOfBytes,
-  partsOf,
-  streamOf,
-} from "@destiny/client/attachments/content";
-import { saveAs } from "@destiny/client/attachments/local-files";
+import { blobOf, contentOfBytes, partsOf, streamOf } from "@destiny/client/attachments/content";
+import { contentOfBlob, saveAs } from "@destiny/client/attachments/local-files";
 import { harmlessType, UNKNOWN_TYPE } from "@destiny/client/attachments/media-types";
 import {
   type AttachmentAccess,

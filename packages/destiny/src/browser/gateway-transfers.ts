@@ -24,7 +24,8 @@ export class GatewayTransfers {
     const chosen = (this.#chosen.get(replica) ?? replica) + Number(this.#doubted.delete(replica));
     this.#chosen.set(replica, chosen);
     const gateway = this.#gateways[chosen % this.#gateways.length];
-    const init = { method: "POST", body: request as Uint8Array<ArrayBuffer>, signal };
+    // Chromium frees finished requests only in a full collection, which the garbage of these copies brings about.
+    const init = { method: "POST", body: new Blob([request.slice()]), signal };
     const url = `${gateway}${TRANSFER_PATH}${replica}`;
     const { ok, status, body, headers } = await fetch(url, { ...init, headers: gatewayHeaders(this.#token) });
     const answer = new Writer(Math.min(TRANSFER_BYTES_MAX, Number(headers.get("Content-Length")) >>> 0));
