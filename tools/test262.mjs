@@ -1,6 +1,6 @@
 // Checks that the rewriting of a service's code keeps its meaning: a language test of test262 that fails when
 // rewritten must also fail as it is written, unless differences.json says why not. Needs a build.
-//   node --experimental-vm-modules tools/test262.mjs [PATTERN]
+//   node --no-warnings --experimental-vm-modules tools/test262.mjs [PATTERN]
 import { readFileSync } from "node:fs";
 import { failureOf, rewritten, unchanged } from "./test262/run-case.mjs";
 import { casesOf } from "./test262/suite.mjs";

@@ -39,4 +39,4 @@ jobs:
           persist-credentials: false
       - run: npm ci
       - run: npm run build
-      - run: node --experimental-vm-modules tools/test262.mjs
+      - run: node --no-warnings --experimental-vm-modules tools/test262.mjs
