@@ -90,9 +90,11 @@ await runToEnd(
     .description("Each page is new, so its time includes loading the code for decryption. Needs Chromium.")
     .option("--count <n>", "the prices that a page opens", Number, 200)
     .option("--pages <n>", "the pages, which run one after the other", Number, 5)
-    .action((options) =>
-      measure(options).finally(async () => {
+    .action(async (options) => {
+      try {
+        await measure(options);
+      } finally {
         for (const cleanup of cleanups.reverse()) await cleanup();
-      }),
-    ),
+      }
+    }),
 );
