@@ -289,6 +289,7 @@ async function prepareManual(): Promise<(text: string) => Promise<void>> {
       .replace('"tenders"', `"${CLIENT.id}"`)
       .replace(/^npx /, "exec node_modules/.bin/");
   await shell("mkdir keys; cp -p .destiny/cluster/client.json .destiny/users/globex/issuer.key keys");
+  await shell("cp -p .destiny/cluster/sealing/globex.key keys/sealing.key");
   writeFileSync(join(project, "keys/sign-in.json"), local(shownIn(MANUAL, "issuerFile")));
   writeFileSync(join(project, "keys/provider.secret"), CLIENT.secret, { mode: 0o600 });
   const left = BLOCKS.filter(({ page, language }) => page === MANUAL && language === "console");
