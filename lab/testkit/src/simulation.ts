@@ -19,6 +19,8 @@ import type { LatencyModel } from "@destiny/simulator/network/latency";
 import { SimulatedClient } from "./simulated-client.ts";
 
 export interface SimulationOptions<S extends Service> {
+  /** The free bytes that every replica finds on its disk. */
+  readonly diskRoom?: () => number;
   readonly protocol: Protocol;
   readonly n: number;
   readonly seed: number;
@@ -55,7 +57,7 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
   }
 
   protected create(self: ReplicaId, outbox: Outbox, identities?: Identities): Replica {
-    const { service, clientPolicy, readmission, memory, history, epoch } = this.#options;
+    const { service, clientPolicy, readmission, diskRoom, memory, history, epoch } = this.#options;
     return this.createMember({
       self,
       outbox,
@@ -67,6 +69,7 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
       hostKeys: identities?.genesis.map(({ hostKey }) => hostKey),
       clock: () => this.world.clockOf(self),
       monotonicClock: () => this.world.monotonicClockOf(self),
+      diskRoom,
       ...(clientPolicy !== undefined && { clientPolicy }),
       ...(readmission === true && { identities }),
     });

@@ -50,3 +50,21 @@ test("a primary cannot leave out reports while it orders the same members' clock
   cluster.run(500_000);
   expect(cluster.replica(1).attachments?.table.get(FILE.id)?.state).toBe("available");
 });
+
+test("a primary cannot leave out reports while it orders the same members' reports on their disks", () => {
+  const protocol = present(findProtocol("single-pbft"), "a protocol");
+  let measurements = 0;
+  const diskRoom = () => 2 ** (26 + (measurements++ % 5));
+  const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create(), diskRoom });
+  const { world } = cluster;
+  world.network.drop(
+    ({ content, to }) => to === 0 && content instanceof Forward && !!readingOf(content.request)?.held,
+  );
+  cluster.addClient(0).submit([encodeAnnouncement(FILE)]);
+  for (let repeats = 0; repeats < 10; repeats += 1) {
+    cluster.run(2_000_000);
+    for (const self of [1, 2, 3])
+      world.host(self).act(() => cluster.replica(self).attachments?.report([FILE.id], repeats));
+  }
+  expect(cluster.replica(1).attachments?.table.get(FILE.id)?.state).toBe("available");
+});

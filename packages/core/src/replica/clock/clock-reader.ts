@@ -177,7 +177,8 @@ export class ClockReader {
   renew(): void {
     this.witness.renew();
     const { diskRoom, isBehind } = this.#options;
-    const room = diskRoom?.() ?? null;
+    // A report on the disk would end the peers' wait for a report of attachments that the primary withholds.
+    const room = this.#stillOverdue().length > 0 ? null : (diskRoom?.() ?? null);
     const report = room !== null && this.#time.isAvailable && !isBehind() ? this.#disk?.tick(room) : null;
     if (report) this.#submit({ round: DISK_ROUND, clock: report.capacity }, report.repeats);
     this.tick();
@@ -301,9 +302,16 @@ export class ClockReader {
     const repeats = this.#readingCount;
     this.#readingCount += 1;
     if (repeats > 1) this.#noteDisagreement();
+    this.#submit({ ...this.#takeReading(clock), held: this.#stillOverdue() }, repeats);
+  }
+
+  #stillOverdue(): readonly Digest[] {
     const { attachments } = this.#options;
-    this.#overdue = this.#overdue.filter((id) => attachments?.get(id)?.state === "announced");
-    this.#submit({ ...this.#takeReading(clock), held: this.#overdue }, repeats);
+    this.#overdue = this.#overdue.filter((id) => {
+      const record = attachments?.get(id);
+      return record !== undefined && attachments?.awaitsReport(record);
+    });
+    return this.#overdue;
   }
 
   #submit(reading: ClockReading, repeats: number): void {
