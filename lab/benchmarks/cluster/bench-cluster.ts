@@ -42,7 +42,11 @@ const HOST = "127.0.0.1";
 const PORTS_EACH = 5;
 const RESTART_MILLIS_MAX = 600_000;
 
-/** A cluster on this machine that is made and run by the commands of the manual. It ends with this process at the latest. */
+/**
+ * A cluster on this machine that is made and run by the commands of the manual. It ends with this process at
+ * the latest. `LocalCluster` would start another checkout's replicas with this checkout's options of V8, and a
+ * comparison of the two would then hide what those options change.
+ */
 export class BenchCluster {
   readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-bench-"));
   /** The replicas' process ids, in the order of the replicas. */
