@@ -1,6 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { pause } from "@destiny/system/time/waits";
 import { type Content, lentChunksOf } from "./content.ts";
+import { atMinimumRate } from "./minimum-rate.ts";
 import { describeContent, type ObjectName, ObjectVerifier, pieceCount } from "./object.ts";
 import { onAbort } from "./on-abort.ts";
 import { type Members, ReplicaRounds, type TransferLimits } from "./replica-rounds.ts";
@@ -78,22 +79,17 @@ export class AttachmentClient {
       new ReplicaRounds(this.#port, this.#suspects, limits),
       new ObjectVerifier(name),
     ];
-    const { timing } = this.#port;
     for (let from = 0; ; ) {
       const replica = await rounds.next();
-      let since = timing.runningMillis();
+      let isLate = false;
+      const rate = { ...rounds.rate, onLate: () => (isLate = true) };
       try {
-        for await (const piece of this.#port.transfers.get(replica, name, {
-          ...rounds.attempt,
-          from,
-          verifier,
-        })) {
-          const [bytes, millis] = [piece.length, timing.runningMillis() - since];
+        const pieces = this.#port.transfers.get(replica, name, { ...rounds.attempt, from, verifier });
+        for await (const piece of atMinimumRate(replica, pieces, rate)) {
           yield piece;
           from += 1;
           rounds.onProgress();
-          if (from < pieceCount(name.size) - 1) rounds.checkRate(replica, bytes, millis);
-          since = timing.runningMillis();
+          if (isLate && from < pieceCount(name.size) - 1) throw new TransferError(replica, "slow");
         }
         return void this.#suspects.delete(replica);
       } catch (error) {

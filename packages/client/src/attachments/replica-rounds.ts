@@ -2,6 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Timing } from "@destiny/system/time/running-time";
 import { pause } from "@destiny/system/time/waits";
 import { AttachmentError } from "./attachment-error.ts";
+import type { MinimumRate } from "./minimum-rate.ts";
 import { type Attempt, TransferError, type TransferFault } from "./transfers.ts";
 
 /** The time for an answer. It grows with each silent replica, because the client's own link may be slow. */
@@ -11,7 +12,7 @@ const PATIENCE_MILLIS_MAX = 25_000;
 const SUSPICION_MILLIS = 60_000;
 const PAUSE_MILLIS_MAX = 1_000;
 /** A download leaves a slower replica. After f + 1 such replicas the own link is slow, and a quarter is enough. */
-const BYTES_PER_MILLI_MIN = 1_000;
+const BYTES_PER_SECOND_MIN = 1_000_000;
 
 /** The faults that a correct replica shows if the attachment or the caller is at fault. */
 const REFUSALS: Partial<Record<TransferFault, ConstructorParameters<typeof AttachmentError>>> = {
@@ -50,8 +51,6 @@ export class ReplicaRounds {
   #patienceMillis = PATIENCE_MILLIS;
   #pauseMillis = 50;
   #deadline = 0;
-  /** How far the present replica is behind the least rate. */
-  #lagMillis = 0;
   #slowReplicas = 0;
 
   constructor(members: Members, suspects: Map<ReplicaId, number>, limits: TransferLimits) {
@@ -85,7 +84,6 @@ export class ReplicaRounds {
       if (replica !== undefined) {
         this.#asked.add(replica);
         this.#failures.delete(replica);
-        this.#lagMillis = 0;
         return replica;
       }
       await pause(timing, this.#pauseMillis);
@@ -98,13 +96,11 @@ export class ReplicaRounds {
     this.#deadline = this.#members.timing.runningMillis() + this.#limits.timeoutMillis;
   }
 
-  /** Counts the wait for some bytes. Throws if the replica has fallen too far behind the least rate. */
-  checkRate(replica: ReplicaId, bytes: number, millis: number): void {
-    const rate = BYTES_PER_MILLI_MIN / 4 ** Math.floor(this.#slowReplicas / (this.#members.faulty() + 1));
-    this.#lagMillis += millis - bytes / rate;
-    if (this.#lagMillis <= this.#patienceMillis) return;
-    this.#slowReplicas += 1;
-    throw new TransferError(replica, "slow");
+  /** The rate that the next replica must keep. */
+  get rate(): MinimumRate {
+    const divisor = 4 ** Math.floor(this.#slowReplicas / (this.#members.faulty() + 1));
+    const { timing } = this.#members;
+    return { bytesPerSecond: BYTES_PER_SECOND_MIN / divisor, lagMillis: this.#patienceMillis, timing };
   }
 
   /** Throws the error again, unless another replica may do better. */
@@ -112,6 +108,7 @@ export class ReplicaRounds {
     if (!(error instanceof TransferError)) throw error;
     this.#failures.set(replica, error);
     this.#members.doubt?.(replica);
+    if (error.fault === "slow") this.#slowReplicas += 1;
     if (error.fault === "silent")
       this.#patienceMillis = Math.min(PATIENCE_MILLIS_MAX, 1.5 * this.#patienceMillis);
     if (["silent", "unreachable", "unconfirmed"].includes(error.fault))

@@ -1,10 +1,10 @@
 import { setTimeout } from "node:timers/promises";
+import { atMinimumRate, type MinimumRate } from "@destiny/client/attachments/minimum-rate";
 import { type ObjectName, ObjectVerifier } from "@destiny/client/attachments/object";
 import { TransferError, type Transfers } from "@destiny/client/attachments/transfers";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { toHex } from "@destiny/core/wire/hex";
-import { atMinimumRate, type MinimumRate } from "@destiny/node/host/attachments/minimum-rate";
 import { ExportError } from "@destiny/node/host/export/format";
 import { AbsentAttachment } from "./exported-attachments.ts";
 

@@ -1,4 +1,5 @@
 import { setImmediate } from "node:timers/promises";
+import { atMinimumRate } from "@destiny/client/attachments/minimum-rate";
 import type { ObjectName } from "@destiny/client/attachments/object";
 import { TransferError, Transfers } from "@destiny/client/attachments/transfers";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
@@ -14,7 +15,6 @@ import type { AttachmentStatus } from "../../observability/node-status.ts";
 import { AttachmentFiles } from "../../store/attachments/attachment-files.ts";
 import { DiscardedError, type Draft } from "../../store/attachments/draft.ts";
 import { runProcedure } from "../driver/run-procedure.ts";
-import { atMinimumRate } from "./minimum-rate.ts";
 import { OnwardChain } from "./onward-chain.ts";
 import { type EpochParts, ServedEpoch } from "./served-epoch.ts";
 import { TransferAnswers } from "./transfer-answers.ts";

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { atMinimumRate } from "@destiny/client/attachments/minimum-rate";
 import { CHUNK_BYTES } from "@destiny/client/attachments/object";
 import {
   encodeTransferAnswer,
@@ -15,7 +16,6 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { riskToAttachments } from "./attachment-readiness.ts";
 import { DecisionBudget } from "./decision-budget.ts";
-import { atMinimumRate } from "./minimum-rate.ts";
 import { OnwardChain } from "./onward-chain.ts";
 import { TransferServer } from "./transfer-server.ts";
 
