@@ -194,7 +194,7 @@ test("sums that come with the move count each entry once, whichever tree a write
   expect([replica.read("sum"), replica.read("oddSum")]).toEqual(
     [amounts, amounts.filter((each) => each % 2)].map(sumOf),
   );
-  const hashed = [...(replica.stage.state.quota?.serviceEntries?.entries() ?? [])];
+  const hashed = [...(replica.stage.state.quota?.sizes.serviceEntries.entries() ?? [])];
   expect(
     hashed.map(({ key }) => decodeUtf8(key)),
     "only the catalog is left",

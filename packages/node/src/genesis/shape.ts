@@ -3,7 +3,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { COMPOSITIONS } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/execution/restore-numbers";
-import { QUOTA_LIMITS } from "@destiny/core/replica/state/quota/state-quota";
+import { QUOTA_LIMITS } from "@destiny/core/replica/state/quota/quota-limits";
 import { KEPT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import type { ServiceId } from "@destiny/core/service/interface/service";

@@ -30,6 +30,6 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "collections-refused-writes-cached": {
     title: "undoes a refused command in the tree, but not in the service's caches",
     ...QUOTA,
-    find: "this.#tree.invalidate();",
+    find: "this.sizes.tree.invalidate();",
   },
 });

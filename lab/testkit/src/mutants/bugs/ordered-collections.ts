@@ -71,8 +71,8 @@ export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
     title: "keeps the ordered tree's writes out of the quota's journal",
     ...testedBy("a command beyond"),
     file: `${QUOTA}/state-quota.ts`,
-    find: "[this.#serviceEntries, this.#tree.ordered]",
-    replace: "[this.#serviceEntries]",
+    find: "[this.sizes.serviceEntries, this.sizes.tree.ordered]",
+    replace: "[this.sizes.serviceEntries]",
   },
   "ordered-move-frees-share": {
     title: "takes a moved entry from its owner",

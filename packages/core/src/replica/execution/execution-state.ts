@@ -272,7 +272,7 @@ function readSourcesOf(
   const sources = [new EventSource(events, service, unfinished, clients), ...ofDriver];
   if (changesIn === undefined || !rules.followedReads) return sources;
   const open: ChangeSourceParts["open"] = (work) => {
-    const entries = quotaOf()?.serviceEntries;
+    const entries = quotaOf()?.sizes.serviceEntries;
     return entries === undefined ? null : changesIn(entries, { work, restoreMark: events.restoreMark });
   };
   return [...sources, new ChangeSource({ events, service, open })];

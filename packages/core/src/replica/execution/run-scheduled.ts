@@ -4,7 +4,7 @@ import { encodeOperation, OperationKind } from "../../service/interface/operatio
 import { type Outcome, OutcomeCode } from "../../wire/clients/reply.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
-import { QUOTA_LIMITS } from "../state/quota/state-quota.ts";
+import { QUOTA_LIMITS } from "../state/quota/quota-limits.ts";
 import { type ScheduledCommand, scheduledBytesOf } from "./invocation/schedule-changes.ts";
 import type { OperationRunner, OperationRunnerOptions } from "./operation-runner.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";

@@ -146,7 +146,7 @@ export class RunningInvocation implements Invocation {
 
   get reserve(): Invocation["reserve"] {
     const { quota } = this.#options;
-    if (!(this.#isInCommand && quota?.isActive === true && quota.isPaged)) return undefined;
+    if (!(this.#isInCommand && quota?.isActive === true && quota.sizes.isPaged)) return undefined;
     return (bytes) => quota.reserve(bytes, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0);
   }
 

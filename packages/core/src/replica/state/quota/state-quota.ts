@@ -1,65 +1,26 @@
-import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import type { StateSize } from "../../../service/interface/invocation.ts";
-import type { Service } from "../../../service/interface/service.ts";
-import type { KeptHistory, Retention, ServiceTraits } from "../../../service/interface/service-traits.ts";
 import { hashedKeyOf, orderedKeyOf } from "../../../state-tree/ordered/text-keys.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
-import { isUser } from "../../../wire/clients/accounts.ts";
 import { type Outcome, OutcomeCode } from "../../../wire/clients/reply.ts";
 import type { Request } from "../../../wire/clients/request.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import { DISK_ROUND, readingOf } from "../../../wire/peers/clock-reading.ts";
 import { Reader } from "../../../wire/reader.ts";
-import type { Hash } from "../../../wire/value.ts";
 import { Writer } from "../../../wire/writer.ts";
-import type { AttachmentRecords } from "../attachments/attachment-records.ts";
-import { hasStorageAccount, RETENTION_LIMITS } from "../retention/retention.ts";
-import type { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
-import { AMPLE, DiskReports } from "./disk-reports.ts";
+import { AMPLE, type DiskReports } from "./disk-reports.ts";
 import { type EntryChange, Journal } from "./journal.ts";
 import { Owners } from "./owners.ts";
+import { DISKS_FULL, NO_EXCESS, QuotaLimits, SCHEDULED_EXCESS } from "./quota-limits.ts";
 import { holdingsOf, type QuotaStatus } from "./quota-status.ts";
 import { SequenceShares } from "./sequence-shares.ts";
-import { type AccountedParts, StorageAccount } from "./storage-account.ts";
-
-/** These limits decide results, so a change needs a feature level. */
-export const QUOTA_LIMITS = {
-  /**
-   * While the state has this much room, 8 MiB, commands run without a journal. One larger command can
-   * therefore exceed the quota.
-   */
-  uncheckedRoomBytes: 8_388_608,
-  /** A scheduled command that finds no room runs again after this time. */
-  retryMillis: 10_000,
-  /** The most identities that have a share of their own. */
-  sharesMax: 1_000,
-} as const;
-
-/** From feature level 7, scheduled commands may exceed each limit by these bytes, so that they run in time. */
-const SCHEDULED_EXCESS = { share: 16_777_216, quota: 67_108_864, disks: 4_194_304 } as const;
+import { type StateQuotaOptions, StateSizes, type WatchedEntries } from "./state-sizes.ts";
+import type { StorageAccount } from "./storage-account.ts";
 
 const RECORD_KEY = Uint8Array.of(0);
 const NO_RECORD = Uint8Array.of(0);
-const DISKS_FULL = "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
-const NO_EXCESS = { share: 0, quota: 0, disks: 0 };
-const UNLIMITED = Number.POSITIVE_INFINITY;
-
-interface StateQuotaOptions extends AccountedParts {
-  readonly faults: FaultModel;
-  readonly hash: Hash;
-  readonly hostKeys: readonly Digest[];
-  readonly service: Service;
-  readonly traits: ServiceTraits;
-  readonly shares: Shares;
-  readonly attachments?: AttachmentRecords | undefined;
-}
-
-interface WatchedEntries extends Entries {
-  onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null;
-}
 
 /**
  * Refuses commands that grow the state beyond its quota, their caller's share or the room on the disks
@@ -80,21 +41,13 @@ export class StateQuota implements DirectPart {
    * entry.
    */
   hasDiskRefusal = false;
-  /** Whether the service keeps its state in pages of its own, and not in the tree. */
-  readonly isPaged: boolean;
+  readonly sizes: StateSizes;
+  readonly #limits: QuotaLimits;
   readonly #options: StateQuotaOptions;
-  readonly #quotaBytes: number;
-  #tree!: StateTree;
-  #serviceEntries!: WatchedEntries;
   /** This part's entries; null until the state is a tree. */
   #records: Entries | null = null;
   /** Null if no identity has a share or owns an entry. */
   #owners: Owners | null = null;
-  /**
-   * The size of a state of pages, as measured once and then changed by each command; null while nothing
-   * limits the state.
-   */
-  #pagedBytes: number | null = null;
   #journal: Journal | null = null;
   /**
    * Whether the running command began near a limit. This decides, and not the journal, which replicas may
@@ -104,17 +57,14 @@ export class StateQuota implements DirectPart {
   /** What the running command has reserved, and why it could not. */
   #reservedBytes = 0;
   #refusal: string | null = null;
-  #excess = NO_EXCESS;
   #refusedCount = 0;
 
   constructor(options: StateQuotaOptions) {
-    const { parameters, service } = options;
     this.#options = options;
-    this.disks = new DiskReports(options.hostKeys, options.faults.oneCorrect);
-    this.isPaged = service.state.moveInto === undefined;
-    this.#quotaBytes = parameters.quotaBytes ?? UNLIMITED;
-    const own = { bytes: () => this.#serviceBytes, history: () => this.#history() };
-    if (hasStorageAccount(parameters)) this.account = new StorageAccount(options, own, this.disks);
+    this.sizes = new StateSizes(options);
+    this.#limits = new QuotaLimits(options, this.sizes, this.#usageOf);
+    this.disks = this.sizes.disks;
+    this.account = this.sizes.account;
   }
 
   /** Undefined while the state is not a tree. */
@@ -125,9 +75,9 @@ export class StateQuota implements DirectPart {
     const read = () =>
       (holdings ??= holdingsOf(this.#options.shares, this.#usageOf, account, this.sequences));
     return {
-      bytes: this.#countedBytes(true),
+      bytes: this.sizes.countedBytes(true),
       quotaBytes: this.#options.parameters.quotaBytes ?? null,
-      diskRoomBytes: this.disks.capacity === AMPLE ? null : Math.max(0, this.#diskRoom),
+      diskRoomBytes: this.disks.capacity === AMPLE ? null : Math.max(0, this.sizes.diskRoom),
       // Most readers of a status do not need the shares, each of which takes a read of the tree.
       get shares() {
         return read().shares;
@@ -149,68 +99,38 @@ export class StateQuota implements DirectPart {
    */
   get size(): StateSize | undefined {
     const { status } = this;
-    if (status === undefined || this.isPaged) return undefined;
+    if (status === undefined || this.sizes.isPaged) return undefined;
     const { bytes: countedBytes, quotaBytes, diskRoomBytes } = status;
-    return { storedBytes: this.storedBytes, countedBytes, quotaBytes, diskRoomBytes };
-  }
-
-  /** The size of the service's state with its history, the idempotency keys, and the events. */
-  get storedBytes(): number {
-    const { events } = this.#options;
-    return (
-      this.#serviceBytes +
-      this.#tree.bytesOf(Part.Idempotency) +
-      (events.count > events.deleted ? events.bytesOf(events.deleted, events.count) : 0)
-    );
+    return { storedBytes: this.sizes.storedBytes, countedBytes, quotaBytes, diskRoomBytes };
   }
 
   get areDisksFull(): boolean {
-    return this.#diskRoom <= 0;
-  }
-
-  /** The size of the changes that this replica has only in memory. It is not replicated. */
-  get unsavedBytes(): number {
-    return this.#tree.changedBytes;
-  }
-
-  get #serviceBytes(): number {
-    return (
-      this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map) + this.#tree.ordered.bytes
-    );
+    return this.sizes.diskRoom <= 0;
   }
 
   /** Whether more is stored than the retentions allow. */
   get needsTrim(): boolean {
     if (this.account?.needsTrim === true) return true;
-    const history = this.#history();
-    return history?.needsTrim(this.#retentionOf(history)) === true;
-  }
-
-  get #diskRoom(): number {
-    const { capacity } = this.disks;
-    return capacity === AMPLE ? UNLIMITED : capacity - (this.account?.fixedBytes ?? this.storedBytes);
-  }
-
-  /** Undefined before `attach`. */
-  get serviceEntries(): WatchedEntries | undefined {
-    return this.#serviceEntries;
+    const history = this.sizes.history();
+    return history?.needsTrim(this.sizes.retentionOf(history)) === true;
   }
 
   /** Connects the quota to the tree, before {@link open}. */
   attach(tree: StateTree, serviceEntries: WatchedEntries): void {
-    this.#tree = tree;
-    this.#serviceEntries = serviceEntries;
+    this.sizes.tree = tree;
+    this.sizes.serviceEntries = serviceEntries;
   }
 
   open(records: Entries): void {
     this.#records = records;
+    this.sizes.isOpen = true;
     const input = new Reader(records.get(RECORD_KEY) ?? NO_RECORD);
-    this.#pagedBytes = input.flag() ? input.u48() : null;
+    this.sizes.pagedBytes = input.flag() ? input.u48() : null;
     this.disks.read(input);
     const owners = new Owners(records);
     const hasShares = !this.#options.shares.isEmpty;
-    this.#owners = !this.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
-    if (this.account && hasShares && !this.isPaged)
+    this.#owners = !this.sizes.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
+    if (this.account && hasShares && !this.sizes.isPaged)
       this.sequences = new SequenceShares(this.#options.shares, this.account.sequenceSizes, records);
     this.#activate();
     this.account?.onCheckpoint();
@@ -220,9 +140,9 @@ export class StateQuota implements DirectPart {
     const records = present(this.#records, "an open quota at a checkpoint");
     this.account?.onCheckpoint();
     if (this.account) SequenceShares.flush(this.sequences, records);
-    if (this.#pagedBytes === null && this.disks.isEmpty) return void records.delete(RECORD_KEY);
-    const out = new Writer(256).u8(Number(this.#pagedBytes !== null));
-    if (this.#pagedBytes !== null) out.u48(this.#pagedBytes);
+    if (this.sizes.pagedBytes === null && this.disks.isEmpty) return void records.delete(RECORD_KEY);
+    const out = new Writer(256).u8(Number(this.sizes.pagedBytes !== null));
+    if (this.sizes.pagedBytes !== null) out.u48(this.sizes.pagedBytes);
     this.disks.write(out);
     records.put(RECORD_KEY, out.finish());
   }
@@ -230,7 +150,7 @@ export class StateQuota implements DirectPart {
   /** Has a state of pages measured again, because an upgrade may have converted it. */
   enterEpoch(): void {
     this.sequences?.enterEpoch();
-    this.#pagedBytes = null;
+    this.sizes.pagedBytes = null;
   }
 
   /** Executes an authentic reading of a member, if the reading is a report on its disk. */
@@ -240,33 +160,34 @@ export class StateQuota implements DirectPart {
     this.disks.add(request.client, request.timestamp, reading.clock);
     this.#activate();
     // The account must not read the size of pages from the tree, where it changes at checkpoints.
-    if (this.account && this.isPaged && this.isActive) this.#pagedBytes ??= this.#measurePages();
+    if (this.account && this.sizes.isPaged && this.isActive)
+      this.sizes.pagedBytes ??= this.sizes.measurePages();
   }
 
   /** To be called before a command. */
   begin(mayExceed = false): void {
-    this.#excess = mayExceed ? SCHEDULED_EXCESS : NO_EXCESS;
+    this.#limits.excess = mayExceed ? SCHEDULED_EXCESS : NO_EXCESS;
     this.#reservedBytes = 0;
     this.#refusal = null;
-    if (this.isPaged) this.#pagedBytes ??= this.#measurePages();
-    this.#wasNearLimit = this.#isNearLimit;
-    if (!this.isPaged && (this.#wasNearLimit || this.#owners !== null))
-      this.#journal = new Journal(this.#serviceEntries, this.#options.hash);
+    if (this.sizes.isPaged) this.sizes.pagedBytes ??= this.sizes.measurePages();
+    this.#wasNearLimit = this.#limits.isNearLimit;
+    if (!this.sizes.isPaged && (this.#wasNearLimit || this.#owners !== null))
+      this.#journal = new Journal(this.sizes.serviceEntries, this.#options.hash);
   }
 
   /** Lets the running command exceed the limits as a scheduled one may, so that it can note an erasure. */
   allowExcess(): void {
-    this.#excess = SCHEDULED_EXCESS;
+    this.#limits.excess = SCHEDULED_EXCESS;
   }
 
   /** The outcome of an announcement whose bytes do not fit. The disks may not have the other uploads yet. */
   refusalOfUpload(caller: Digest, bytes: number): Outcome | null {
-    this.#excess = NO_EXCESS;
-    if (this.isPaged && this.isActive) this.#pagedBytes ??= this.#measurePages();
-    const isFull = this.#diskRoom < bytes + (this.#options.attachments?.totals.uploadBytes ?? 0);
+    this.#limits.excess = NO_EXCESS;
+    if (this.sizes.isPaged && this.isActive) this.sizes.pagedBytes ??= this.sizes.measurePages();
+    const isFull = this.sizes.diskRoom < bytes + (this.#options.attachments?.totals.uploadBytes ?? 0);
     const reason = isFull
       ? DISKS_FULL
-      : (this.#lackOfRoom(bytes, 0, bytes, 0) ?? this.#beyondShare(caller, bytes));
+      : (this.#limits.lackOfRoom(bytes, 0, bytes, 0) ?? this.#limits.beyondShare(caller, bytes));
     return reason === null ? null : this.#refuse(reason);
   }
 
@@ -274,7 +195,7 @@ export class StateQuota implements DirectPart {
   reserve(bytes: number, eventBytes: number, scheduledBytes: number): void {
     if (!Number.isInteger(bytes)) throw new TypeError("reserve takes a whole number of bytes");
     const growth = this.#reservedBytes + bytes;
-    this.#refusal = this.#lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth, scheduledBytes);
+    this.#refusal = this.#limits.lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth, scheduledBytes);
     if (this.#refusal !== null) throw new Error(this.#refusal);
     this.#reservedBytes = growth;
   }
@@ -290,7 +211,8 @@ export class StateQuota implements DirectPart {
    * command's outcome.
    */
   commit(caller: Digest, eventBytes: number, scheduledBytes: number): Outcome | null {
-    if (this.#pagedBytes !== null) this.#pagedBytes = Math.max(0, this.#pagedBytes + this.#reservedBytes);
+    if (this.sizes.pagedBytes !== null)
+      this.sizes.pagedBytes = Math.max(0, this.sizes.pagedBytes + this.#reservedBytes);
     const journal = this.#journal;
     if (journal === null) return null;
     this.#journal = null;
@@ -298,13 +220,14 @@ export class StateQuota implements DirectPart {
     const owner = accountOf(caller);
     const share = this.#options.shares.of(owner);
     const reason =
-      this.#lackFor(changes, eventBytes, scheduledBytes) ?? this.#lackOfShare(caller, share, changes);
+      (this.#wasNearLimit ? this.#limits.lackFor(changes, eventBytes, scheduledBytes) : null) ??
+      this.#lackOfShare(caller, share, changes);
     if (reason === null) {
       for (const change of changes) this.#owners?.record(change, share === undefined ? undefined : owner);
       return null;
     }
     journal.undo();
-    this.#tree.invalidate();
+    this.sizes.tree.invalidate();
     return this.#refuse(reason);
   }
 
@@ -312,109 +235,37 @@ export class StateQuota implements DirectPart {
   trim(): void {
     this.sequences?.endEntry();
     if (this.account !== undefined) this.#options.events.trim(this.account.limits.events);
-    const history = this.#history();
-    history?.trim(this.#retentionOf(history));
-  }
-
-  /** A service without events has no history, which spares it the lookup. */
-  #history(): KeptHistory | null {
-    const { events, traits } = this.#options;
-    if (this.#records === null || events.count === 0) return null;
-    return traits.historyIn?.(this.#serviceEntries) ?? null;
-  }
-
-  #retentionOf(history: KeptHistory): Retention {
-    if (this.account !== undefined) return this.account.retentionOf(history);
-    const { historyBytesKept, compactedBytesKept } = RETENTION_LIMITS;
-    const room = Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) + history.storedBytes;
-    const bytesKept = this.#options.parameters.historyBytesKept ?? Math.min(historyBytesKept, room / 2);
-    return { bytesKept, compactedBytesKept };
-  }
-
-  #countedBytes(withHistory: boolean): number {
-    const history = this.#history();
-    if (!history) return this.#serviceBytes + this.#attachedBytes;
-    return this.#serviceBytes - history.storedBytes + (withHistory ? history.countedBytes : 0);
+    const history = this.sizes.history();
+    history?.trim(this.sizes.retentionOf(history));
   }
 
   #activate(): void {
-    this.isActive = this.#quotaBytes < UNLIMITED || this.disks.capacity < AMPLE || this.#owners !== null;
-    for (const map of [this.#serviceEntries, this.#tree.ordered])
+    this.isActive =
+      this.sizes.quotaBytes < Number.POSITIVE_INFINITY ||
+      this.disks.capacity < AMPLE ||
+      this.#owners !== null;
+    for (const map of [this.sizes.serviceEntries, this.sizes.tree.ordered])
       map.onWrite = this.isActive ? (key, value) => this.#onWrite(key, value, map) : null;
-    if (!this.isActive) this.#pagedBytes = null;
+    if (!this.isActive) this.sizes.pagedBytes = null;
   }
 
   /** Conversions and background steps write without a journal, and are never refused. */
   #onWrite(key: Uint8Array, value: Uint8Array | undefined, map: Entries | StateTree["ordered"]): void {
     if (this.#journal !== null) return this.#journal.note(key, value, map);
     if (value !== undefined || this.#owners === null) return;
-    const { ordered } = this.#tree;
+    const { ordered } = this.sizes.tree;
     if (map === ordered) return this.#owners.release(this.#options.hash(hashedKeyOf(key)));
     // An entry that has moved into the ordered tree keeps its owner.
     if (ordered.get(orderedKeyOf(key)) === undefined) this.#owners.release(this.#options.hash(key));
   }
 
-  #measurePages(): number {
-    const { state } = this.#options.service;
-    let bytes = 0;
-    for (let index = 0; index < state.pageCount; index += 1) bytes += state.page(index).length;
-    return bytes;
-  }
-
-  get #isNearLimit(): boolean {
-    const room = this.#quotaBytes - this.#serviceBytes - this.#attachedBytes;
-    return Math.min(room, this.#diskRoom) < QUOTA_LIMITS.uncheckedRoomBytes;
-  }
-
-  #lackFor(changes: readonly EntryChange[], eventBytes: number, scheduledBytes: number): string | null {
-    if (!this.#wasNearLimit) return null;
-    const growth = changes.reduce((sum, each) => sum + each.bytesAfter - each.bytesBefore, 0);
-    const added = changes.reduce(
-      (sum, each) => sum + Math.sign(each.bytesAfter) - Math.sign(each.bytesBefore),
-      0,
-    );
-    // The events of a deletion are not refused.
-    const isExempt =
-      added < 0 || (!this.#options.traits.countsLoneEvents && changes.every((each) => each.bytesAfter === 0));
-    return this.#lackOfRoom(growth, isExempt ? 0 : eventBytes, 0, added < 0 ? 0 : scheduledBytes);
-  }
-
-  /**
-   * Why the data cannot grow by `growth` bytes, of which `unwritten` are not in the state yet; null if it
-   * can.
-   */
-  #lackOfRoom(growth: number, eventBytes: number, unwritten: number, scheduledBytes: number): string | null {
-    // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
-    const keepsHistory = this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#history());
-    const grows = growth > 0 || (keepsHistory && eventBytes > 0);
-    if (grows && this.#countedBytes(keepsHistory) + unwritten > this.#quotaBytes + this.#excess.quota) {
-      const remedy = keepsHistory ? "compact the history" : "delete data";
-      return `the state would exceed its quota of ${this.#quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
-    }
-    // From feature level 6, old events make room for new ones.
-    const besides = this.account === undefined ? eventBytes : scheduledBytes;
-    const room = this.#diskRoom + this.#excess.disks;
-    return growth + besides > 0 && room < unwritten + besides ? DISKS_FULL : null;
-  }
-
   #lackOfShare(caller: Digest, share: number | undefined, changes: readonly EntryChange[]): string | null {
     if (share === undefined || this.#owners === null) return null;
-    return this.#beyondShare(caller, this.#owners.growthOf(accountOf(caller), changes));
+    return this.#limits.beyondShare(caller, this.#owners.growthOf(accountOf(caller), changes));
   }
 
   readonly #usageOf = (account: Digest): number =>
     (this.#owners?.usageOf(account) ?? 0) + (this.#options.attachments?.usageOf(account).chargedBytes ?? 0);
-
-  get #attachedBytes(): number {
-    return this.#options.attachments?.totals.chargedBytes ?? 0;
-  }
-
-  #beyondShare(caller: Digest, growth: number): string | null {
-    const share = this.#options.shares.of(accountOf(caller)) ?? UNLIMITED;
-    const usage = this.#usageOf(accountOf(caller));
-    if (growth <= 0 || usage + growth <= share + this.#excess.share) return null;
-    return `this ${isUser(caller) ? "organisation" : "client"} uses ${usage} bytes, and would exceed its share of ${share} bytes: delete data, or raise the share with destiny quota`;
-  }
 
   #refuse(text: string): Outcome {
     this.#refusedCount += 1;

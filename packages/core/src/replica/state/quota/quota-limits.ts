@@ -1,0 +1,86 @@
+import type { Digest } from "../../../kernel/ids.ts";
+import { isUser } from "../../../wire/clients/accounts.ts";
+import { accountOf } from "../../../wire/clients/user-id.ts";
+import type { EntryChange } from "./journal.ts";
+import type { StateQuotaOptions, StateSizes } from "./state-sizes.ts";
+
+/** These limits decide results, so a change needs a feature level. */
+export const QUOTA_LIMITS = {
+  /**
+   * While the state has this much room, 8 MiB, commands run without a journal. One larger command can
+   * therefore exceed the quota.
+   */
+  uncheckedRoomBytes: 8_388_608,
+  /** A scheduled command that finds no room runs again after this time. */
+  retryMillis: 10_000,
+  /** The most identities that have a share of their own. */
+  sharesMax: 1_000,
+} as const;
+
+/** From feature level 7, scheduled commands may exceed each limit by these bytes, so that they run in time. */
+export const SCHEDULED_EXCESS = { share: 16_777_216, quota: 67_108_864, disks: 4_194_304 } as const;
+export const NO_EXCESS = { share: 0, quota: 0, disks: 0 };
+
+export const DISKS_FULL =
+  "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
+
+/** Says why a growth does not fit into the quota, a share or the disks. A result of null means that it fits. */
+export class QuotaLimits {
+  /** By how much the running command may exceed each limit. */
+  excess: typeof NO_EXCESS = NO_EXCESS;
+  readonly #options: StateQuotaOptions;
+  readonly #sizes: StateSizes;
+  readonly #usageOf: (account: Digest) => number;
+
+  constructor(options: StateQuotaOptions, sizes: StateSizes, usageOf: (account: Digest) => number) {
+    this.#options = options;
+    this.#sizes = sizes;
+    this.#usageOf = usageOf;
+  }
+
+  get isNearLimit(): boolean {
+    const room = this.#sizes.quotaBytes - this.#sizes.serviceBytes - this.#sizes.attachedBytes;
+    return Math.min(room, this.#sizes.diskRoom) < QUOTA_LIMITS.uncheckedRoomBytes;
+  }
+
+  lackFor(changes: readonly EntryChange[], eventBytes: number, scheduledBytes: number): string | null {
+    const growth = changes.reduce((sum, each) => sum + each.bytesAfter - each.bytesBefore, 0);
+    const added = changes.reduce(
+      (sum, each) => sum + Math.sign(each.bytesAfter) - Math.sign(each.bytesBefore),
+      0,
+    );
+    // The events of a deletion are not refused.
+    const isExempt =
+      added < 0 || (!this.#options.traits.countsLoneEvents && changes.every((each) => each.bytesAfter === 0));
+    return this.lackOfRoom(growth, isExempt ? 0 : eventBytes, 0, added < 0 ? 0 : scheduledBytes);
+  }
+
+  /**
+   * Why the data cannot grow by `growth` bytes, of which `unwritten` are not in the state yet; null if it
+   * can.
+   */
+  lackOfRoom(growth: number, eventBytes: number, unwritten: number, scheduledBytes: number): string | null {
+    // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
+    const keepsHistory =
+      this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#sizes.history());
+    const grows = growth > 0 || (keepsHistory && eventBytes > 0);
+    if (
+      grows &&
+      this.#sizes.countedBytes(keepsHistory) + unwritten > this.#sizes.quotaBytes + this.excess.quota
+    ) {
+      const remedy = keepsHistory ? "compact the history" : "delete data";
+      return `the state would exceed its quota of ${this.#sizes.quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
+    }
+    // From feature level 6, old events make room for new ones.
+    const besides = this.#sizes.account === undefined ? eventBytes : scheduledBytes;
+    const room = this.#sizes.diskRoom + this.excess.disks;
+    return growth + besides > 0 && room < unwritten + besides ? DISKS_FULL : null;
+  }
+
+  beyondShare(caller: Digest, growth: number): string | null {
+    const share = this.#options.shares.of(accountOf(caller)) ?? Number.POSITIVE_INFINITY;
+    const usage = this.#usageOf(accountOf(caller));
+    if (growth <= 0 || usage + growth <= share + this.excess.share) return null;
+    return `this ${isUser(caller) ? "organisation" : "client"} uses ${usage} bytes, and would exceed its share of ${share} bytes: delete data, or raise the share with destiny quota`;
+  }
+}

@@ -1,0 +1,119 @@
+import type { FaultModel } from "../../../kernel/fault-model.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import type { Service } from "../../../service/interface/service.ts";
+import type { KeptHistory, Retention, ServiceTraits } from "../../../service/interface/service-traits.ts";
+import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
+import type { Hash } from "../../../wire/value.ts";
+import type { AttachmentRecords } from "../attachments/attachment-records.ts";
+import { hasStorageAccount, RETENTION_LIMITS } from "../retention/retention.ts";
+import type { Shares } from "../retention/shares.ts";
+import { Part } from "../tree/tree-parts.ts";
+import { AMPLE, DiskReports } from "./disk-reports.ts";
+import { type AccountedParts, StorageAccount } from "./storage-account.ts";
+
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+/** The parts and parameters that the quota reads. */
+export interface StateQuotaOptions extends AccountedParts {
+  readonly faults: FaultModel;
+  readonly hash: Hash;
+  readonly hostKeys: readonly Digest[];
+  readonly service: Service;
+  readonly traits: ServiceTraits;
+  readonly shares: Shares;
+  readonly attachments?: AttachmentRecords | undefined;
+}
+
+/** Entries that report each write. */
+export interface WatchedEntries extends Entries {
+  onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null;
+}
+
+/** Measures the state, and the room that the quota and the disks leave for it. `StateQuota` sets the fields. */
+export class StateSizes {
+  readonly disks: DiskReports;
+  /** Undefined below feature level 6. */
+  readonly account: StorageAccount | undefined;
+  /** Whether the service keeps its state in pages of its own, and not in the tree. */
+  readonly isPaged: boolean;
+  readonly quotaBytes: number;
+  /** These two are undefined before `StateQuota.attach`. */
+  tree!: StateTree;
+  serviceEntries!: WatchedEntries;
+  /** False until the state is a tree. */
+  isOpen = false;
+  /**
+   * The size of a state of pages, as measured once and then changed by each command; null while nothing
+   * limits the state.
+   */
+  pagedBytes: number | null = null;
+  readonly #options: StateQuotaOptions;
+
+  constructor(options: StateQuotaOptions) {
+    const { parameters, service } = options;
+    this.#options = options;
+    this.disks = new DiskReports(options.hostKeys, options.faults.oneCorrect);
+    this.isPaged = service.state.moveInto === undefined;
+    this.quotaBytes = parameters.quotaBytes ?? UNLIMITED;
+    const own = { bytes: () => this.serviceBytes, history: () => this.history() };
+    if (hasStorageAccount(parameters)) this.account = new StorageAccount(options, own, this.disks);
+  }
+
+  /** The size of the service's state with its history, the idempotency keys, and the events. */
+  get storedBytes(): number {
+    const { events } = this.#options;
+    return (
+      this.serviceBytes +
+      this.tree.bytesOf(Part.Idempotency) +
+      (events.count > events.deleted ? events.bytesOf(events.deleted, events.count) : 0)
+    );
+  }
+
+  /** The size of the changes that this replica has only in memory. It is not replicated. */
+  get unsavedBytes(): number {
+    return this.tree.changedBytes;
+  }
+
+  get serviceBytes(): number {
+    return (
+      this.pagedBytes ?? this.tree.bytesOf(this.isPaged ? Part.Pages : Part.Map) + this.tree.ordered.bytes
+    );
+  }
+
+  get diskRoom(): number {
+    const { capacity } = this.disks;
+    return capacity === AMPLE ? UNLIMITED : capacity - (this.account?.fixedBytes ?? this.storedBytes);
+  }
+
+  get attachedBytes(): number {
+    return this.#options.attachments?.totals.chargedBytes ?? 0;
+  }
+
+  /** A service without events has no history, which spares it the lookup. */
+  history(): KeptHistory | null {
+    const { events, traits } = this.#options;
+    if (!this.isOpen || events.count === 0) return null;
+    return traits.historyIn?.(this.serviceEntries) ?? null;
+  }
+
+  retentionOf(history: KeptHistory): Retention {
+    if (this.account !== undefined) return this.account.retentionOf(history);
+    const { historyBytesKept, compactedBytesKept } = RETENTION_LIMITS;
+    const room = Math.min(this.quotaBytes - this.serviceBytes, this.diskRoom) + history.storedBytes;
+    const bytesKept = this.#options.parameters.historyBytesKept ?? Math.min(historyBytesKept, room / 2);
+    return { bytesKept, compactedBytesKept };
+  }
+
+  countedBytes(withHistory: boolean): number {
+    const history = this.history();
+    if (!history) return this.serviceBytes + this.attachedBytes;
+    return this.serviceBytes - history.storedBytes + (withHistory ? history.countedBytes : 0);
+  }
+
+  measurePages(): number {
+    const { state } = this.#options.service;
+    let bytes = 0;
+    for (let index = 0; index < state.pageCount; index += 1) bytes += state.page(index).length;
+    return bytes;
+  }
+}
