@@ -2,10 +2,10 @@ import { openAsBlob } from "node:fs";
 import { fetchStatuses } from "@destiny/cli/cluster/statuses";
 import { initCluster } from "@destiny/operator/init/init-cluster";
 import { connect } from "destiny";
-import { rounded } from "../cluster/statistics.ts";
+import { millisOf, rounded } from "../cluster/statistics.ts";
 import { ADDRESS_TEMPLATE, Hosts } from "../links/hosts.ts";
 import files from "./service.ts";
-import { MAIN, millisOf, type Options, PROGRAM, randomIds, until, writeContent } from "./setup.ts";
+import { MAIN, type Options, PROGRAM, randomIds, until, writeContent } from "./setup.ts";
 
 const REPLICAS = 4;
 const CALL_PAUSE_MILLIS = 100;

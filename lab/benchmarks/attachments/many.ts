@@ -9,9 +9,9 @@ import { readClientKey } from "@destiny/node/configuration/key-files";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { resourceUse } from "@destiny/operator/local/resource-use";
 import { connect } from "destiny";
-import { median, rounded } from "../cluster/statistics.ts";
+import { median, millisOf, rounded } from "../cluster/statistics.ts";
 import files from "./service.ts";
-import { millisOf, type Options, randomIds, startCluster, until } from "./setup.ts";
+import { type Options, randomIds, startCluster, until } from "./setup.ts";
 
 const BATCH = 500;
 /** More than a replica demands before a requested checkpoint. */

@@ -41,9 +41,3 @@ export async function until(what: string, holds: () => Promise<boolean>, pauseMi
   for (const end = performance.now() + 180_000; !(await holds().catch(() => false)); await sleep(pauseMillis))
     if (performance.now() > end) throw new Error(`waited in vain until ${what}`);
 }
-
-export async function millisOf(work: () => PromiseLike<unknown>): Promise<number> {
-  const start = performance.now();
-  await work();
-  return performance.now() - start;
-}

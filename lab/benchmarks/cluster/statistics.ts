@@ -29,3 +29,9 @@ export function ratioText(values: readonly number[], others: readonly number[]):
   const ratio = rounded(median(values)) / rounded(median(others));
   return Number.isFinite(ratio) ? ratio.toFixed(2) : "";
 }
+
+export async function millisOf(work: () => PromiseLike<unknown>): Promise<number> {
+  const start = performance.now();
+  await work();
+  return performance.now() - start;
+}

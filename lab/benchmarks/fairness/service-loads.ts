@@ -1,4 +1,5 @@
 // The calls of one organisation beside another that repeats a costly function of a service.
+
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,8 +8,7 @@ import { setTimeout } from "node:timers/promises";
 import { runInThisContext } from "node:vm";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
 import { Issuer } from "@destiny/client/users/issuer";
-import { toHex } from "@destiny/core/wire/hex";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { connect, defineService } from "destiny";
 import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
 import { measureWaits, PAUSE_MILLIS, TIMEOUT_MILLIS } from "./waits.ts";
@@ -147,8 +147,4 @@ async function viewChangesOf(cluster: BenchCluster): Promise<number> {
   if (lines.length === 0) throw new Error("the replicas report no count of view changes");
   const sum = lines.reduce((total, line) => total + Number(line.split(" ").at(-1)), 0);
   return Math.ceil(sum / cluster.replicaPids.length);
-}
-
-function publicKeyOf(seed: Uint8Array): string {
-  return toHex(openEd25519().keyFromSeed(seed).publicKey);
 }

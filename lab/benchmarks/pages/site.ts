@@ -3,8 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { Issuer } from "@destiny/client/users/issuer";
-import { toHex } from "@destiny/core/wire/hex";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { type Nginx, startNginx } from "../../../tests/support/browsers/nginx.ts";
 import { until } from "../../../tests/support/until.ts";
@@ -60,10 +59,6 @@ export async function withSite(
     },
   }).finally(nginx.stop);
   cluster.stop();
-}
-
-function publicKeyOf(seed: Uint8Array): string {
-  return toHex(openEd25519().keyFromSeed(seed).publicKey);
 }
 
 function startProxy(gateway: string): Promise<Nginx> {

@@ -1,4 +1,5 @@
 // The measurements of this benchmark.
+
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -8,7 +9,7 @@ import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import { VALUE_BYTES } from "../cluster/clients.ts";
 import { grpcClients } from "../cluster/grpc-clients.ts";
 import { cpuMillisOf, peakMegabytesOf } from "../cluster/processes.ts";
-import { median, sumOf } from "../cluster/statistics.ts";
+import { median, millisOf, sumOf } from "../cluster/statistics.ts";
 import type { ApiServer } from "../peers/api-server.ts";
 import { READERS, WATCHES, type WorkloadFigures } from "./record.ts";
 
@@ -127,10 +128,4 @@ export async function rangeTurn(cluster: BenchCluster, megabytes: number): Promi
     client.close();
     await db.close();
   }
-}
-
-async function millisOf(work: () => Promise<unknown>): Promise<number> {
-  const start = performance.now();
-  await work();
-  return performance.now() - start;
 }

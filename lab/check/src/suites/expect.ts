@@ -10,7 +10,6 @@ export interface Matchers<T> {
   toBeNull(): void;
   toHaveLength(length: number): void;
   toBeGreaterThan(bound: number): void;
-  toBeLessThan(bound: number): void;
   readonly not: { toContain(item: unknown): void };
 }
 
@@ -25,7 +24,6 @@ export function expect<T>(actual: T, about?: string): Matchers<T> {
     toBeNull: () => assert.equal(actual, null),
     toHaveLength: (length) => assert.equal((actual as ArrayLike<unknown>).length, length),
     toBeGreaterThan: (bound) => assert.ok(Number(actual) > bound, `${actual} is not above ${bound}`),
-    toBeLessThan: (bound) => assert.ok(Number(actual) < bound, `${actual} is not below ${bound}`),
     not: {
       toContain: (item) => assert.ok(!(actual as unknown[]).includes(item), `${actual} contains ${item}`),
     },

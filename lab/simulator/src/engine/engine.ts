@@ -181,11 +181,6 @@ export class Engine {
     if (!ticket.background) this.#pressing -= 1;
   }
 
-  /** Nothing happens before this time; infinity if nothing is scheduled. */
-  get next(): Micros {
-    return Math.min(this.#heap.firstTime, this.#near);
-  }
-
   get #near(): Micros {
     return this.#wheel === null ? Number.POSITIVE_INFINITY : this.#wheel.firstTime(this.#now);
   }

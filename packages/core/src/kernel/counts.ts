@@ -32,3 +32,10 @@ export class Counts<Key> {
     return largest;
   }
 }
+
+/** Adds `change` to the count of `key`. Counts of zero are not stored. */
+export function addCount<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const sum = (counts.get(key) ?? 0) + change;
+  if (sum === 0) counts.delete(key);
+  else counts.set(key, sum);
+}

@@ -6,7 +6,6 @@ import { PagedMap } from "../service/storage/paged-map.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { unlessMalformed } from "../wire/reader.ts";
 import { isUtf8 } from "../wire/utf8.ts";
-import { earlyCheckOf } from "./early-check.ts";
 import { pastChangesOf } from "./etcd/past-changes.ts";
 import { decodeEtcdRequest, ETCD_TAG, etcdTypeOf } from "./etcd/requests.ts";
 import { KeyValue } from "./key-value.ts";
@@ -14,7 +13,7 @@ import { DELETION_LIMITS, LEASE_LIMITS } from "./limits.ts";
 import { namedKeys } from "./named-keys.ts";
 import { DELETION_KEY, DELETION_STEP_TAG } from "./pending-deletion.ts";
 import { storeRevisions } from "./read-revisions.ts";
-import { encodeRequest } from "./requests.ts";
+import { decodeRequest, encodeRequest } from "./requests.ts";
 import { StoreDraft } from "./store-draft.ts";
 
 /** The traits in which the store differs from other services. */
@@ -80,4 +79,14 @@ function kindOf(call: Uint8Array): number {
   if (call[0] !== ETCD_TAG) return call[0] ?? 0;
   const outer = etcdTypeOf(call) === "lease" ? unlessMalformed(() => decodeEtcdRequest(call)) : null;
   return outer?.type === "lease" ? kindOf(encodeRequest(outer.request)) : 256 + (call[1] ?? 0);
+}
+
+/**
+ * The command that takes the place of a lease's scheduled check, when the lease's owner is removed or loses a
+ * right to write. Null if the scheduled command stays.
+ */
+function earlyCheckOf(scheduled: Uint8Array, type: "expireNow" | "expireIfForbidden"): Uint8Array | null {
+  const request = unlessMalformed(() => decodeRequest(scheduled));
+  const isCheck = request?.type === "expire" || request?.type === "expireIfForbidden";
+  return isCheck ? encodeRequest({ type, lease: request.lease }) : null;
 }

@@ -1,3 +1,4 @@
+import { addCount } from "../kernel/counts.ts";
 import { STALE_MICROS } from "../kernel/flow.ts";
 import type { InstanceId, Micros } from "../kernel/ids.ts";
 import type { Traffic } from "./traffic.ts";
@@ -11,13 +12,6 @@ export interface QueuedMessage<Item> {
   readonly bytes: number;
   readonly traffic: Traffic;
   readonly queuedAt: Micros;
-}
-
-/** Adds `change` to the count of `key`. Counts of zero are not stored. */
-export function count<Key>(counts: Map<Key, number>, key: Key, change: number): void {
-  const sum = (counts.get(key) ?? 0) + change;
-  if (sum === 0) counts.delete(key);
-  else counts.set(key, sum);
 }
 
 /** The messages of one lane that are not wholly sent, in the order of sending. */
@@ -37,7 +31,7 @@ export class LaneQueue<Item> {
       this.messages.splice(index, 0, message);
     } else this.messages.push(message);
     this.bytes += message.bytes;
-    count(this.instances, message.traffic.instance, 1);
+    addCount(this.instances, message.traffic.instance, 1);
   }
 
   /** Marks further bytes of the first message as sent. */
@@ -48,7 +42,7 @@ export class LaneQueue<Item> {
     if (first === undefined || this.offset < first.bytes) return;
     this.messages.shift();
     this.offset = 0;
-    count(this.instances, first.traffic.instance, -1);
+    addCount(this.instances, first.traffic.instance, -1);
   }
 
   /** Removes and returns the first message of which nothing is sent, if it is stale. */
@@ -59,7 +53,7 @@ export class LaneQueue<Item> {
     if (now - oldest.queuedAt < STALE_MICROS) return null;
     this.messages.splice(index, 1);
     this.bytes -= oldest.bytes;
-    count(this.instances, oldest.traffic.instance, -1);
+    addCount(this.instances, oldest.traffic.instance, -1);
     return oldest;
   }
 }

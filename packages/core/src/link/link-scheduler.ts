@@ -1,8 +1,9 @@
+import { addCount } from "../kernel/counts.ts";
 import { QUEUE_MICROS } from "../kernel/flow.ts";
 import type { Micros } from "../kernel/ids.ts";
 import type { LinkState } from "../kernel/peer-links.ts";
 import type { BackgroundShare } from "./background-share.ts";
-import { count, LaneQueue, type QueuedMessage } from "./lane-queue.ts";
+import { LaneQueue, type QueuedMessage } from "./lane-queue.ts";
 import { LinkLoad } from "./link-load.ts";
 import { LinkWindow } from "./link-window.ts";
 import { Lane, type Traffic } from "./traffic.ts";
@@ -269,6 +270,6 @@ export class LinkScheduler<Item> {
   }
 
   #countNames({ names }: Traffic, change: number): void {
-    for (const name of names) count(this.#names, name, change);
+    for (const name of names) addCount(this.#names, name, change);
   }
 }

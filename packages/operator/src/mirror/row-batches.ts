@@ -1,7 +1,8 @@
 import { setImmediate } from "node:timers/promises";
 import type { LoadedKeyring } from "@destiny/node/configuration/file-keyring";
+import { withOpened } from "../reading/opened-values.ts";
+import { jsonCell, parseJsonCell } from "./cells.ts";
 import type { Database, Row, Table } from "./database.ts";
-import { openedRow } from "./opened-rows.ts";
 
 /** About this many characters of rows are collected before they are sent. */
 const BATCH_SIZE = 1_000_000;
@@ -42,4 +43,14 @@ function sizeOf(row: Row): number {
   let size = CELL_SIZE * row.length;
   for (const cell of row) if (typeof cell === "string") size += cell.length;
   return size;
+}
+
+/** The row in which each sealed value that the keys open has the further member `content`. */
+function openedRow(table: Table, row: Row, keys: LoadedKeyring): Promise<Row> {
+  const cells = row.map(async (cell, at) => {
+    const isJson = table.columns[at - table.keys.length]?.type === "json";
+    if (!isJson || typeof cell !== "string" || !cell.includes('"sealed":')) return cell;
+    return jsonCell(await withOpened(parseJsonCell(cell), keys, (content, value) => ({ content, ...value })));
+  });
+  return Promise.all(cells);
 }

@@ -12,7 +12,6 @@ import vm from "node:vm";
 import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { withImportAdvice } from "./import-advice.ts";
 import { ImportRecord, pathOf } from "./import-record.ts";
-import { literalRequiresIn } from "./literal-requires.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 import type { FailedTrace, TracedModule, TraceGuide } from "./program-trace.ts";
 import { readWithoutTypes, withoutTypes } from "./strip-types.ts";
@@ -172,3 +171,11 @@ process.on("uncaughtExceptionMonitor", (error) => {
 process.on("exit", (code) => writeFileSync(3, JSON.stringify(code === 0 ? tracedModules() : failedTrace())));
 if (mode === "follow") await follow();
 if (mode === "run" || mode === "prepare") await load();
+
+/**
+ * The names in all that looks like a call of `require`, also in comments. A change of feature level 5 or 6 does not
+ * list its modules, so an approval that runs nothing can only guess them.
+ */
+function literalRequiresIn(source: string): string[] {
+  return [...source.matchAll(/\brequire\((["'])(.+?)\1\)/g)].map(([, , name = ""]) => name);
+}

@@ -1,6 +1,8 @@
 // Version 0.7.0 wrote no notes. They can be made from its progress file while the sheet is unchanged.
+
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { Argument } from "../reading/argument.ts";
 import { type CheckedFile, checkFile, fileIdOf, SILENT } from "../reading/check-file.ts";
 import type { ReadingOptions } from "../reading/table.ts";
@@ -44,7 +46,7 @@ export class UnnotedImports {
     const { out = dirname(place.path), command } = place;
     for (const name of readdirSync(out).filter((each) => each.endsWith(PROGRESS_ENDING))) {
       const progressPath = join(out, name);
-      const saved = ifReadable(() => readSaved(progressPath));
+      const saved = unlessFailing(() => readSaved(progressPath));
       if (saved?.cluster === cluster && saved.command === command && saved.choice === undefined)
         this.#byRun.set(runOf(saved), { progressPath, saved });
     }
@@ -119,16 +121,8 @@ function refusedNumbersOf({ progressPath, saved }: Unnoted, { path, name }: Shee
   if (saved.refused === 0) return new Set();
   const { refusedPath, draftPath } = pathsOf(path, { out: dirname(progressPath), name });
   const text =
-    ifReadable(() => readFileSync(draftPath).toString("utf8", 0, saved.refusedBytes)) ??
-    ifReadable(() => readFileSync(refusedPath, "utf8"));
+    unlessFailing(() => readFileSync(draftPath).toString("utf8", 0, saved.refusedBytes)) ??
+    unlessFailing(() => readFileSync(refusedPath, "utf8"));
   const numbers = new Set(Array.from(text?.matchAll(REASON) ?? [], ([, number]) => Number(number)));
   return numbers.size === saved.refused ? numbers : undefined;
-}
-
-function ifReadable<Content>(read: () => Content): Content | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -31,7 +31,6 @@ export interface TreeHeader {
 export interface TreeFile {
   readonly fd: number;
   readonly pageBytes: number;
-  readonly lastPage: number;
   /** The newest committed transaction. */
   readonly transaction: bigint;
   /** Shared by all trees of the file. */

@@ -11,11 +11,11 @@ import {
   rmSync,
   writevSync,
 } from "node:fs";
-import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type { LogDevice } from "@destiny/core/log/log-device";
+import { syncPath } from "@destiny/system/files/background-writing";
 import {
   blockOnDisk,
   rewriteDurably,
@@ -82,7 +82,7 @@ export class LogFiles implements LogDevice {
         this.#written?.segment === segment ? this.#written.fd : this.#openForWriting(segment, offset);
       // A full disk shortens a write without an error. Writing again throws the error.
       if (writevSync(fd, parts, offset) < bytes) writeAll(fd, Buffer.concat(parts), offset);
-      if (offset === 0) return health.watch(Promise.all([syncData(fd), syncFolder(folder)]), synced);
+      if (offset === 0) return health.watch(Promise.all([syncData(fd), syncPath(folder)]), synced);
       if (bytes >= LARGE_GROUP_BYTES || this.#speed.isSlow) return health.watch(syncData(fd), synced);
       blockOnDisk(fdatasyncSync, fd);
     } catch (error) {
@@ -129,9 +129,4 @@ export class LogFiles implements LogDevice {
   pathOf(segment: number): string {
     return join(this.#options.folder, `${String(segment).padStart(15, "0")}.log`);
   }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, "r");
-  await folder.sync().finally(() => folder.close());
 }

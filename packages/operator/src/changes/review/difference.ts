@@ -18,7 +18,6 @@ import { hasExternalSigners } from "../signer-rules.ts";
 import { describeClientChanges } from "./client-difference.ts";
 import { describeHistoryChanges } from "./history-difference.ts";
 import { describeOwnerChanges, summariseOrganisations } from "./organisation-difference.ts";
-import { raiseWarnings } from "./raise-warnings.ts";
 import { UNCOUNTED_EFFECT } from "./realm-remarks.ts";
 import { retentionWarnings } from "./retention-warnings.ts";
 import { describeSealingChanges } from "./sealing-difference.ts";
@@ -215,4 +214,16 @@ function settingsOf(genesis: Genesis): Record<string, unknown> {
     "the retentions stay as at level": storageLevel,
     "founding data": founding,
   };
+}
+
+/** Names the tools that a raise stops: all that read an epoch's whole description refuse a level above their own. */
+function raiseWarnings(current: Genesis, next: Genesis): string[] {
+  const { featureLevel } = parametersOf(next);
+  if (featureLevel <= parametersOf(current).featureLevel) return [];
+  return [
+    `Upgrade these tools to Destiny 0.${featureLevel}.0 or later first, because earlier versions stop at this epoch:`,
+    "  followers, mirrors and backups (follow, mirror, export), and what reads their files (audit, calls, rows)",
+    "  the commands of operators and administrators, such as status and approve",
+    "Earlier libraries and gateways go on working.",
+  ];
 }

@@ -79,10 +79,6 @@ export class Sources {
     return this.#sources.every(({ status }) => status === "idle");
   }
 
-  find(id: ReplicaId): Source | undefined {
-    return this.#sources.find((source) => source.id === id);
-  }
-
   /**
    * Activates and returns the next sources. If all peers are excluded, the fault must be local, so all are
    * allowed again.

@@ -1,3 +1,4 @@
+import { addCount } from "../../../kernel/counts.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Reader } from "../../../wire/reader.ts";
 import type { Writer } from "../../../wire/writer.ts";
@@ -97,13 +98,7 @@ export class SequenceOwners {
   }
 
   #count({ writers }: Segment, identity: Digest, bytes: number): void {
-    addTo(writers, identity, bytes);
-    addTo(this.#totals, identity, bytes);
+    addCount(writers, identity, bytes);
+    addCount(this.#totals, identity, bytes);
   }
-}
-
-function addTo(sums: Map<Digest, number>, identity: Digest, bytes: number): void {
-  const sum = (sums.get(identity) ?? 0) + bytes;
-  if (sum === 0) sums.delete(identity);
-  else sums.set(identity, sum);
 }

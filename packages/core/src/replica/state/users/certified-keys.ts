@@ -1,3 +1,4 @@
+import { SetMap } from "../../../kernel/containers/set-map.ts";
 import { Counts } from "../../../kernel/counts.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
@@ -34,10 +35,10 @@ export class CertifiedKeys {
   readonly #entries: Entries | null;
   readonly #records = new Map<Digest, CertifiedKey>();
   /** The keys that have not ended, by the ids of their user and of their organisation. */
-  readonly #valid = new Map<Digest, Set<Digest>>();
+  readonly #valid = new SetMap<Digest, Digest>();
   /** All keys, by those ids followed by the approval. */
   readonly #counts = new Counts<string>();
-  readonly #byDue = new Map<number, Set<Digest>>();
+  readonly #byDue = new SetMap<number, Digest>();
   /** The lowest key of `#byDue`; undefined if it must be searched. */
   #firstDue: number | undefined;
 
@@ -120,11 +121,12 @@ export class CertifiedKeys {
     const { key, caller, approval, due } = record;
     if (change > 0) this.#records.set(key, record);
     else this.#records.delete(key);
+    const update = change > 0 ? "add" : "remove";
     for (const id of [caller, accountOf(caller)]) {
       this.#counts.add(id + approval, change);
-      if (record.ending === null) changeSet(this.#valid, id, key, change);
+      if (record.ending === null) this.#valid[update](id, key);
     }
-    changeSet(this.#byDue, due, key, change);
+    this.#byDue[update](due, key);
     if (due <= (this.#firstDue ?? -1)) this.#firstDue = this.#byDue.has(due) ? due : undefined;
   }
 
@@ -132,10 +134,4 @@ export class CertifiedKeys {
   #inOrder(keys: Iterable<Digest> = []): CertifiedKey[] {
     return [...keys].sort().map((key) => present(this.#records.get(key), "the record of an indexed key"));
   }
-}
-
-function changeSet<Name>(sets: Map<Name, Set<Digest>>, name: Name, key: Digest, change: 1 | -1): void {
-  const set = sets.get(name) ?? new Set();
-  if (change > 0) sets.set(name, set.add(key));
-  else if (set.delete(key) && set.size === 0) sets.delete(name);
 }
