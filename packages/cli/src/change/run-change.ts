@@ -95,7 +95,7 @@ export function showDifference(
   const replaces = survey.pending !== null && proposal.next !== null && !isPending(survey, proposal);
   const more = replaces ? ["  takes the place of the pending change"] : [];
   output.difference([
-    ...describeDifference(survey.current, proposal, survey.addressConflicts),
+    ...describeDifference(survey.current, proposal, survey.addressConflicts, survey.epochs),
     ...modules,
     ...describeUpgradeEffects(survey, proposal),
     ...more,

@@ -56,7 +56,7 @@ export async function changeCluster(
   await checkNextMembers(survey, proposal, options.signal);
   options.onProgress?.({
     type: "drafted",
-    difference: describeDifference(survey.current, proposal, survey.addressConflicts),
+    difference: describeDifference(survey.current, proposal, survey.addressConflicts, survey.epochs),
   });
   first?.save();
   return carryOut(survey, approveFully(survey, proposal, options), options);

@@ -15,6 +15,7 @@ import { termsAfter } from "../export/restore.ts";
 import { draftNext } from "./draft.ts";
 import { type Intent, isInForce } from "./intent.ts";
 import { describeClientChanges } from "./review/client-difference.ts";
+import { describeDifference } from "./review/difference.ts";
 
 const idOf = (number: number): string => publicKeyOf(sha256(Buffer.from(String(number))));
 const [CLIENT, AUDITOR, ACME, NEW] = [idOf(-1), idOf(-2), idOf(-3), idOf(-4)];
@@ -51,6 +52,18 @@ test("approvers see each issuer that comes or goes, and are warned if its name e
     expect.stringContaining("WARNING"),
   ]);
   expect(draftNext(survey, having({})).admission).not.toHaveProperty("issuers");
+});
+
+test("approvers are warned that a former issuing key brings its certificates back", () => {
+  const removed = surveyAfter(survey, draftNext(survey, having({})));
+  const warns = (before: typeof survey, all: IssuingKeys): boolean => {
+    const next = draftNext(before, having(all));
+    const proposal = { cluster: "", epoch: 2, serial: 2, next, required: [], approvals: [] };
+    return describeDifference(before.current, proposal, [], before.epochs).join().includes("valid again");
+  };
+  expect(warns(removed, issuers)).toBe(true);
+  expect(warns(removed, { acme: NEW })).toBe(false);
+  expect(warns(survey, { ...issuers, cedar: NEW })).toBe(false);
 });
 
 test("clients and issuers share their names", () => {

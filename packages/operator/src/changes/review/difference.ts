@@ -17,6 +17,7 @@ import { stepWarnings } from "../separate-steps.ts";
 import { hasExternalSigners } from "../signer-rules.ts";
 import { describeClientChanges } from "./client-difference.ts";
 import { describeHistoryChanges } from "./history-difference.ts";
+import { formerIssuerWarnings } from "./issuer-difference.ts";
 import { describeOwnerChanges, summariseOrganisations } from "./organisation-difference.ts";
 import { UNCOUNTED_EFFECT } from "./realm-remarks.ts";
 import { retentionWarnings } from "./retention-warnings.ts";
@@ -40,6 +41,7 @@ export function describeDifference(
   current: Genesis,
   { cluster, epoch, next, required }: Proposal,
   conflicts?: readonly AddressConflict[],
+  epochs: readonly Genesis[] = [],
 ): string[] {
   if (next === null) return [`epoch ${epoch - 1} stays: the pending change is cancelled`];
   const [before, after] = [faultsOfGenesis(current), faultsOfGenesis(next)];
@@ -57,6 +59,7 @@ export function describeDifference(
     ...describeAdministratorChanges(current, next),
     ...describeSettingChanges(current, next),
     ...describeClientChanges(current, next),
+    ...formerIssuerWarnings(epochs, current, next),
     ...describeHistoryChanges(current, next),
     ...describeSealingChanges(current, next),
     ...describeOwnerChanges(current, next),
