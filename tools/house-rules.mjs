@@ -41,6 +41,11 @@ const rules = [
     line: (text) => /\brenameSync\b|\brename\(|^import .*\brename\b/.test(text),
   },
   {
+    says: "typed again, this would overwrite the only copy of a key: add --ignore-existing",
+    files: /\.md$/,
+    line: (text) => text.includes("--remove-source-files") && !text.includes("--ignore-existing"),
+  },
+  {
     says: "a path of one machine",
     files: /\.(ts|mjs|js|json|md|ya?ml|sh|c|h|gyp|svg|html)$|^\.ci\//,
     line: (text) => machinePath.test(text),

@@ -79,17 +79,31 @@ test.runIf(spawnSync("systemd-analyze", ["--version"]).status === 0)(
   { timeout: 1_800_000 },
   async () => {
     const hosts = openHosts();
-    const page = new FoundingPage(hosts);
-    await page.prepare();
-    await page.run("Draw the keys");
-    await page.assemble("Assemble the genesis");
-    await page.run("Install the replica");
-    await page.run("Use the cluster");
+    const page = await found(new FoundingPage(hosts));
     await checkInstallation(page);
     await checkRights(page);
     await recoverConsortium(page, hosts);
   },
 );
+
+test("a fifth organisation joins, and a founder leaves", { timeout: 1_800_000 }, async () => {
+  const page = await found(new FoundingPage(openHosts()));
+  await page.run("Prepare now");
+  await page.run("An organisation joins");
+  await page.run("An organisation leaves");
+  const call = "npx destiny call newest --dir keys";
+  expect(await page.type("admin4", call)).toContain("40 pallets");
+  await expect(page.type("admin3", call)).rejects.toThrow("ended with");
+});
+
+async function found(page: FoundingPage): Promise<FoundingPage> {
+  await page.prepare();
+  await page.run("Draw the keys");
+  await page.assemble("Assemble the genesis");
+  await page.run("Install the replica");
+  await page.run("Use the cluster");
+  return page;
+}
 
 async function checkInstallation(page: FoundingPage): Promise<void> {
   const system = page.system("db0");

@@ -1,4 +1,4 @@
-// Follows the manual's pages on real clusters. ../manual.test.ts has the README and the examples that need no cluster.
+// Follows the manual's pages on real clusters. tests/manual/manual.test.ts has the README and the examples that need no cluster.
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { openBrowser } from "../../support/browsers/browser.ts";
@@ -39,9 +39,9 @@ test("all other pages print what they show with the key-value store", async () =
   );
   const pages = new Set(runnable.map(({ page }) => page));
   for (const page of ["README.md", ...OF_THE_LEDGER, ...INDEPENDENT]) pages.delete(page);
-  // ../long/created-project.test.ts follows this page, which needs a project and an identity provider.
+  // tests/long/created-project.test.ts follows this page, which needs a project and an identity provider.
   pages.delete("docs/sign-in.md");
-  // ../data-page.test.ts follows this one.
+  // tests/manual/data-page.test.ts follows this one.
   pages.delete("docs/data.md");
   expect(pages).toContain("docs/key-value.md");
   const project = new ManualProject();

@@ -22,7 +22,7 @@ export interface Step {
 
 /** The commands of docs/founding.md, in their order. */
 export const STEPS: readonly Step[] = stepsOf("founding.md");
-const ALL_STEPS = [...STEPS, ...stepsOf("consortium-recovery.md")];
+const ALL_STEPS = [...STEPS, ...stepsOf("consortium-recovery.md"), ...stepsOf("organisations.md")];
 
 function stepsOf(page: string): Step[] {
   const sections = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8").split(/\n##+ /);
@@ -38,7 +38,7 @@ function stepsOf(page: string): Step[] {
   );
 }
 
-/** Runs the commands of both pages in a shell, with substitutes for ssh, sudo and systemd. */
+/** Runs the commands of these pages in a shell, with substitutes for ssh, sudo and systemd. */
 export class FoundingPage {
   readonly #hosts: Hosts;
   readonly #replicas = new Map<string, Program>();
@@ -106,7 +106,7 @@ export class FoundingPage {
         folder,
         "sh",
         "-c",
-        local.replace(/^scp/, "cp").replace("rsync -a --remove-source-files", "mv"),
+        local.replace(/^scp/, "cp").replace("rsync -a --ignore-existing --remove-source-files", "mv"),
       );
     }
     // The machines' network has no registry.

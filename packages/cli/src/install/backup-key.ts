@@ -40,7 +40,8 @@ export function backupWarnings(root: string, epoch: Genesis): string[] {
   const id = readExposedClientId(path);
   if (trustedReadersOf(epoch).includes(id)) return [];
   return [
-    `The backups fail until the administrators make ${id} an auditor, with --add-auditor. ` +
+    `The backups fail until the administrators make ${id} an auditor. ` +
+      "The admission of a new organisation does that, and any other change needs --add-auditor. " +
       "If they have removed that key, install a new one with --auditor-key.",
   ];
 }

@@ -61,7 +61,7 @@ export interface ReplicaProcessOptions {
    */
   readonly program?: string | undefined;
   /**
-   * A module whose service to run, or a program that runs a replica itself (see `process/load-service.ts`).
+   * A module whose service to run, or a program that runs a replica itself (`runtime/loading/load-service.ts`).
    */
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
