@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 
 const load = (name: string) => import(new URL(`../../tools/all-tests/${name}.mjs`, import.meta.url).href);
-const [{ Inputs, readCheckout }, { campaignPieces }, { referencesOf }] = await Promise.all(
+const [{ Inputs, readCheckout }, { campaignPieces, otherTestsOf }, { referencesOf }] = await Promise.all(
   ["inputs", "pieces", "references"].map(load),
 );
 
@@ -24,6 +24,13 @@ test("edits to the mirror and the manual repeat the tests with processes, but no
   expect(edited).toContain("packages/cli/src/commands/service/mirror.ts");
   expect(campaigns.length).toBeGreaterThan(10);
   expect(repeatedAfter(edited, [...campaigns, withProcesses])).toEqual([withProcesses]);
+});
+
+test("an edit to a test with processes repeats that test and the tests of the repository", () => {
+  const files = ["tests/full/export.test.ts", "tests/repository/tiers.test.ts", "tests/full/mirror.test.ts"];
+  const pieces = files.map((file) => ({ command: [file], ignores: otherTestsOf([file]) }));
+  expect(repeatedAfter(files.slice(0, 1), pieces)).toEqual(pieces.slice(0, 2));
+  expect(repeatedAfter(["tests/support/until.ts"], pieces)).toEqual(pieces);
 });
 
 test.each([

@@ -31,7 +31,9 @@ export class Inputs {
   #hashes;
   #references = new Map();
   /** Some tests clone the repository, and so see the commit without the edits. */
-  #committed = git("rev-parse", "HEAD^{tree}");
+  #committed = git("ls-tree", "-rz", "HEAD")
+    .split("\0")
+    .map((entry) => entry.split("\t"));
 
   constructor(contents) {
     this.#contents = contents;
@@ -60,10 +62,11 @@ export class Inputs {
     const variables = Object.entries({ ...process.env, ...piece.env }).filter(([name]) =>
       /^(DESTINY_|NODE_OPTIONS$)/.test(name),
     );
+    const matters = (file) => !piece.ignores?.(file);
     const facts = [
       [piece.command, piece.bugs, process.version, process.arch, variables.sort()],
-      files === null && this.#committed,
-      [...(files ?? this.#files)].map((file) => [file, this.#hashes.get(file)]),
+      files === null && this.#committed.filter(([, file]) => matters(file)),
+      (files ?? [...this.#files].filter(matters)).map((file) => [file, this.#hashes.get(file)]),
     ];
     return hash("sha256", JSON.stringify(facts));
   }

@@ -1,5 +1,6 @@
 // Divides all tests into pieces. A piece has a `name` and a `command`, and may have `env` and `alone`.
 // A piece that only computes also has what inputs.mjs needs to find its files: `entries`, and perhaps `skips` and `bugs`.
+// Any other piece depends on all files, except those that it `ignores`.
 import { relative } from "node:path";
 import { createVitest } from "vitest/node";
 import { PLANTED_BUGS } from "../../lab/testkit/dist/mutants/catalogue.js";
@@ -28,6 +29,12 @@ function folderOf(file) {
   return ["check", "testkit"].includes(name) && rest.length > 0 ? `${name}/${folder}` : name;
 }
 
+/** Of the test files under tests/, only those in tests/repository read others. @public */
+export function otherTestsOf(files) {
+  if (files.some((file) => file.startsWith("tests/repository/"))) return undefined;
+  return (file) => /^tests\/.*\.test\.ts$/.test(file) && !files.includes(file);
+}
+
 function vitestPiece(name, project, files, ...options) {
   const vitest = [process.execPath, "node_modules/vitest/vitest.mjs", "run", "--maxWorkers=1"];
   const projects = (UNIT.includes(project) ? UNIT : [project]).map((each) => `--project=${each}`);
@@ -36,6 +43,7 @@ function vitestPiece(name, project, files, ...options) {
     name,
     project,
     entries: COMPUTING.includes(project) ? files : undefined,
+    ignores: otherTestsOf(files),
     command: [...vitest, ...reporters, ...projects, ...options, ...files],
     env: { DESTINY_FULL_TESTS: "1", VITEST_MAX_WORKERS: "1" },
     alone: files.some((file) => ALONE.test(file)),
@@ -95,6 +103,7 @@ function releasedPieces(name, ...filters) {
   return Object.keys(RELEASES).map((version) => ({
     name: `released:${version}/${name}`,
     command: [process.execPath, "tools/released-tests.mjs", `--release=${version}`, ...filters],
+    ignores: otherTestsOf([]),
   }));
 }
 
