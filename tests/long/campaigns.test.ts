@@ -89,3 +89,11 @@ test.concurrent.each(["single-sbft", "dqsbft"].filter(isTested))(
   (name) => expectNoViolation(name, LARGER_SEEDS, "--replicas", "6", "--slow", "1"),
   HANG_MILLIS,
 );
+
+test
+  .runIf(IS_FULL_RUN)
+  .concurrent(
+    "destiny: simulations with an intruder and external signers show no violation",
+    () => expectNoViolation("destiny", 100, "--intruder", "--signers", "external"),
+    HANG_MILLIS,
+  );
