@@ -7,12 +7,14 @@ export async function until(
   const giveUp = performance.now() + timeoutMillis;
   let last: unknown = "it does not hold";
   while (performance.now() < giveUp) {
+    const began = performance.now();
     try {
       if (await condition()) return;
     } catch (error) {
       last = error;
     }
-    await pause(50);
+    // A condition that asks other processes would otherwise take the processor from the work that it waits for.
+    await pause(Math.min(50 + 5 * (performance.now() - began), 250));
   }
   throw new Error(`not within ${timeoutMillis} ms: ${what}`, { cause: last });
 }

@@ -90,6 +90,7 @@ test("a grant adds a reader, also behind a false grant", async () => {
   expect(await outcomeOf({ ...price, added: [good] }, court.as("clerk"))).toBe("forbidden");
 });
 
+// `.ci/install` installs age. The quick tests must also pass on a machine that has only Node.
 test.runIf(spawnSync("age", ["--version"]).status === 0)("the program age opens a value", () => {
   const folder = mkdtempSync(join(tmpdir(), "destiny-age-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
