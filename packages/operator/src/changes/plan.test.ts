@@ -5,7 +5,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { fingerprintOfCard } from "@destiny/node/configuration/member-card";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";
+import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
 import { agreeingReports } from "./ask-machine.ts";
 import { readChangeFile, writeChangeFile } from "./change-file.ts";
@@ -94,6 +94,9 @@ test("the same change resumes, also without a member or with a new signer; anoth
 test("a file's change is refused if it is outdated, foreign or contradicts itself", () => {
   checkProposal(waiting, proposal);
   expect(() => checkProposal({ ...survey, serial: 2 }, proposal)).toThrow("draft it again");
+  expect(() => checkProposal(surveyAfter(survey, proposal.next ?? current), proposal)).toThrow(
+    "already begun epoch 1",
+  );
   expect(() => checkProposal(survey, { ...proposal, cluster: "0".repeat(64) })).toThrow("another cluster");
   const required = [...proposal.required, card.gatewayKey];
   expect(() => checkProposal(survey, { ...proposal, required })).toThrow("contradicts");

@@ -63,18 +63,31 @@ export function isPending({ pending }: Survey, proposal: Proposal): boolean {
   return pending !== null && digestOfProposal(pending) === digestOfProposal(proposal);
 }
 
+/** Whether the epoch that this proposal describes has begun. */
+export function isCarriedOut({ epochs }: Survey, { epoch, next }: Proposal): boolean {
+  const { start: _, ...begun } = epochs[epoch] ?? { start: undefined };
+  return isDeepStrictEqual(begun, next);
+}
+
+function checkUpToDate(survey: Survey, proposal: Proposal): void {
+  const { epoch, serial, next } = proposal;
+  if (next === null && epoch < epochAfter(survey.current)) throw lateCancellationError(epoch);
+  if (isCarriedOut(survey, proposal))
+    throw new ChangeError(`this change has already begun epoch ${epoch}, and needs no further approval`);
+  if (epoch !== epochAfter(survey.current) || (serial !== survey.serial + 1 && !isPending(survey, proposal)))
+    throw new ChangeError(
+      "the cluster has accepted another change since this one was drafted: draft it again",
+    );
+}
+
 /**
  * Throws unless the cluster would accept the proposal now, or has accepted it, and its members could become
  * ready for it.
  */
 export function checkProposal(survey: Survey, proposal: Proposal): void {
-  const { cluster, epoch, serial, next, required } = proposal;
+  const { cluster, epoch, next, required } = proposal;
   if (cluster !== survey.cluster) throw new ConfigurationError("the change is for another cluster");
-  if (next === null && epoch < epochAfter(survey.current)) throw lateCancellationError(epoch);
-  if (epoch !== epochAfter(survey.current) || (serial !== survey.serial + 1 && !isPending(survey, proposal)))
-    throw new ChangeError(
-      "the cluster has accepted another change since this one was drafted: draft it again",
-    );
+  checkUpToDate(survey, proposal);
   if (next === null) return;
 
   checkGenesis(next);

@@ -14,7 +14,7 @@ import { afterAll, expect, test } from "vitest";
 import { draftNext } from "../changes/draft.ts";
 import { type Intent, isInForce } from "../changes/intent.ts";
 import { fingerprintOfOrganisation, readOrganisationCard } from "../changes/organisations/card.ts";
-import { recordOfCard } from "../changes/organisations/records.ts";
+import { recordsOfCards } from "../changes/organisations/records.ts";
 import { nextAdministrators } from "../changes/organisations/threshold.ts";
 import { describeDifference } from "../changes/review/difference.ts";
 import { createOrganisation, createWithoutReplica } from "./create-organisation.ts";
@@ -179,7 +179,7 @@ test("an edited change that keeps a key is not called a retirement", () => {
 
 test("a cluster of level 7 is raised, and records its owners from the cards before a retirement", async () => {
   const old = await bed.assemble(cards, { parameters: { featureLevel: 7 } });
-  const records = cards.map((path) => recordOfCard([old], old, readOrganisationCard(path)));
+  const records = recordsOfCards([old], old, cards.map(readOrganisationCard));
   const [raise, record] = [{ type: "upgrade" }, { type: "record", records }] as const;
   expect(() => parseGenesis({ ...old, organisations: genesis.organisations })).toThrow("level 8");
   expect(() => change([RETIRE], old)).toThrow("level 8");
@@ -189,6 +189,11 @@ test("a cluster of level 7 is raised, and records its owners from the cards befo
     facts: null,
     text: expect.stringContaining("issuer and client keys stay"),
   });
+});
+
+test("the card of a retired organisation does not bring its name back", () => {
+  const { next } = change([RETIRE]);
+  expect(() => recordsOfCards([genesis, next], next, [b])).toThrow('"b": leave that card out');
 });
 
 test("a genesis with false records is refused", async () => {

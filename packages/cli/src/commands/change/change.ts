@@ -1,8 +1,7 @@
-import { isDeepStrictEqual } from "node:util";
 import { checkNextMembers } from "@destiny/operator/changes/carry-out";
 import { readChangeFile } from "@destiny/operator/changes/change-file";
 import { seedsAtHand } from "@destiny/operator/changes/cluster-folder";
-import { checkProposal, proposeCancellation } from "@destiny/operator/changes/plan";
+import { checkProposal, isCarriedOut, proposeCancellation } from "@destiny/operator/changes/plan";
 import { approve, missingApprovals } from "@destiny/operator/changes/proposal";
 import { checkNewSigners } from "@destiny/operator/changes/signer-rules";
 import { Command } from "commander";
@@ -62,8 +61,7 @@ async function submitFile(file: string, options: Options): Promise<void> {
   const read = readChangeFile(file);
   const run = await beginRun(options);
   const { survey } = run;
-  const { start: _, ...begun } = survey.epochs[read.epoch] ?? { start: undefined };
-  if (isDeepStrictEqual(begun, read.next)) return confirmInForce(run);
+  if (isCarriedOut(survey, read)) return confirmInForce(run);
   checkProposal(survey, read);
   const choices = await signerChoicesOf(options);
   if (options.key !== undefined || choices.signerCard !== undefined)

@@ -7,7 +7,7 @@ import {
   fingerprintOfOrganisation,
   readOrganisationCard,
 } from "@destiny/operator/changes/organisations/card";
-import { recordOfCard } from "@destiny/operator/changes/organisations/records";
+import { recordsOfCards } from "@destiny/operator/changes/organisations/records";
 import { createWithoutReplica } from "@destiny/operator/founding/create-organisation";
 import { Command } from "commander";
 import { type ChangeOptions, memberNumber, withDraftOptions } from "../../change/change-options.ts";
@@ -144,7 +144,7 @@ function record(files: readonly string[], options: RecordOptions): Promise<void>
     name === undefined ? [] : [{ name: readName(name, "--name"), replicas, keys: readClientIds(id) }];
   return runChange(options, ({ epochs, current }) => ({
     type: "record",
-    records: [...cards.map((card) => recordOfCard(epochs, current, card)), ...typed],
+    records: [...recordsOfCards(epochs, current, cards), ...typed],
   }));
 }
 

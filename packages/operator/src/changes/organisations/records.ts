@@ -68,6 +68,23 @@ export function recordOfCard(
   };
 }
 
+/** The records of present organisations. Throws {@link ConfigurationError} for the card of one that has left. */
+export function recordsOfCards(
+  epochs: readonly Genesis[],
+  current: Genesis,
+  cards: readonly OrganisationCard[],
+): OrganisationRecord[] {
+  const records = cards.map((card) => recordOfCard(epochs, current, card));
+  const present = organisationsIn(current);
+  const gone = records.find(
+    ({ name, replicas, keys }) => replicas.length + keys.length === 0 && !present.includes(name),
+  );
+  if (gone === undefined) return records;
+  throw new ConfigurationError(
+    `the cluster has no replica and no key from the card of ${quoteName(gone.name)}: leave that card out`,
+  );
+}
+
 /** Throws {@link ConfigurationError} for a part that the epoch lacks, or that two of the records claim. */
 export function checkRecords(current: Genesis, records: readonly OrganisationRecord[]): void {
   const parts = partsIn(current);
