@@ -7,10 +7,9 @@ import { playPlan, playSeed, subjectOf } from "./subject.ts";
 
 /**
  * Each file holds a bug that a campaign once found, and a plan. A stored plan stays the same when the way to
- * draw plans changes. The plans that `testkit/src/mutants/bugs/once-found.ts` names still find their bugs, as
- * `npm run mutants -- --only once-found` shows. The other plans are what the seed drew when they were stored,
- * and no longer show the bug or were not tried with it. `destiny check --replay SEED --json` prints the
- * shrunk plan of a seed with a violation.
+ * draw plans changes. After a change of timing, a plan may no longer reach the moment of its bug, so the bugs
+ * of `testkit/src/mutants/bugs/once-found.ts` also have direct tests. `destiny check --replay SEED --json`
+ * prints the shrunk plan of a seed with a violation.
  */
 const FOLDER = new URL("once-found/", import.meta.url);
 

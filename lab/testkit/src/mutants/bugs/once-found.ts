@@ -1,10 +1,9 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const STORED_PLANS = "lab/check/src/campaign/once-found.test.ts";
 const SOURCE = "a real bug that a campaign found";
 const ORDERING = "packages/core/src/agreement/shared/trusted/ordering.ts";
 
-/** Bugs that a campaign once found, planted again to show that a stored plan or a test still finds them. */
+/** Bugs that a campaign once found, planted again to show that a test still finds them. */
 export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "once-found-own-reinstatement-vote": {
     title: "a coordinator does not vote for its own reinstatement",
@@ -12,7 +11,7 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/ordering/dqbft/reinstatement.ts",
     find: "if (instance === this.#options.self) return this.#sign(",
     replace: "if (instance === this.#options.self) return; if (false) return this.#sign(",
-    test: [STORED_PLANS, "own-reinstatement-vote"],
+    test: ["packages/core/src/ordering/dqbft/reinstatement.test.ts", "own confirmation counts"],
   },
   "once-found-proposal-below-checkpoint": {
     title: "a primary proposes below a checkpoint that it has learned of",
