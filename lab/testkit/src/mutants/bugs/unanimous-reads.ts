@@ -111,7 +111,8 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source,
     file: "packages/core/src/wire/clients/unanimous-reads.ts",
     find: ".digest(caller)",
-    oracle: "S21 own answer",
+    // Simulations run at the newest level, where the bundle names its caller too.
+    test: [VOUCHER_TESTS, "a vouch is for one caller"],
   },
   "unanimous-before-durable": {
     title: "answers before the collector's log is durable",

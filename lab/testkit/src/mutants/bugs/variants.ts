@@ -123,7 +123,7 @@ const TIMING: readonly PlantedBug[] = plant("dqpbft", 4, {
     test: [VARIANTS, "dqbft.md 14, gaps untimed in O"],
   },
   "full-window-pauses-all": {
-    title: "no time passes for anything of a D-instance while its window is full",
+    title: "no time passes for anything of an instance while its window is full",
     source: "dqbft.md 14, full D-window pausing all timers (H23)",
     file: WATCH,
     find: "this.#stopwatchesOf(duty).paused = true;",
@@ -137,7 +137,7 @@ const TIMING: readonly PlantedBug[] = plant("dqpbft", 4, {
           "for (const each of duty === Duty.Proposal ? DUTIES : [duty]) this.#stopwatchesOf(each).paused = false;",
       },
     ],
-    test: [VARIANTS, "dqbft.md 14, full D-window pausing all timers"],
+    test: ["packages/core/src/ordering/suspicion/suspicion.test.ts", "pausing one duty"],
     protocol: "destiny",
     replicas: 3,
   },
