@@ -4,7 +4,7 @@ import { MessageKind, Proposal } from "@destiny/core/wire/peers/messages";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 import { IMPATIENT, instanceAt, SECOND } from "../attacks/helpers.ts";
-import { Cluster } from "../cluster.ts";
+import { Cluster, commandOf } from "../cluster.ts";
 
 const VICTIM = 1;
 const COMMITS: readonly MessageKind[] = [MessageKind.Commit, MessageKind.HybsterCommit];
@@ -52,6 +52,15 @@ class Scene {
     expect(instances.filter(({ active }) => !active)).toEqual([]);
   }
 
+  /** Clients leave a coordinator that cannot propose, so executed commands alone do not show this. */
+  expectVictimCoordinates(): void {
+    const decided = (): number => instanceAt(this.cluster, 0, this.cluster.dInstance(VICTIM)).decided;
+    const before = decided();
+    this.cluster.addClient(VICTIM).submit([commandOf("of a new client")]);
+    this.cluster.run(5 * SECOND);
+    expect(decided()).toBeGreaterThan(before);
+  }
+
   loseLog(): void {
     this.cluster.crash(VICTIM);
     this.cluster.world.host(VICTIM).disk.wipe();
@@ -96,6 +105,7 @@ test.each(CASES)(
     cluster.release();
     cluster.run(SECOND / 10);
     scene.expectVictimVotes();
+    if (protocol !== "single-linear-hybster") scene.expectVictimCoordinates();
   },
 );
 
@@ -125,5 +135,6 @@ test.each(["destiny", "dqhybster"])(
     expect(cluster.reports.map(({ reason }) => reason)).toContain(Misbehaviour.CounterAhead);
     cluster.release();
     scene.expectVictimVotes();
+    scene.expectVictimCoordinates();
   },
 );

@@ -282,7 +282,9 @@ export class Watch {
     const { agreement, period } = this.#options;
     const view = this.#lastFailedView;
     const own = this.#ownComplaint;
-    const stale = own === null || own.view !== view || agreement.decided - own.decided > period / 2;
+    // Peers join a primary's complaint about itself only if it names the last slot that they know.
+    const lagMax = agreement.active && agreement.primary === this.#context.self ? 0 : period / 2;
+    const stale = own === null || own.view !== view || agreement.decided - own.decided > lagMax;
     if (stale) return this.#sign(view, agreement.decided);
     this.#ticksUntilRepeat -= 1;
     if (this.#ticksUntilRepeat <= 0) this.#broadcastComplaint(own);
