@@ -18,9 +18,7 @@ export class Counts<Key> {
   }
 
   add(key: Key, change: number): void {
-    const count = this.of(key) + change;
-    if (count === 0) this.#counts.delete(key);
-    else this.#counts.set(key, count);
+    addCount(this.#counts, key, change);
     this.#total += change;
   }
 
