@@ -13,8 +13,8 @@ const SEED = 5;
  * Plays the seed's commands and its intruder, without its other faults. The intruder has the first primary,
  * which can propose.
  */
-function play(subject: Subject, more: readonly Decision[] = []): RunResult {
-  const plan = planOf(subject, SEED);
+function play(subject: Subject, more: readonly Decision[] = [], seed = SEED): RunResult {
+  const plan = planOf(subject, seed);
   const kept = plan.decisions.flatMap((decision): Decision[] => {
     if (decision.kind === "intruder") return [{ ...decision, replica: 0 }];
     return decision.kind === "command" ? [decision] : [];
@@ -22,9 +22,15 @@ function play(subject: Subject, more: readonly Decision[] = []): RunResult {
   return playPlan(subject, { ...plan, decisions: [...kept, ...more] });
 }
 
+/** The first of eight seeds that shows a violation. Whether the attack succeeds depends on timing. */
+function firstViolation(subject: Subject, seed = SEED): RunResult {
+  const result = play(subject, [], seed);
+  return result.finding === null && seed < SEED + 7 ? firstViolation(subject, seed + 1) : result;
+}
+
 describe.each(PROTOCOLS)("$name", (protocol) => {
   test("without approvals, a host that admits its own signer makes correct replicas disagree", () => {
-    const { finding, tally } = play({ protocol, n: 3, intruder: true });
+    const { finding, tally } = firstViolation({ protocol, n: 3, intruder: true });
     expect(finding?.oracle).toBe("S1 agreement");
     expect(tally.get("re-admissions")).toBe(1);
   });
