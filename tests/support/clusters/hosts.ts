@@ -19,6 +19,18 @@ function ip(line: string): void {
   execFileSync("ip", line.split(" "), { stdio: "pipe" });
 }
 
+/** Makes a bridge that no other test has, and returns its number. The kernel refuses a name that is taken. */
+function addBridge(attempts = 20): number {
+  const number = randomInt(256);
+  try {
+    ip(`link add destiny${number} type bridge`);
+    return number;
+  } catch (error) {
+    if (attempts === 1) throw error;
+    return addBridge(attempts - 1);
+  }
+}
+
 /** One machine of a test, with an address and a folder of its own. */
 export class Host {
   readonly address: string;
@@ -109,7 +121,7 @@ export class Host {
 export class Hosts {
   readonly hasNamespaces: boolean = spawnSync("unshare", ["--net", "ip", "link"]).status === 0;
   readonly #folder = mkdtempSync(join(tmpdir(), "destiny-hosts-"));
-  readonly #number = randomInt(256);
+  readonly #number = this.hasNamespaces ? addBridge() : randomInt(256);
   readonly #bridge = `destiny${this.#number}`;
   /** 198.18.0.0/15 is reserved for tests. */
   readonly #network = `${this.hasNamespaces ? "198.18" : "127.18"}.${this.#number}`;
@@ -123,7 +135,6 @@ export class Hosts {
     if (users) chmodSync(this.#folder, 0o755);
     symlinkSync(join(ROOT, "node_modules"), join(this.#folder, "node_modules"));
     if (!this.hasNamespaces) return;
-    ip(`link add ${this.#bridge} type bridge`);
     ip(`address add ${this.#network}.1/24 dev ${this.#bridge}`);
     ip(`link set ${this.#bridge} up`);
   }
