@@ -4,7 +4,7 @@ import { Command } from "../support/command.ts";
 import { SIMULATION_OPTIONS } from "../support/runner/simulation-options.ts";
 
 /** In CI a campaign has the lowest priority, and may wait for all tests of clusters. */
-const HANG_MILLIS = 4_500_000;
+const HANG_MILLIS = 3_000_000;
 /** `npm run test:all` chooses a new one for each run. */
 const FIRST_SEED = Number(process.env["DESTINY_FIRST_SEED"] ?? 1);
 const SEEDS_MAX = Number(process.env["DESTINY_SEEDS_MAX"] ?? Infinity);
