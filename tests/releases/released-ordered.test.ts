@@ -69,18 +69,26 @@ test.runIf(IS_FULL_RUN)("the export is restored whole", async () => {
   await withCluster(at("restored"), program, () => checkBooks(at("restored"), sample.export));
 });
 
-test.runIf(IS_FULL_RUN)("the interrupted move ends with all entries", async () => {
+/** Runs the stock's commands on plain maps, and returns what the query `totals` must answer. */
+async function totalsAfter(shifts: number): Promise<unknown[]> {
   const { commands, COUNT } = await load("stock-1.mjs");
+  const model = { items: new Map<string, { pieces: number }>(), shifts: new Map() };
+  for (let from = 0; from < COUNT; from += 1_000) commands.fill(model, from);
+  while (model.shifts.size < shifts) commands.shift(model);
+  const pieces = [...model.items.values()].reduce((sum, item) => sum + item.pieces, 0);
+  return [model.items.size, pieces, expect.any(Number)];
+}
+
+test.runIf(IS_FULL_RUN)("the interrupted move ends with all entries", async () => {
   await withCluster(at(STOCK), at("stock-2.mjs"), async () => {
     const stock = (await load("stock-2.mjs")).default(await connectAs(at(STOCK), `${STOCK}/client.key`));
     const shifts = await stock.shift();
     expect(shifts).toBeGreaterThan(contents[STOCK].shifts);
-    const model = { items: new Map<string, { pieces: number }>(), shifts: new Map() };
-    for (let from = 0; from < COUNT; from += 1_000) commands.fill(model, from);
-    while (model.shifts.size < shifts) commands.shift(model);
-    const pieces = [...model.items.values()].reduce((sum, item) => sum + item.pieces, 0);
+    // The sample holds one unanswered shift, which may execute before or after this test's shift.
+    const maxShifts = contents[STOCK].shifts + 2;
+    expect(shifts).toBeLessThanOrEqual(maxShifts);
     await expect
       .poll(() => stock.totals(0), { timeout: timeoutMillis, interval: 500 })
-      .toEqual([model.items.size, pieces, expect.any(Number)]);
+      .toBeOneOf([await totalsAfter(shifts), await totalsAfter(maxShifts)]);
   });
 });
