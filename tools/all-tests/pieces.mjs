@@ -13,9 +13,9 @@ const SLOW_UNITS = /^lab\/check\/src\/campaign\//;
 const UNIT = ["quick", "simulated", "heavy"];
 /** Projects whose outcome a busy machine cannot change. */
 const COMPUTING = [...UNIT, "campaigns"];
-/** Files that measure time, or that listen on fixed ports which another file uses too. */
+/** Files that measure time, that need all cores, or that listen on fixed ports which another file uses too. */
 const ALONE =
-  /^tests\/(long\/auction|full\/(released-upgrade|viewer-speed|load\/(slow-replica.*|wan)|manual\/manual-examples))\.test\.ts$/;
+  /^tests\/(long\/(auction|second-year)|full\/(released-upgrade|viewer-speed|load\/(slow-replica.*|wan)|manual\/manual-examples))\.test\.ts$/;
 
 function groupsOf(items, nameOf) {
   const groups = new Map();
