@@ -17,10 +17,12 @@ test("waits are frequent while many recent reads are slow", () => {
 });
 
 test("reads are timed while the clock is forbidden to a service", () => {
+  const installed = Object.getOwnPropertyDescriptor(performance, "now");
   performance.now = () => expect.unreachable();
   try {
     expect(new DiskWaits().now()).toBeGreaterThan(0);
   } finally {
-    Reflect.deleteProperty(performance, "now");
+    if (installed === undefined) Reflect.deleteProperty(performance, "now");
+    else Object.defineProperty(performance, "now", installed);
   }
 });

@@ -148,9 +148,11 @@ test("nested schemas accept directly only what Zod gives unchanged, with Zod's o
 });
 
 test("only a call that counts sizes leaves Zod out, and its check has a limit", () => {
+  const installed: unknown = Reflect.get(Reflect, FUNCTION_GUARD);
   Reflect.set(Reflect, FUNCTION_GUARD, countingGuard(functionGuard()));
   onTestFinished(() => {
-    Reflect.deleteProperty(Reflect, FUNCTION_GUARD);
+    if (installed === undefined) Reflect.deleteProperty(Reflect, FUNCTION_GUARD);
+    else Reflect.set(Reflect, FUNCTION_GUARD, installed);
     resetMeter(false, false);
   });
   const schema = z.array(z.int("no count"));
