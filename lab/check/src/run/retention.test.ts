@@ -16,6 +16,7 @@ const KEPT_PER_SLOT = 3;
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
+setFlagsFromString("--no-expose-gc");
 
 /** Messages of a flooder that correct replicas got, and how many of them are still somewhere in memory. */
 async function flood(name: string, seed: number): Promise<{ received: number; kept: number; most: number }> {

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { fileURLToPath } from "node:url";
+import { setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
 import { PLAIN_PROTOTYPES } from "@destiny/core/service/values/data-errors";
@@ -39,10 +40,7 @@ const insideScripts = new Map<string, vm.Script>();
  * Evaluations of programs take turns in it, each with the globals that it has added.
  */
 export class Realm implements ModuleRealm {
-  readonly global = vm.createContext(vm.constants.DONT_CONTEXTIFY, {
-    name: "service",
-    microtaskMode: "afterEvaluate",
-  }) as typeof globalThis;
+  readonly global: typeof globalThis = createGlobal();
   readonly inside = {} as typeof Inside;
   protected readonly node: NodeModules;
   protected readonly builtInNames: Set<PropertyKey>;
@@ -173,6 +171,20 @@ export class Realm implements ModuleRealm {
 
   checkRequire(): void {
     checkUse("files", "require()");
+  }
+}
+
+/** A new global object. Node's option `--expose-gc` would add a global `gc`, which cannot be deleted. */
+function createGlobal(): typeof globalThis {
+  const options = { name: "service", microtaskMode: "afterEvaluate" } as const;
+  const create = () => vm.createContext(vm.constants.DONT_CONTEXTIFY, options) as typeof globalThis;
+  const global = create();
+  if (!Object.hasOwn(global, "gc")) return global;
+  setFlagsFromString("--no-expose-gc");
+  try {
+    return create();
+  } finally {
+    setFlagsFromString("--expose-gc");
   }
 }
 
