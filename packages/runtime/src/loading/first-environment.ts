@@ -7,6 +7,11 @@ export function keepFirstEnvironment(variables: NodeJS.ProcessEnv): void {
   first ??= { ...variables };
 }
 
+/** For a test that sets a variable in a process which may have loaded another program. */
+export function forgetFirstEnvironment(): void {
+  first = undefined;
+}
+
 /** A copy of the kept variables. A test keeps none, and gets the present ones. */
 export function firstEnvironment(): NodeJS.ProcessEnv {
   return { ...(first ?? process.env) };
