@@ -1,4 +1,6 @@
-import { MESSAGES, SERVED_KINDS, STATE_KINDS } from "@destiny/core/frames";
+import { CATALOGUE } from "@destiny/core/catalogue";
+import { SERVED_KINDS, STATE_KINDS } from "@destiny/core/frames";
+import { COMMON_MESSAGES } from "@destiny/core/wire/peers/common-messages";
 import { openProfile } from "@destiny/experiments/profiles/open-profile";
 import { priceList } from "@destiny/simulator/machine/tariff";
 import { expect, test } from "vitest";
@@ -32,7 +34,9 @@ function withMessages(messages: object): AgreementProtocol {
 }
 
 test("no built-in message has a number of the users", () => {
-  expect(MESSAGES.length).toBeLessThanOrEqual(OWN_MESSAGE_KINDS.first);
+  const tables = [COMMON_MESSAGES, ...CATALOGUE.map(({ ordering }) => ordering.messages)];
+  const kinds = tables.flatMap((table) => Object.keys(table).map(Number));
+  expect(Math.max(...kinds)).toBeLessThan(OWN_MESSAGE_KINDS.first);
 });
 
 test.each([
