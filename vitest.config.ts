@@ -40,6 +40,8 @@ const OF_UNITS = {
   // The default of one second is too short for a disk on a busy machine.
   expect: { poll: { timeout: 30_000 } },
   ...NATIVE_MODULES,
+  setupFiles: [...NATIVE_MODULES.setupFiles, "tests/support/runner/unit-worker.ts"],
+  sequence: { setupFiles: "list" as const },
 };
 
 /** Tests of real processes use the built packages, as those processes do. */
@@ -84,7 +86,6 @@ export default defineConfig({
           exclude: [...IGNORED, ...CAMPAIGNS, ...SIMULATED, ...HEAVY],
           ...OF_UNITS,
           setupFiles: [...OF_UNITS.setupFiles, "tests/support/runner/quick-limit.ts"],
-          sequence: { setupFiles: "list" },
         },
       },
       {

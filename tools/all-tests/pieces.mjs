@@ -38,11 +38,12 @@ export function otherTestsOf(files) {
 function vitestPiece(name, project, files, ...options) {
   const vitest = [process.execPath, "node_modules/vitest/vitest.mjs", "run", "--maxWorkers=1"];
   const projects = (UNIT.includes(project) ? UNIT : [project]).map((each) => `--project=${each}`);
+  const setup = UNIT.includes(project) ? ["tests/support/runner/unit-worker.ts"] : [];
   const reporters = ["--reporter=verbose", "--reporter=./tools/all-tests/reporter.mjs"];
   return {
     name,
     project,
-    entries: COMPUTING.includes(project) ? files : undefined,
+    entries: COMPUTING.includes(project) ? [...files, ...setup] : undefined,
     ignores: otherTestsOf(files),
     command: [...vitest, ...reporters, ...projects, ...options, ...files],
     env: { DESTINY_FULL_TESTS: "1", VITEST_MAX_WORKERS: "1" },

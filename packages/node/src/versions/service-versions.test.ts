@@ -15,12 +15,11 @@ import { StateTree } from "@destiny/core/state-tree/state-tree";
 import type { Change } from "@destiny/core/wire/members/change";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { removeDeterminismGuard } from "@destiny/runtime/determinism/guard/determinism-guard";
 import { tryConversion } from "@destiny/runtime/determinism/guard/guarded-conversion";
 import { currentScope } from "@destiny/runtime/program/command-scope";
 import type { Program } from "@destiny/runtime/program/program";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
-import { afterAll, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { encodeDescription } from "../genesis/description.ts";
 import { administratorsOf } from "../genesis/epoch.ts";
@@ -29,7 +28,6 @@ import { factsInForce } from "../process/facts/facts-on-demand.ts";
 import { ServiceVersions } from "./service-versions.ts";
 
 // Other test files run in the same process.
-afterAll(removeDeterminismGuard);
 
 let made: Genesis | undefined;
 

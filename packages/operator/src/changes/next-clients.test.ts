@@ -8,10 +8,9 @@ import { withNames } from "@destiny/node/genesis/client-names";
 import { decodeDescription, encodeDescription } from "@destiny/node/genesis/description";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
-import { removeDeterminismGuard } from "@destiny/runtime/determinism/guard/determinism-guard";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { termsAfter } from "../export/restore.ts";
 import { readSubmitterKey, submitterSeed } from "./cluster-folder.ts";
 import { draftNext } from "./draft.ts";
@@ -22,8 +21,6 @@ import { propose } from "./plan.ts";
 import { describeClientChanges } from "./review/client-difference.ts";
 import { describeDifference } from "./review/difference.ts";
 import type { Survey } from "./survey.ts";
-
-afterAll(removeDeterminismGuard);
 
 const idOf = (fill: number): string => publicKeyOf(new Uint8Array(32).fill(fill));
 const [ALICE, BOB, CAROL] = [idOf(1), idOf(2), idOf(3)];

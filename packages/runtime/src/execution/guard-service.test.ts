@@ -5,12 +5,10 @@ import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
-import { afterAll, expect, test } from "vitest";
-import { removeDeterminismGuard } from "../determinism/guard/determinism-guard.ts";
+import { expect, test } from "vitest";
 import { guardService } from "./guard-service.ts";
 
 // Other test files run in the same process.
-afterAll(removeDeterminismGuard);
 
 const log = (): void => undefined;
 

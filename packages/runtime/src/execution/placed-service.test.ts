@@ -2,15 +2,13 @@ import { defineService } from "@destiny/core/service/define-service";
 import type { Service } from "@destiny/core/service/interface/service";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { removeDeterminismGuard } from "../determinism/guard/determinism-guard.ts";
+import { beforeAll, expect, test, vi } from "vitest";
 import { RealmService } from "../realm/realm-service.ts";
 import { hostingOf, noteModules } from "../rule-sets/placement.ts";
 import { foreseePlaces, mayBeginOutside } from "./foreseen-places.ts";
 import { createPlaced } from "./placed-service.ts";
 
 beforeAll(() => hostingOf({}).load());
-afterAll(removeDeterminismGuard);
 
 type Members = Partial<{ [Name in "rules" | "allow"]: NonNullable<Service[Name]> }>;
 

@@ -7,7 +7,7 @@ export function keepFirstEnvironment(variables: NodeJS.ProcessEnv): void {
   first ??= { ...variables };
 }
 
-/** For a test that sets a variable in a process which may have loaded another program. */
+/** For a process of unit tests, which loads many programs. */
 export function forgetFirstEnvironment(): void {
   first = undefined;
 }

@@ -1,6 +1,5 @@
 import vm from "node:vm";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { forgetFirstEnvironment } from "../loading/first-environment.ts";
 import type { EpochTerms } from "../program/epoch-terms.ts";
 import { NEW_VERSION, type Placed } from "./current/hosting.ts";
 import { hostingOf, loadInRealm } from "./placement.ts";
@@ -47,7 +46,6 @@ test.each([
 });
 
 test("a version runs in the realm of its rules, whichever realm is tried first", async () => {
-  forgetFirstEnvironment();
   vi.stubEnv("FEE", "20");
   onTestFinished(() => void vi.unstubAllEnvs());
   const computed = await load({ members: "rules: String(7 / 10)" });

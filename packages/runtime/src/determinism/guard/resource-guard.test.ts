@@ -14,11 +14,8 @@ import { Worker } from "node:worker_threads";
 import { defineService } from "@destiny/core/service/define-service";
 import type { Resource } from "@destiny/core/service/interface/resources";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { guardService } from "../../execution/guard-service.ts";
-import { removeDeterminismGuard } from "./determinism-guard.ts";
-
-afterAll(removeDeterminismGuard);
 
 const FILE = fileURLToPath(import.meta.url);
 const SOCKET = join(tmpdir(), `resource-guard-${process.pid}.socket`);

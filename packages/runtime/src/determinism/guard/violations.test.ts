@@ -8,12 +8,9 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/interface/
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { guardService } from "../../execution/guard-service.ts";
 import { ResourceUses } from "../../rule-sets/released/resource-uses.ts";
-import { removeDeterminismGuard } from "./determinism-guard.ts";
-
-afterAll(removeDeterminismGuard);
 
 const log = (): void => undefined;
 const compare = (): number => "a".localeCompare("b");

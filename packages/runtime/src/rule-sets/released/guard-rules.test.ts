@@ -2,11 +2,8 @@ import { runInThisContext } from "node:vm";
 import { defineService } from "@destiny/core/service/define-service";
 import type { RulesName, ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
-import { removeDeterminismGuard } from "../../determinism/guard/determinism-guard.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { guardService } from "../../execution/guard-service.ts";
-
-afterAll(removeDeterminismGuard);
 
 const logged: string[] = [];
 

@@ -5,7 +5,6 @@ import { serviceRulesOf } from "@destiny/core/service/interface/service-rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, onTestFinished, test } from "vitest";
 import { runGuarded } from "../../../determinism/guard/guarded-invocation.ts";
-import { forgetFirstEnvironment } from "../../../loading/first-environment.ts";
 import type { LoadingRules } from "../../../realm/realm-program.ts";
 import { guardBy } from "../guard-rules.ts";
 import { LENIENT, UnlistedProgram } from "./earlier-places.ts";
@@ -116,7 +115,6 @@ test.each([
 });
 
 test("each evaluation finds a variable that a module deletes", () => {
-  forgetFirstEnvironment();
   process.env["FEE_KEY"] = "configured";
   onTestFinished(() => void Reflect.deleteProperty(process.env, "FEE_KEY"));
   const { write } = serviceOf("const key = process.env.FEE_KEY; delete process.env.FEE_KEY;", "key");

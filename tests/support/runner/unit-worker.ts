@@ -1,0 +1,14 @@
+// Vitest runs this before each file of unit tests. A worker runs many files in an order that varies, and a replica's
+// code changes its process for good. So each file leaves the built-ins and the variables as the file found them.
+import { removeDeterminismGuard } from "@destiny/runtime/determinism/guard/determinism-guard";
+import { forgetFirstEnvironment } from "@destiny/runtime/loading/first-environment";
+import { afterAll, vi } from "vitest";
+
+afterAll(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+  vi.unstubAllGlobals();
+  vi.unstubAllEnvs();
+  removeDeterminismGuard();
+  forgetFirstEnvironment();
+});
