@@ -4,57 +4,80 @@ import { join } from "node:path";
 import { connect, defineService } from "destiny";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
+import { Command, destiny } from "../support/command.ts";
 
 const LIBRARY = new URL("../../packages/destiny/dist/index.js", import.meta.url);
-const NODE_OPTIONS = ["", "--expose-gc --disable-proto=delete", "--disable-proto=throw"];
 
-/** A cluster whose service stores what the built-ins do with a client's key. */
-async function makeCluster(rules: string, runtimeOptions: string[] = []): Promise<TestCluster> {
+async function makeCluster(rules: string, featureLevel: number) {
   const folder = mkdtempSync(join(tmpdir(), "destiny-service-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const module = join(folder, "service.mjs");
   writeFileSync(
     module,
     `import { defineService } from "${LIBRARY}";
-    const failure = (run) => { try { run(); } catch (error) { return String(error); } };
-    function look(state, key) {
-      const object = {};
-      object[key] = { inherited: true };
-      object[key] = 1;
-      state.failures = [failure(() => { object[key] = object; }), failure(() => { Object.freeze({})[key] = null; })];
-      state.errors = [new RangeError(), new AggregateError([])].map((error) => { error[key] = object; return "inherited" in error; });
-      state.members = Object.getOwnPropertyNames(Object.prototype);
-      state.seen = ["gc" in globalThis, "inherited" in object, [][key] === Array.prototype];
-      return state.seen;
+    function look(state) {
+      Promise.reject(new Error("late"));
+      return (state.hasCollector = "gc" in globalThis);
     }
     export default defineService({ name: "s", rules: "${rules}", initial: () => ({}), commands: { look } });`,
   );
-  const cluster = await TestCluster.make({ replicas: 3, module, checkpointPeriod: 4, runtimeOptions });
+  const plan = { replicas: 3, module, checkpointPeriod: 4, parameters: { featureLevel } };
+  const cluster = await TestCluster.make(plan);
   onTestFinished(() => cluster.close());
-  return cluster;
+  return { cluster, module };
+}
+
+async function startWith(cluster: TestCluster, id: number, options: string): Promise<void> {
+  const others = process.env["NODE_OPTIONS"] ?? "";
+  vi.stubEnv("NODE_OPTIONS", `${others} ${options}`);
+  await cluster.local.startReplica(id).finally(() => vi.stubEnv("NODE_OPTIONS", others));
 }
 
 test.each(["0.6", "0.7"])(
   "replicas with different options of Node agree under the rules %s",
   async (rules) => {
-    const cluster = await makeCluster(rules);
-    onTestFinished(() => void vi.unstubAllEnvs());
-    for (const [id, options] of NODE_OPTIONS.entries()) {
-      vi.stubEnv("NODE_OPTIONS", options);
-      await cluster.local.startReplica(id);
-    }
+    const { cluster } = await makeCluster(rules, 8);
+    for (const [id, options] of ["", "--expose-gc", "--unhandled-rejections=strict"].entries())
+      await startWith(cluster, id, options);
     await using db = await connect(cluster.local.description);
-    const commands = { look: (_state: object, _key: string): boolean[] => [] };
+    const commands = { look: (_state: object): boolean => true };
     const service = defineService({ name: "s", initial: () => ({}), commands })(db);
 
-    for (let call = 0; call < 8; call += 1)
-      expect(await service.look("__proto__")).toEqual([false, true, true]);
+    for (let call = 0; call < 8; call += 1) expect(await service.look()).toBe(false);
     await cluster.converged(8);
     expect(cluster.local.processes.size).toBe(3);
   },
 );
 
-test("a replica does not start with an option of V8 that adds a global for good", async () => {
-  const cluster = await makeCluster("0.7", ["--expose-gc-as=collect"]);
-  await expect(cluster.local.startReplica(0)).rejects.toThrow("an option of Node adds the global collect");
+test("a replica names the option of Node with which it does not start", async () => {
+  const { cluster, module } = await makeCluster("0.7", 8);
+  const args = ["start", "--config", cluster.local.replicaDirectory(0), "--program", module];
+  const causes = {
+    "--disable-proto=delete": "Node's --disable-proto,",
+    "--disable-proto=throw --use-strict": "Node's --disable-proto and --use-strict,",
+    "--frozen-intrinsics": "Node's --frozen-intrinsics,",
+    "--enable-experimental-regexp-engine": "Node's --enable-experimental-regexp-engine,",
+    "--expose-gc-as=collect": "for a global other than gc",
+  };
+  for (const [options, cause] of Object.entries(causes)) {
+    const start = new Command(args, "pipe", options.split(" "));
+    onTestFinished(() => void start.child.kill("SIGKILL"));
+    expect(await start.end()).toMatchObject({ code: 2, stderr: expect.stringContaining(cause) });
+  }
+});
+
+test("at level 7 a replica runs with --disable-proto, but the raise is refused", async () => {
+  const { cluster } = await makeCluster("0.7", 7);
+  await Promise.all([0, 1].map((id) => cluster.local.startReplica(id)));
+  await startWith(cluster, 2, "--disable-proto=delete");
+  expect(cluster.log(2)).toContain("with Node's --disable-proto,");
+
+  const raise = () => destiny("upgrade", "--dir", cluster.local.directory);
+  expect(await raise()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("replica 2 is not ready: with Node's --disable-proto,"),
+  });
+  await cluster.local.stopReplica(2);
+  await cluster.local.startReplica(2);
+  expect(await raise()).toMatchObject({ code: 0 });
 });

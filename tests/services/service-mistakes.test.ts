@@ -16,7 +16,7 @@ function node(...args: string[]) {
 }
 
 /** Runs one command in a process of its own, because unhandled errors concern the whole process. */
-function runCommand(featureLevel: number, body: string, afterwards = "") {
+function runCommand(featureLevel: number, body: string, afterwards = "", ...options: string[]) {
   const program = `${DEFINE}
     import { guardService } from "${built("runtime/dist/execution/guard-service")}";
     const fail = async () => { await null; throw new Error("late"); };
@@ -24,7 +24,7 @@ function runCommand(featureLevel: number, body: string, afterwards = "") {
     const service = guardService(defined.create(), { featureLevel: ${featureLevel} }, (level) => console.log(level));
     service.apply(defined.command("run"));
     ${afterwards}`;
-  return node("--input-type=module", "--eval", program);
+  return node(...options, "--input-type=module", "--eval", program);
 }
 
 test.each([
@@ -37,13 +37,22 @@ test.each([
   expect(runCommand(level, body)).toMatchObject({ status: 0, stdout: "error\n" });
 });
 
-test.each(["fail();", 'setTimeout(() => { throw new Error("late"); });'])(
-  "an unhandled error of the replica still ends the process: %s",
-  (afterwards) => {
-    const result = runCommand(3, "fail().catch(() => {});", afterwards);
-    expect(result).toMatchObject({ status: 1, stderr: expect.stringContaining("Error: late") });
-  },
-);
+const STRICT = "--unhandled-rejections=strict";
+
+test(`rejected promises of a service do not end a process with ${STRICT}`, () => {
+  const result = runCommand(3, "fail(); Promise.reject(1);", "", STRICT);
+  expect(result).toMatchObject({ status: 0, stdout: "error\nerror\n" });
+});
+
+test.each([
+  ["fail();", []],
+  ["fail();", [STRICT]],
+  ["await fail();", []],
+  ['setTimeout(() => { throw new Error("late"); });', []],
+])("an unhandled error of the replica still ends the process: %s %j", (afterwards, options) => {
+  const result = runCommand(3, "fail().catch(() => {}); Promise.reject(1);", afterwards, ...options);
+  expect(result).toMatchObject({ status: 1, stderr: expect.stringContaining("Error: late") });
+});
 
 test("no cluster is created for a service with an async command", () => {
   const file = join(folder, "till.mjs");

@@ -314,6 +314,8 @@ const FIRST_LEVEL = {
   separateGlobals: 8,
   /** Clients announce attachments, replicas report which they hold, and commands take and erase them. */
   attachments: 8,
+  /** A process runs no service with an option of Node that changes the language. */
+  standardLanguage: 8,
 } as const;
 
 /**

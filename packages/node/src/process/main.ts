@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { prepareForProgram } from "@destiny/runtime/execution/guard-process";
+import { checkLanguage } from "@destiny/runtime/execution/placed-service";
 import { keepFirstEnvironment } from "@destiny/runtime/loading/first-environment";
 import { loadService } from "@destiny/runtime/loading/load-service";
 import { openSummaries } from "@destiny/runtime/program/version-file/summary-cache";
@@ -48,6 +49,7 @@ async function runProgram(program: string): Promise<never> {
   openTranslations(directory, program);
   if (directory !== undefined) openSummaries(directory);
   const epoch = directory === undefined ? undefined : present(readEpochs(directory).at(-1), "the genesis");
+  if (epoch) checkLanguage(epoch);
   const inRealm = epoch && (await prepareForProgram(modulesOf(program), epoch));
   keepFirstEnvironment(process.env);
   if (inRealm && !needsImport(inRealm)) return replicaProgram({ service: inRealm });

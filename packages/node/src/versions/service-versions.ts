@@ -15,7 +15,12 @@ import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard
 import { type ForeseenPlaces, foreseePlaces } from "@destiny/runtime/execution/foreseen-places";
 import { guardForGenesis } from "@destiny/runtime/execution/guard-service";
 import { lastingState } from "@destiny/runtime/execution/lasting-state";
-import { createPlaced, evaluatedAnew, flawOfPlace } from "@destiny/runtime/execution/placed-service";
+import {
+  createPlaced,
+  evaluatedAnew,
+  flawOfLanguage,
+  flawOfPlace,
+} from "@destiny/runtime/execution/placed-service";
 import { flawOfStack } from "@destiny/runtime/execution/stack-check";
 import { isInstance, type Program, STORE_PROGRAM } from "@destiny/runtime/program/program";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
@@ -193,7 +198,7 @@ export class ServiceVersions {
   ): string | null {
     const edit = before && this.#editBetween(before, next);
     if (edit === undefined)
-      return this.#readinessOfProgram(next, before, scheduled) ?? this.#flawOfStack(next);
+      return this.#readinessOfProgram(next, before, scheduled) ?? this.#flawOfProcess(next);
     const running = this.#runningEpoch;
     if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
     return edit.tryOn(running.convertible, scheduled, this.dataCheck);
@@ -344,10 +349,11 @@ export class ServiceVersions {
     }
   }
 
-  #flawOfStack(next: Genesis): string | null {
+  #flawOfProcess(next: Genesis): string | null {
     const [open, place] = [this.#runningEpoch, this.#own.indexOf(next)];
     const version = place === open?.place ? open.version : this.#own.line[place];
-    return open && version ? flawOfStack(version, open.genesis, next) : null;
+    if (version === undefined) return null;
+    return flawOfLanguage(parametersOf(next), version) ?? (open && flawOfStack(version, open.genesis, next));
   }
 
   /** Such a change needs no new service, whose `initial` could set variables that the running service reads. */

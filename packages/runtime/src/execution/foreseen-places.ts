@@ -4,7 +4,9 @@ import type { EpochTerms } from "../program/epoch-terms.ts";
 import { isInstance, type Program } from "../program/program.ts";
 import { keptServiceLevel } from "../program/service-level.ts";
 import { resultOrCause } from "../realm/realm-program.ts";
+import { NEW_VERSION } from "../rule-sets/current/hosting.ts";
 import { fitsEverywhere, hostingOf, isBeforeRealm, sourceOf } from "../rule-sets/placement.ts";
+import { flawOfLanguage } from "./placed-service.ts";
 import { flawOfRaise } from "./stack-check.ts";
 
 /** The fields of the same names in a `MachineReport`. */
@@ -21,12 +23,13 @@ export function foreseePlaces(versions: readonly Program[], epoch: EpochTerms): 
     versions
       .filter((each, at) => matches(each, at === 0 ? keptServiceLevel(epoch) : undefined))
       .flatMap((each) => (isInstance(each) ? each.id : each)?.version ?? []);
-  const sharingGlobals = list((each) => each !== versions[0] && sharesGlobals(each));
+  const [running] = versions;
+  const sharingGlobals = list((each) => each !== running && sharesGlobals(each));
   return {
     outsideRealm: list((each, level) => mayNotFit(each, level, false)),
     beforeRealm: list(isBeforeRealm),
     ...(sharingGlobals.length > 0 && { sharingGlobals }),
-    unreadyForRaise: versions[0] && flawOfRaise(versions[0], epoch),
+    unreadyForRaise: running && (flawOfLanguage(NEW_VERSION, running) ?? flawOfRaise(running, epoch)),
   };
 }
 

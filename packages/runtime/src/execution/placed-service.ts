@@ -4,9 +4,11 @@ import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { Service } from "@destiny/core/service/interface/service";
+import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { HostLog } from "@destiny/system/host-log";
+import { languageOptions } from "../determinism/portable/language-options.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../program/program.ts";
@@ -20,7 +22,9 @@ const GIVEN_INSTANCE = "the program gives an instance: pass the definition itsel
 
 /** The service of a version for an epoch: in the realm if it can run there, and otherwise in the process. Throws its {@link flawOfPlace}. */
 export function createPlaced(version: Program, epoch: EpochTerms, log: HostLog): Service {
-  if (version === STORE_PROGRAM || version instanceof KeyValue) return newestOf(version);
+  if (isStore(version)) return newestOf(version);
+  checkLanguage(epoch);
+  if (languageOptions().length > 0) log("warn", describeOptions(), {});
   // After a few large commands, V8 may allocate the values of all later commands in its old generation.
   setFlagsFromString("--no-allocation-site-pretenuring");
   useFeatureLevel(parametersOf(epoch), version.rules);
@@ -39,6 +43,30 @@ export function createPlaced(version: Program, epoch: EpochTerms, log: HostLog):
   if (placed !== undefined) warnOfPlace(placed, epoch, log);
   shareBuiltIns();
   return newestOf(version);
+}
+
+const isStore = (version?: Program): boolean => version === STORE_PROGRAM || version instanceof KeyValue;
+
+/**
+ * Why this process cannot run a user's service at these levels; null if it can. Below level 8 the options are
+ * allowed, because a replica must replay its log with the options with which it has executed the log.
+ */
+export function flawOfLanguage(levels: ServiceLevels, version?: Program): string | null {
+  if (isStore(version) || !rulesOf(levels).standardLanguage) return null;
+  return languageOptions().length > 0 ? describeOptions() : null;
+}
+
+/** Throws the {@link flawOfLanguage} of an epoch. */
+export function checkLanguage(epoch: EpochTerms): void {
+  const flaw = flawOfLanguage(parametersOf(epoch));
+  if (flaw !== null) throw new ConfigurationError(flaw);
+}
+
+function describeOptions(): string {
+  return (
+    `with Node's ${languageOptions().join(" and ")}, the service could compute other results than at other replicas: ` +
+    "remove that from NODE_OPTIONS or the command line, and start the process again"
+  );
 }
 
 function warnOfPlace(why: string, epoch: EpochTerms, log: HostLog): void {

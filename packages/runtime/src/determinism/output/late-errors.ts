@@ -34,13 +34,28 @@ export function surviveLateErrors(hostLog: HostLog): void {
     followContinuations();
   });
   catchErrorsOfTicks();
+  catchUnhandledErrors();
+}
+
+/**
+ * With `--unhandled-rejections=strict`, Node first reports a rejection as an uncaught exception, without its
+ * promise. The event with the promise follows at once, and tells whether the rejection is the service's.
+ */
+function catchUnhandledErrors(): void {
+  let lastExit = { isCancelled: false };
   process.on("unhandledRejection", (reason, promise) => {
-    if (servicePromises.has(promise) || reason instanceof StateOutsideCommandError) logLateError(reason);
-    else if (process.listenerCount("unhandledRejection") === 1) throw reason;
+    if (servicePromises.has(promise) || reason instanceof StateOutsideCommandError) {
+      lastExit.isCancelled = true;
+      logLateError(reason);
+    } else if (process.listenerCount("unhandledRejection") === 1) throw reason;
   });
-  process.on("uncaughtException", (error) => {
-    if (error instanceof StateOutsideCommandError) logLateError(error);
-    else if (process.listenerCount("uncaughtException") === 1) exitWith(error);
+  process.on("uncaughtException", (error, origin) => {
+    if (error instanceof StateOutsideCommandError) return logLateError(error);
+    if (process.listenerCount("uncaughtException") > 1) return;
+    if (origin !== "unhandledRejection") exitWith(error);
+    const exit = { isCancelled: false };
+    lastExit = exit;
+    queueMicrotask(() => exit.isCancelled || exitWith(error));
   });
 }
 

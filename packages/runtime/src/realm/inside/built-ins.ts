@@ -5,7 +5,6 @@ import { guardBuiltIns } from "../../determinism/guard/determinism-guard.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
 import { countSizeSteps } from "../metering/meter.ts";
 import { installMetering } from "./metering/runtime.ts";
-import { restoreProtoAccessor } from "./proto-accessor.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;
@@ -37,7 +36,6 @@ interface OwnBuiltIns {
  * the global object of the process. Returns a function that throws if a built-in has changed.
  */
 export function prepareBuiltIns(outer: Global, isTrial: boolean, own: OwnBuiltIns): () => void {
-  restoreProtoAccessor(ERRORS.map((name) => globalThis[name].prototype));
   const replaced = [...listBuiltIns()];
   fixClock();
   addOwnMembers(outer);

@@ -79,9 +79,7 @@ const MEMBERS: Readonly<Record<string, string>> = {
 
 /** Deletes all else that this version of V8 has put into the realm. */
 export function keepListedLanguage(): void {
-  const [left] = keepOnly(globalThis, `${GLOBALS} ${REPLACED}`);
-  if (left !== undefined)
-    throw new Error(`an option of Node adds the global ${left}: start the process without that option`);
+  keepOnly(globalThis, `${GLOBALS} ${REPLACED}`);
   Object.assign(globalThis, { Intl: intlObject() });
   const owners = LANGUAGE_GLOBALS.map((name) => [name, Reflect.get(globalThis, name)]);
   for (const [name, owner] of [...owners, ["TypedArray", Object.getPrototypeOf(Int8Array)]]) {
@@ -92,10 +90,8 @@ export function keepListedLanguage(): void {
     if (key !== Symbol.iterator) Reflect.deleteProperty(ITERATOR_PROTOTYPE, key);
 }
 
-/** Returns the other members that cannot be deleted. */
-function keepOnly(owner: object, names: string): string[] {
+function keepOnly(owner: object, names: string): void {
   const kept = new Set(names.split(/\s+/));
-  return Object.getOwnPropertyNames(owner).filter(
-    (name) => !(kept.has(name) || Reflect.deleteProperty(owner, name)),
-  );
+  for (const name of Object.getOwnPropertyNames(owner))
+    if (!kept.has(name)) Reflect.deleteProperty(owner, name);
 }
