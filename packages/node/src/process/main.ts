@@ -14,6 +14,7 @@ import { modulesToImport, needsImport } from "@destiny/runtime/rule-sets/placeme
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { rememberedProgram } from "../configuration/service-memory.ts";
+import type { Genesis } from "../genesis/genesis.ts";
 import { isDiskFailure } from "./disk-failure.ts";
 import { editedReplicaProgram, replicaProgram } from "./replica-program.ts";
 import { ExitCode } from "./run-replica.ts";
@@ -35,6 +36,13 @@ function programToRun(args: readonly string[]): string | undefined {
   return typeof config === "string" ? rememberedProgram(resolve(config)) : undefined;
 }
 
+/** The folder's last epoch. Throws if Node's options do not allow its service, which may not even load with them. */
+function runnableEpochOf(directory: string): Genesis {
+  const epoch = present(readEpochs(directory).at(-1), "the genesis");
+  checkLanguage(epoch);
+  return epoch;
+}
+
 /**
  * Runs the service of a program. `process.argv` is rewritten as if the program had been started directly.
  */
@@ -48,8 +56,7 @@ async function runProgram(program: string): Promise<never> {
   const directory = typeof config === "string" ? resolve(config) : undefined;
   openTranslations(directory, program);
   if (directory !== undefined) openSummaries(directory);
-  const epoch = directory === undefined ? undefined : present(readEpochs(directory).at(-1), "the genesis");
-  if (epoch) checkLanguage(epoch);
+  const epoch = directory === undefined ? undefined : runnableEpochOf(directory);
   const inRealm = epoch && (await prepareForProgram(modulesOf(program), epoch));
   keepFirstEnvironment(process.env);
   if (inRealm && !needsImport(inRealm)) return replicaProgram({ service: inRealm });
