@@ -1,12 +1,19 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect, defineService } from "destiny";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { Command, destiny } from "../support/command.ts";
+import { until } from "../support/until.ts";
 
 const LIBRARY = new URL("../../packages/destiny/dist/index.js", import.meta.url);
+const CALLS = defineService({
+  name: "s",
+  initial: () => ({}),
+  commands: { look: (_state): boolean => true, has: (_state, _key: string): boolean => true },
+});
 
 async function makeCluster(rules: string, featureLevel: number) {
   const folder = mkdtempSync(join(tmpdir(), "destiny-service-"));
@@ -19,7 +26,8 @@ async function makeCluster(rules: string, featureLevel: number) {
       Promise.reject(new Error("late"));
       return (state.hasCollector = "gc" in globalThis);
     }
-    export default defineService({ name: "s", rules: "${rules}", initial: () => ({}), commands: { look } });`,
+    const has = (state, key) => (state.has = key in {});
+    export default defineService({ name: "s", rules: "${rules}", initial: () => ({}), commands: { look, has } });`,
   );
   const plan = { replicas: 3, module, checkpointPeriod: 4, parameters: { featureLevel } };
   const cluster = await TestCluster.make(plan);
@@ -40,8 +48,7 @@ test.each(["0.6", "0.7"])(
     for (const [id, options] of ["", "--expose-gc", "--unhandled-rejections=strict"].entries())
       await startWith(cluster, id, options);
     await using db = await connect(cluster.local.description);
-    const commands = { look: (_state: object): boolean => true };
-    const service = defineService({ name: "s", initial: () => ({}), commands })(db);
+    const service = CALLS(db);
 
     for (let call = 0; call < 8; call += 1) expect(await service.look()).toBe(false);
     await cluster.converged(8);
@@ -69,6 +76,7 @@ test("a replica names the option of Node with which it does not start", async ()
 test("at level 7 a replica runs with --disable-proto, but the raise is refused", async () => {
   const { cluster } = await makeCluster("0.7", 7);
   await Promise.all([0, 1].map((id) => cluster.local.startReplica(id)));
+  await expect(startWith(cluster, 2, '"--frozen-intrinsics"')).rejects.toThrow("Node's --frozen-intrinsics,");
   await startWith(cluster, 2, "--disable-proto=delete");
   expect(cluster.log(2)).toContain("with Node's --disable-proto,");
 
@@ -81,3 +89,37 @@ test("at level 7 a replica runs with --disable-proto, but the raise is refused",
   await cluster.local.startReplica(2);
   expect(await raise()).toMatchObject({ code: 0 });
 });
+
+test.runIf(IS_FULL_RUN)("a raise from level 6 waits for a replica with --disable-proto", async () => {
+  const { cluster } = await makeCluster("0.6", 6);
+  await Promise.all([0, 1].map((id) => cluster.local.startReplica(id)));
+  await startWith(cluster, 2, "--disable-proto=delete");
+
+  const raise = destiny("upgrade", "--dir", cluster.local.directory);
+  await until("replica 2 is not ready", () => /--disable-proto.*not ready/.test(cluster.log(2)), 60_000);
+  await cluster.local.stopReplica(2);
+  await cluster.local.startReplica(2);
+  expect(await raise).toMatchObject({ code: 0 });
+});
+
+test.runIf(IS_FULL_RUN)(
+  "after a checkpoint, a replica starts without an option on which a call has depended",
+  async () => {
+    const { cluster } = await makeCluster("0.7", 7);
+    for (const id of [0, 1, 2]) await startWith(cluster, id, "--disable-proto=delete");
+    await using db = await connect(cluster.local.description);
+    const service = CALLS(db);
+    expect(await service.has("__proto__")).toBe(false);
+    await cluster.converged(1);
+    await cluster.local.stopReplica(2);
+    await expect(cluster.local.startReplica(2)).rejects.toThrow("Replaying the log differs");
+
+    await startWith(cluster, 2, "--disable-proto=delete");
+    for (let call = 0; call < 12; call += 1) await service.look();
+    await cluster.converged(13);
+    await cluster.local.stopReplica(2);
+    await cluster.local.startReplica(2);
+    await service.look();
+    await cluster.converged(14);
+  },
+);

@@ -1,10 +1,9 @@
 // Foresees where versions would run, for foundings and upgrades. The answers may differ between machines, so execution does not use them.
 
-import type { EpochTerms } from "../program/epoch-terms.ts";
+import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
 import { isInstance, type Program } from "../program/program.ts";
 import { keptServiceLevel } from "../program/service-level.ts";
 import { resultOrCause } from "../realm/realm-program.ts";
-import { NEW_VERSION } from "../rule-sets/current/hosting.ts";
 import { fitsEverywhere, hostingOf, isBeforeRealm, sourceOf } from "../rule-sets/placement.ts";
 import { flawOfLanguage } from "./placed-service.ts";
 import { flawOfRaise } from "./stack-check.ts";
@@ -24,12 +23,13 @@ export function foreseePlaces(versions: readonly Program[], epoch: EpochTerms): 
       .filter((each, at) => matches(each, at === 0 ? keptServiceLevel(epoch) : undefined))
       .flatMap((each) => (isInstance(each) ? each.id : each)?.version ?? []);
   const [running] = versions;
+  const leastRaise = { featureLevel: (parametersOf(epoch).featureLevel ?? 1) + 1 };
   const sharingGlobals = list((each) => each !== running && sharesGlobals(each));
   return {
     outsideRealm: list((each, level) => mayNotFit(each, level, false)),
     beforeRealm: list(isBeforeRealm),
     ...(sharingGlobals.length > 0 && { sharingGlobals }),
-    unreadyForRaise: running && (flawOfLanguage(NEW_VERSION, running) ?? flawOfRaise(running, epoch)),
+    unreadyForRaise: running && (flawOfLanguage(leastRaise, running) ?? flawOfRaise(running, epoch)),
   };
 }
 

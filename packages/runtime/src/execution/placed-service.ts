@@ -8,7 +8,7 @@ import type { ServiceLevels } from "@destiny/core/service/interface/service-rule
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { HostLog } from "@destiny/system/host-log";
-import { languageOptions } from "../determinism/portable/language-options.ts";
+import { HAS_FROZEN_INTRINSICS, languageOptions } from "../determinism/portable/language-options.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
 import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../program/program.ts";
@@ -48,11 +48,11 @@ export function createPlaced(version: Program, epoch: EpochTerms, log: HostLog):
 const isStore = (version?: Program): boolean => version === STORE_PROGRAM || version instanceof KeyValue;
 
 /**
- * Why this process cannot run a user's service at these levels; null if it can. Below level 8 the options are
+ * Why this process cannot run a user's service at these levels; null if it can. Below level 8 most options are
  * allowed, because a replica must replay its log with the options with which it has executed the log.
  */
 export function flawOfLanguage(levels: ServiceLevels, version?: Program): string | null {
-  if (isStore(version) || !rulesOf(levels).standardLanguage) return null;
+  if (isStore(version) || !(rulesOf(levels).standardLanguage || HAS_FROZEN_INTRINSICS)) return null;
   return languageOptions().length > 0 ? describeOptions() : null;
 }
 

@@ -50,11 +50,11 @@ function catchUnhandledErrors(): void {
     } else if (process.listenerCount("unhandledRejection") === 1) throw reason;
   });
   process.on("uncaughtException", (error, origin) => {
+    const exit = { isCancelled: false };
+    lastExit = exit;
     if (error instanceof StateOutsideCommandError) return logLateError(error);
     if (process.listenerCount("uncaughtException") > 1) return;
     if (origin !== "unhandledRejection") exitWith(error);
-    const exit = { isCancelled: false };
-    lastExit = exit;
     queueMicrotask(() => exit.isCancelled || exitWith(error));
   });
 }

@@ -11,8 +11,11 @@ const PROBES = {
     .every(([name, { configurable }]) => configurable || ["gc", "NaN", "Infinity", "undefined"].includes(name))`,
 };
 
-/** This option leaves new contexts as they are, and a program may freeze the process's built-ins itself. */
-const FROZEN_INTRINSICS = /(^|\s)--frozen[-_]intrinsics\b/.test(
+/**
+ * Whether the process has `--frozen-intrinsics`, with which the guard cannot be installed. That option leaves new
+ * contexts as they are, so no probe shows it.
+ */
+export const HAS_FROZEN_INTRINSICS: boolean = /(^|[\s"])--frozen[-_]intrinsics\b/.test(
   [...process.execArgv, process.env["NODE_OPTIONS"]].join(" "),
 );
 
@@ -20,7 +23,7 @@ let found: readonly string[] | undefined;
 
 /** The options of this process with which a service may compute other results than at other replicas. */
 export function languageOptions(): readonly string[] {
-  found ??= [...failedProbes(), ...(FROZEN_INTRINSICS ? ["--frozen-intrinsics"] : [])];
+  found ??= [...failedProbes(), ...(HAS_FROZEN_INTRINSICS ? ["--frozen-intrinsics"] : [])];
   return found;
 }
 
