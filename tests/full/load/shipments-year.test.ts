@@ -250,6 +250,8 @@ test("a dead machine is replaced under load", async () => {
     await succeeds("keys", ...machine, "--cluster", `${cluster.directory}/client.json`);
     await cluster.start("new", V2, { joins: true });
     await cluster.run("replace", "2", cluster.path("new/member.json"));
+    // The command ends without a member that is still fetching the epoch's state.
+    await cluster.untilReady("new");
   });
   // From here on, every quorum needs the new machine.
   await cluster.stop("cluster/replica-3", "SIGTERM");

@@ -31,7 +31,11 @@ export class OperatedCluster {
       new Command(["start", "--config", this.path(folder), ...(program ? ["--program", program] : [])], log),
     );
     closeSync(log);
-    if (joins) return;
+    if (!joins) await this.untilReady(folder);
+  }
+
+  /** Waits until the replica of this folder serves. */
+  async untilReady(folder: string): Promise<void> {
     const { host, port } = JSON.parse(readFileSync(this.path(`${folder}/replica.json`), "utf8")).listen.http;
     await until(
       `${folder} is ready`,
