@@ -73,6 +73,15 @@ test("a replica names the option of Node with which it does not start", async ()
   }
 });
 
+test("a command that fails with frozen built-ins names the option, and other commands work", async () => {
+  const frozen = (...args: string[]) => new Command(args, "pipe", ["--frozen-intrinsics"]).end();
+  expect(await frozen("--help")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("run this command without Node's --frozen-intrinsics"),
+  });
+  expect(await frozen("--version")).toMatchObject({ code: 0 });
+});
+
 test("at level 7 a replica runs with --disable-proto, but the raise is refused", async () => {
   const { cluster } = await makeCluster("0.7", 7);
   await Promise.all([0, 1].map((id) => cluster.local.startReplica(id)));

@@ -1,5 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { errorText } from "@destiny/core/kernel/thrown";
+import { HAS_FROZEN_INTRINSICS } from "@destiny/runtime/determinism/portable/language-options";
 import { Command, CommanderError } from "commander";
 import { checkArgumentEncoding } from "./output/argument-encoding.ts";
 import { asTyped, COMMAND_GROUPS, type CommandName } from "./output/command-name.ts";
@@ -152,12 +153,18 @@ function statusOf(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
   if (error instanceof OutputClosed) return EXIT.done;
   const usage = error instanceof UsageError || error instanceof ConfigurationError || isConfiguration(error);
-  const message = errorText(error);
+  const message = messageOf(error);
   note(`destiny: ${message.replaceAll(/\s*\n\s*/g, " ")}`);
   if (process.env["DESTINY_DEBUG"] !== undefined && error instanceof Error) {
     invocation().stderr.write(`${error.stack}\n`);
   }
   return usage ? EXIT.usage : EXIT.failed;
+}
+
+/** Some libraries extend built-in objects while they load. Commands that load none of them work with frozen built-ins. */
+function messageOf(error: unknown): string {
+  if (!(HAS_FROZEN_INTRINSICS && error instanceof TypeError)) return errorText(error);
+  return `${errorText(error)}: run this command without Node's --frozen-intrinsics, which may be in NODE_OPTIONS`;
 }
 
 /**
