@@ -60,6 +60,29 @@ describe("chained-hotstuff", () => {
     }
   });
 
+  test.each([0, 2, 3])(
+    "7: commands commit after a restart has lost the only proof of a view's end, with coordinator %i",
+    (coordinator) => {
+      const cluster = Cluster.of("chained-hotstuff", { n: 4, seed: 1, retryMicros: null });
+      const running = [0, 2, 3];
+      // The leader of view 1 is down. Only replica 3 gets a quorum's time-outs, and it gives up view 2 too.
+      cluster.crash(1);
+      cluster.drop(({ from }) => from === 3);
+      cluster.addClient(0).submit([new TextEncoder().encode("lost in the restart")]);
+      cluster.run(10 * SECOND);
+      const lastTimeoutOf = (replica: number) =>
+        cluster.sent.findLast(({ from, message }) => from === replica && message.kind === Timeout)?.message;
+      expect(running.map(lastTimeoutOf)).toMatchObject([{ view: 1 }, { view: 1 }, { view: 2 }]);
+
+      for (const replica of running) cluster.crash(replica);
+      cluster.release();
+      for (const replica of running) cluster.restart(replica);
+      const submission = cluster.submit(coordinator, "after the restart");
+      cluster.run(120 * SECOND);
+      expect(submission.answeredAt).not.toBeNull();
+    },
+  );
+
   test("a client whose coordinator has crashed moves to another one", () => {
     expectClientMoves(start(4));
   });

@@ -39,9 +39,12 @@ export class Demand {
     this.#requestedView = Math.max(this.#requestedView, requested);
   }
 
-  /** A peer that times out in the current view is waiting for progress, so one more view is needed. */
-  onTimeout(timeout: View, view: View): void {
-    if (timeout === view) this.#requestedView = Math.max(this.#requestedView, view + 1);
+  /**
+   * A peer that times out is waiting for progress. One more view is needed unless the peer is ahead, or this
+   * replica can prove that the peer's view has ended. `ended` is the last view with such a proof.
+   */
+  onTimeout(timeout: View, ended: View, view: View): void {
+    if (ended < timeout && timeout <= view) this.#requestedView = Math.max(this.#requestedView, view + 1);
   }
 
   /** Returns the next view that this replica leads, and records that views must advance until then. */

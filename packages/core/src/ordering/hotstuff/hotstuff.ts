@@ -351,7 +351,8 @@ class HotStuff implements Orderer {
   #onTimeout(from: ReplicaId, timeout: HotStuffTimeout): void {
     this.#onCertificate(timeout.high, from);
     if (timeout.vote !== null) this.#onVote(from, timeout.vote);
-    this.#demand.onTimeout(timeout.view, this.#pacemaker.view);
+    const { view, end } = this.#pacemaker;
+    this.#demand.onTimeout(timeout.view, Math.max(this.#chain.highView, end?.view ?? 0), view);
     if (this.#pacemaker.onTimeout(from, timeout)) this.#sync.sendNewest(from);
   }
 

@@ -58,6 +58,20 @@ test("7: a replica joins f + 1 others that have given up a later view, and no fe
   expect(pacemaker.view).toBe(5);
 });
 
+test("7: without a proof, a replica leaves a view only a whole time-out after a quorum has given it up", () => {
+  const { pacemaker } = setUp();
+  const viewsAfter = (expiries: number): number[] =>
+    Array.from({ length: expiries }, () => {
+      pacemaker.onTimer();
+      return pacemaker.view;
+    });
+  pacemaker.onTimeout(0, timeoutOf(1));
+  pacemaker.onTimeout(1, timeoutOf(1_000_000));
+  expect(viewsAfter(3)).toEqual([1, 1, 1]);
+  pacemaker.onTimeout(2, timeoutOf(1));
+  expect(viewsAfter(5)).toEqual([1, 2, 2, 2, 2]);
+});
+
 test("7: the time doubles with each view that fails, halves with each that does not, and starts anew with a commit", () => {
   const { pacemaker, effects } = setUp();
   const time = (): number | undefined => {

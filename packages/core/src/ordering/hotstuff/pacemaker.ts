@@ -49,6 +49,8 @@ export class Pacemaker {
   #timedOutView: View = 0;
   /** The view whose time-out shares are being combined; 0 if there is none. */
   #combiningView: View = 0;
+  /** The last view that a quorum had given up, with no proof of its end, when the timer expired. */
+  #abandonedView: View = 0;
   #failedViews = 0;
   #isTimerSet = false;
   /** Whether the timer was set for a leader that is down. */
@@ -76,7 +78,7 @@ export class Pacemaker {
   get hasTimeoutQuorum(): boolean {
     const ended = this.#view - 1;
     if (this.#viewEnd?.view !== ended) return false;
-    return this.#countTimeouts((view) => view >= ended) >= this.#options.faults.quorum;
+    return this.#hasQuorumGivenUp(ended);
   }
 
   /** Starts or cancels the view timer, which runs only while this replica is `waiting` for progress. */
@@ -125,9 +127,16 @@ export class Pacemaker {
     return true;
   }
 
-  /** Handles expiry of the view timer: this replica gives up the current view. */
+  /**
+   * Handles expiry of the view timer: this replica gives up the current view. If a quorum did so a whole
+   * time-out ago, the proof may be lost for good, and this replica gives up the next view (hotstuff.md 7).
+   */
   onTimer(): void {
     this.#isTimerSet = false;
+    if (this.#abandonedView === this.#view) {
+      this.#enter(this.#view + 1);
+      this.#failedViews += 1;
+    } else if (this.#hasQuorumGivenUp(this.#view)) this.#abandonedView = this.#view;
     this.#timeOut();
   }
 
@@ -207,6 +216,10 @@ export class Pacemaker {
       if (aggregate !== null) this.onEnd({ view, aggregate });
       else this.#combineTimeouts(view);
     });
+  }
+
+  #hasQuorumGivenUp(view: View): boolean {
+    return this.#countTimeouts((each) => each >= view) >= this.#options.faults.quorum;
   }
 
   #countTimeouts(matches: (view: View) => boolean): number {
