@@ -5,7 +5,7 @@ import { expectCatchUp, expectClientMoves, expectOneOrder, serve } from "./all-c
 import { Cluster } from "./cluster.ts";
 
 const SECOND = 1_000_000;
-const { Block, Vote, Timeout, Fetch } = HotStuffKind;
+const { Block, Vote, Timeout, Wish, Fetch } = HotStuffKind;
 
 function start(n: number): Cluster {
   return Cluster.of("chained-hotstuff", { n, seed: 1, retryMicros: SECOND });
@@ -77,7 +77,10 @@ describe("chained-hotstuff", () => {
       for (const replica of running) cluster.crash(replica);
       cluster.release();
       for (const replica of running) cluster.restart(replica);
+      const loss = cluster.drop(({ message }) => message.kind === Wish);
       const submission = cluster.submit(coordinator, "after the restart");
+      cluster.run(SECOND / 2);
+      loss.lift();
       cluster.run(120 * SECOND);
       expect(submission.answeredAt).not.toBeNull();
     },

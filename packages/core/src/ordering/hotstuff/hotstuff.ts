@@ -73,6 +73,8 @@ class HotStuff implements Orderer {
   #low: SequenceNumber = 0;
   #checkpoint: SequenceNumber = 0;
   #viewChanges = 0;
+  /** Whether commands wait for a view that this replica leads. */
+  #hasCommands = false;
 
   constructor(context: OrdererContext) {
     const { self, faults, outbox, parameters } = context;
@@ -148,6 +150,7 @@ class HotStuff implements Orderer {
       this.#settle();
     }
     const { view } = this.#pacemaker;
+    this.#hasCommands = batches.waiting;
     const waits = batches.waiting || this.routing.any;
     if (this.#mustLeadView) {
       const hasBatch = batches.waiting && this.#mayPropose;
@@ -177,7 +180,7 @@ class HotStuff implements Orderer {
     if (timer === FETCH_TIMER) this.#fetching.onTimer();
     else if (!this.#pacemaker.prolongs()) {
       this.#pacemaker.onTimer();
-      if (!this.#isIdle || this.routing.any) this.#requestOwnView();
+      if (this.#hasCommands || !this.#isIdle || this.routing.any) this.#requestOwnView();
     }
     this.#settle();
   }

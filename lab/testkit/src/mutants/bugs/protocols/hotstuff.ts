@@ -113,6 +113,13 @@ export const HOTSTUFF_BUGS: readonly PlantedBug[] = plant("chained-hotstuff", 4,
     replace: "timeout === view",
     test: [CLUSTER, "7: commands commit after a restart has lost"],
   },
+  "hotstuff-wishes-once": {
+    title: "does not repeat a lost wish for waiting commands",
+    source: "hotstuff.md 6",
+    file: HOTSTUFF,
+    find: "this.#hasCommands || ",
+    test: [CLUSTER, "7: commands commit after a restart has lost"],
+  },
   "hotstuff-same-time": {
     title: "gives each view the same time, however many have failed",
     source: "hotstuff.md 7",
