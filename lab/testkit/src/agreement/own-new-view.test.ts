@@ -42,7 +42,16 @@ function start([ordering, protocol]: Protocol, self: number, records: Saved["rec
     superior: { behind: false, moved: () => undefined },
   } as unknown as OrdererContext);
   orderer.start({ part: null, anchor: null, records });
-  return { self, effects, records, orderer, agreement: present(agreement, "an instance") };
+  const timers = new Set<number>();
+  return {
+    self,
+    effects,
+    records,
+    timers,
+    signs: true,
+    orderer,
+    agreement: present(agreement, "an instance"),
+  };
 }
 
 /** Three of four replicas, which have left view 0. Replica 1 is the next primary. */
@@ -52,12 +61,19 @@ function leaveView(protocol: Protocol): readonly [Member, Member, Member] {
   return all;
 }
 
+function performLocally({ records, timers, signs, orderer }: Member, effect: Effect | undefined): void {
+  if (effect?.type === "persist") records.push(effect.record);
+  if (effect?.type === "certify" && signs) orderer.complete(effect.job, SIGNED);
+  if (effect?.type === "set-timer" && effect.instance === 0) timers.add(effect.timer);
+  if (effect?.type === "cancel-timer" && effect.instance === 0) timers.delete(effect.timer);
+}
+
 /** Performs all effects in their order. `isLost` sees each message as it leaves. */
 function run(all: readonly Member[], isLost = (_message: Message, _from: number) => false): void {
-  const step = ({ self, effects, records, orderer }: Member): void => {
+  const step = (member: Member): void => {
+    const { self, effects } = member;
     const effect = effects.shift();
-    if (effect?.type === "persist") records.push(effect.record);
-    if (effect?.type === "certify") orderer.complete(effect.job, SIGNED);
+    performLocally(member, effect);
     if ((effect?.type !== "send" && effect?.type !== "broadcast") || isLost(effect.message, self)) return;
     const receivers = all.filter((each) =>
       effect.type === "send" ? each.self === effect.to : each.self !== self,
@@ -99,6 +115,49 @@ describe.each<[string, Protocol]>([
       run(all);
     }
     expect(inView1(all)).toEqual([0, 1, 2]);
+  });
+});
+
+describe.each<[string, Protocol]>([
+  ["PBFT", [single, PBFT]],
+  ["PBFT with signatures", [single, pbft({ authentication: "signature" })]],
+  ["SBFT", [single, sbft]],
+])("%s: after a restart, nobody can verify the NewView that one replica has", (_, protocol) => {
+  const standings = (all: readonly Member[]): string[] =>
+    all.map(({ agreement }) => `${agreement.active ? "in" : "to"} ${agreement.view}`);
+
+  function restartAndWait(members: readonly Member[]): string[] {
+    const all = members.map(({ self, records }) => start(protocol, self, records));
+    for (let round = 0; round < 8; round += 1) {
+      for (const timer of [UntrustedTimer.Resend, UntrustedTimer.ViewChange]) {
+        run(all);
+        for (const { timers, orderer } of all) if (timers.delete(timer)) orderer.expire(0, timer);
+      }
+    }
+    return standings(all);
+  }
+
+  test("11: a peer that asks for an earlier view is taken along", () => {
+    const [first, down, primary] = leaveView(protocol);
+    const late = start(protocol, 3);
+    for (const { agreement } of [first, down, primary]) agreement.suspect(2);
+    run([first, down, primary], (message) => message instanceof PbftNewView);
+    late.agreement.suspect(1);
+    run([late]);
+    expect(standings([first, primary, late])).toEqual(["to 2", "in 2", "to 1"]);
+    expect(restartAndWait([first, primary, late])).toEqual(["in 3", "in 3", "in 3"]);
+  });
+
+  test("11: a replica that entered before it had signed its view change counts for the timer", () => {
+    const [first, primary, last] = leaveView(protocol);
+    const hasty = { ...start(protocol, 3), signs: false };
+    run([first, primary, last], (message, from) => {
+      hasty.orderer.receive(from, 0, message);
+      return message instanceof PbftNewView;
+    });
+    run([hasty]);
+    expect(standings([first, last, hasty])).toEqual(["to 1", "to 1", "in 1"]);
+    expect(restartAndWait([first, last, hasty])).toEqual(["in 2", "in 2", "in 2"]);
   });
 });
 

@@ -8,6 +8,7 @@ const CHANGER = `${SHARED}/view-changer.ts`;
 const PROPOSALS = `${SHARED}/proposals.ts`;
 const CHECKS = `${PBFT_FOLDER}/checks.ts`;
 const FAULT_MODEL = "packages/core/src/kernel/fault-model.ts";
+const OWN_NEW_VIEW = "lab/testkit/src/agreement/own-new-view.test.ts";
 const PBFT_DECISIONS = "lab/testkit/src/agreement/pbft-decisions.test.ts";
 const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.test.ts";
 
@@ -126,11 +127,25 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     find: "return this.digest === digest && this.view === view;",
     replace: "return this.digest === digest && this.view >= 0 && view >= 0;",
   },
+  "pbft-late-earlier-view": {
+    title: "does not show its view change to a peer that asks for an earlier view",
+    source: "a real bug of this program; pbft.md 11",
+    file: CHANGER,
+    find: " else if (isRepeated) context.port.send(from, own);",
+    test: [OWN_NEW_VIEW, "11: a peer that asks for an earlier view"],
+  },
+  "pbft-late-unsigned": {
+    title: "never signs its view change once it has entered the view",
+    source: "a real bug of this program; pbft.md 11",
+    file: CHANGER,
+    find: "if (isRepeated) this.#sign(own);",
+    test: [OWN_NEW_VIEW, "11: a replica that entered before"],
+  },
   "pbft-answers-with-view-changes": {
     title: "answers a late view change as its own is sent: two replicas that are in the view do so for ever",
     source: "a real bug of this program; L8",
     file: CHANGER,
-    find: "this.#instance.context.port.send(from, this.#rules.forward(this.#ownChange));",
-    replace: "this.#instance.context.port.send(from, this.#ownChange);",
+    find: "context.port.send(from, this.#rules.forward(own));",
+    replace: "context.port.send(from, own);",
   },
 });

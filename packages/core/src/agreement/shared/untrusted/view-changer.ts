@@ -42,6 +42,8 @@ export class ViewChanger<C extends Change> {
   readonly #opening: Opening<C>;
   /** This replica's view change for its current or target view; null in view 0. */
   #ownChange: C | null = null;
+  /** The last view for whose view change a signature was requested. */
+  #signedView: View = 0;
   readonly #help: ViewHelp<C>;
   readonly #timer: ViewChangeTimer;
   #resendCount = 0;
@@ -130,16 +132,20 @@ export class ViewChanger<C extends Change> {
   }
 
   /**
-   * Answers a peer that is still changing to a view that this replica has entered. The peer also gets this
-   * replica's view change: if too few replicas can vouch for the NewView's view changes, the peer must move
-   * to the next view, and its timer starts only with a quorum of view changes.
+   * Answers a peer that is changing to the entered view or an earlier one. The peer also gets this replica's
+   * view change: if too few replicas can vouch for the NewView, the peer must move on, and its timer starts
+   * only with a quorum of view changes (pbft.md 11). A replica that is not active resends its own anyway.
    */
   #answerLate(from: ReplicaId, view: View): void {
-    this.#help.answerLate(from, view);
-    if (this.#ownChange?.view !== view || this.#isDraft) return;
-    // Send a Forward: if the peer has entered the view by now, a plain view change would be answered in turn,
-    // without end.
-    this.#instance.context.port.send(from, this.#rules.forward(this.#ownChange));
+    const isRepeated = this.#help.answerLate(from, view);
+    const [own, { active, context }] = [this.#ownChange, this.#instance];
+    if (own === null || !active) return;
+    if (this.#isDraft) {
+      if (isRepeated) this.#sign(own);
+    } else if (own.view === view) {
+      // If the peer has entered the view by now, a plain view change would be answered in turn, without end.
+      context.port.send(from, this.#rules.forward(own));
+    } else if (isRepeated) context.port.send(from, own);
   }
 
   onAck(from: ReplicaId, ack: PbftViewChangeAck): void {
@@ -251,7 +257,13 @@ export class ViewChanger<C extends Change> {
     const own = this.#ownChange;
     invariant(own !== null, "this replica must have made a view change");
     this.#setResendTimer();
-    if (!this.#isDraft) return this.#broadcastOwn();
+    if (this.#isDraft) this.#sign(own);
+    else this.#broadcastOwn();
+  }
+
+  #sign(own: C): void {
+    if (this.#signedView === own.view) return;
+    this.#signedView = own.view;
     this.#instance.jobs.certify(this.#rules.claim(own), (result) => {
       if (result.type !== "certified" || this.#ownChange !== own) return;
       this.#ownChange = this.#rules.withSignature(own, result.certificate);

@@ -56,12 +56,14 @@ export class ViewHelp<C extends Change> {
 
   /**
    * Sends the NewView in answer to a late view change. For the current view, waits for the peer's second
-   * attempt, because the first may have crossed the NewView in transit.
+   * attempt, because the first may have crossed the NewView in transit. Returns whether the peer has
+   * repeated its view change.
    */
-  answerLate(from: ReplicaId, view: View): void {
-    const again = this.#lateViewChanges.get(from) === view || view < this.#instance.standing.view;
+  answerLate(from: ReplicaId, view: View): boolean {
+    const isRepeated = this.#lateViewChanges.get(from) === view;
     this.#lateViewChanges.set(from, view);
-    if (again) this.answer(from, view);
+    if (isRepeated || view < this.#instance.standing.view) this.answer(from, view);
+    return isRepeated;
   }
 
   /**
