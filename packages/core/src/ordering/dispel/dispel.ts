@@ -251,6 +251,7 @@ class Dispel implements Orderer {
         seq,
         new DispelVotes({ epoch: seq, decided, again: false, votes: [...epoch.votes] }),
       );
+      this.#epochs.durable = decided;
       this.#port.broadcast(new DispelVotes({ epoch: seq, decided, again: false, votes: fresh }));
     }
   }
@@ -283,7 +284,7 @@ class Dispel implements Orderer {
     while (this.#executeNext());
     const isOpen =
       this.#next > this.#epochs.executed + 1 || this.#epochs.find(this.#epochs.executed + 1) !== undefined;
-    if (!isOpen || this.#isTicking) return;
+    if (this.#isTicking || !(isOpen || this.#repair.isAssisting)) return;
     this.#isTicking = true;
     this.#port.setTimer(TICK_TIMER, this.#context.parameters.pullDelay);
   }

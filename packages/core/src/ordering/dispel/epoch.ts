@@ -60,6 +60,7 @@ export class Epoch {
   /** Ticks since n − f batches were decided to be included. */
   #patience = 0;
   #ticks = 0;
+  #assisted = 0;
   #hasBegun = false;
 
   constructor(options: EpochOptions) {
@@ -215,9 +216,24 @@ export class Epoch {
   tick(): void {
     if (this.#outcome !== null) return;
     this.#ticks += 1;
-    if (this.#hasEnough) this.#patience += 1;
-    for (const consensus of this.#consensuses ?? []) consensus.tick();
+    this.#wait();
     this.#conclude();
+  }
+
+  /**
+   * Counts a tick although the outcome is known here, because a peer may need the votes that follow a timeout
+   * (dispel.md 6.1). Returns the number of such ticks so far.
+   */
+  assist(): number {
+    this.#wait();
+    this.#giveUpLate();
+    this.#assisted += 1;
+    return this.#assisted;
+  }
+
+  /** Whether a quorum knows the outcome, so that nobody needs this replica's votes. */
+  get isSettled(): boolean {
+    return this.#consensuses === null;
   }
 
   /**
@@ -251,6 +267,11 @@ export class Epoch {
     return this.#included >= this.#options.faults.available;
   }
 
+  #wait(): void {
+    if (this.#hasEnough) this.#patience += 1;
+    for (const consensus of this.#consensuses ?? []) consensus.tick();
+  }
+
   #onRoundVote(from: ReplicaId, vote: RoundVote): void {
     const { type, proposer, round, values } = vote;
     // Without faults all votes are supports in round 1. A consensus needs only those that may end the round.
@@ -267,14 +288,16 @@ export class Epoch {
 
   #conclude(): void {
     if (this.#outcome !== null || this.#consensuses === null) return;
-    if (this.#hasEnough) this.#giveUpLate(this.#consensuses);
+    this.#giveUpLate();
     if (this.#undecided > 0) return;
     const batches = this.#consensuses.map((consensus, proposer) => this.#resultOf(consensus, proposer));
     if (!batches.includes(undefined))
       this.#outcome = new DispelDecided({ epoch: this.seq, batches: batches as (Digest | null)[] });
   }
 
-  #giveUpLate(consensuses: readonly BinaryConsensus[]): void {
+  #giveUpLate(): void {
+    const consensuses = this.#consensuses;
+    if (consensuses === null || !this.#hasEnough) return;
     const { silent } = this.#options;
     const isOver = this.#patience >= PATIENCE;
     if (!isOver && silent.size === 0) return;

@@ -25,6 +25,11 @@ export class Epochs implements Iterable<Epoch> {
   executed: SequenceNumber = 0;
   /** The outcomes of all epochs up to this one are known. */
   decided: SequenceNumber = 0;
+  /**
+   * The outcomes up to this epoch are durable before any further message leaves. Votes claim no more than
+   * these, because peers stop voting on the strength of such claims (dispel.md 5.2).
+   */
+  durable: SequenceNumber = 0;
 
   /**
    * One port per proposer. Each proposer's batches are sent and logged in a separate instance, because the

@@ -6,6 +6,8 @@ import { type DispelDecided, DispelPull, DispelVotes } from "./messages.ts";
 
 /** Maximum number of epochs whose votes are retransmitted in one tick. */
 const REPEATED_MAX = 4;
+/** Ticks in which a peer that asks about a decided epoch may be merely slow, and answers are all it gets. */
+const QUIET_TICKS = 4;
 /** Maximum number of epoch outcomes sent to a lagging replica at once. */
 const SHOWN_MAX = 32;
 /** Byte budget for the batches that answer one pull request. The last batch may exceed it. */
@@ -20,10 +22,17 @@ export interface RepairOptions {
 /** Recovers from lost messages and restarts: retransmits votes, and pulls missing batches (dispel.md 6). */
 export class Repair {
   readonly #options: RepairOptions;
+  /** The decided epochs in which a peer has repeated its votes since the last tick. */
+  readonly #questioned = new Set<Epoch>();
   #turn = 0;
 
   constructor(options: RepairOptions) {
     this.#options = options;
+  }
+
+  /** Whether a tick is needed even if every epoch has executed. */
+  get isAssisting(): boolean {
+    return this.#questioned.size > 0;
   }
 
   tick(): void {
@@ -32,6 +41,8 @@ export class Repair {
     this.#turn += 1;
     const peer = peers[this.#turn % peers.length] as ReplicaId;
     for (const epoch of epochs) if (epoch.seq > epochs.executed) this.#ask(peer, epoch);
+    for (const epoch of epochs) if (this.#questioned.has(epoch)) this.#assist(epoch);
+    this.#questioned.clear();
   }
 
   /** Retransmits votes and batches after a restart, since the last ones sent may have been lost. */
@@ -43,11 +54,12 @@ export class Repair {
    * Sends this replica's votes and the epoch's outcome to a peer that is still voting in the epoch. Does
    * nothing if the outcome is not known here.
    */
-  answer(to: ReplicaId, { seq, votes, outcome }: Epoch): void {
-    if (outcome === null) return;
-    const { port, epochs } = this.#options;
-    port.send(to, new DispelVotes({ epoch: seq, decided: epochs.decided, again: false, votes }));
-    port.send(to, outcome);
+  answer(to: ReplicaId, epoch: Epoch): void {
+    if (epoch.outcome === null) return;
+    const { port } = this.#options;
+    port.send(to, this.#votesIn(epoch));
+    port.send(to, epoch.outcome);
+    if (!epoch.isSettled) this.#questioned.add(epoch);
   }
 
   /** Sends a lagging peer the outcomes of the epochs after `executed`, its last executed epoch. */
@@ -90,10 +102,30 @@ export class Repair {
 
   #repeat(epoch: Epoch): void {
     const { port, epochs } = this.#options;
-    const { seq, votes, own } = epoch;
-    port.broadcast(new DispelVotes({ epoch: seq, decided: epochs.decided, again: true, votes: [...votes] }));
+    const { own } = epoch;
+    port.broadcast(this.#votesIn(epoch));
     if (own === null) return;
     for (const replica of epoch.lacking()) epochs.batchPorts[own.proposer]?.send(replica, own);
+  }
+
+  /**
+   * Keeps voting in a decided epoch for a peer that cannot end it (dispel.md 6.1). Other replicas that know
+   * the outcome may lack this one's votes and never ask for them, so each peer gets them in turn.
+   */
+  #assist(epoch: Epoch): void {
+    const { peers, port, epochs } = this.#options;
+    const turn = epoch.assist();
+    if (turn <= QUIET_TICKS) return;
+    const peer = peers[turn % peers.length] as ReplicaId;
+    port.send(peer, this.#votesIn(epoch));
+    // Supports for an excluded batch count only where that batch is delivered.
+    if (epoch.seq <= epochs.executed) this.#ask(peer, epoch);
+  }
+
+  /** This replica's votes. They ask for an answer only while it lacks the outcome, so answers cause none. */
+  #votesIn({ seq, votes, outcome }: Epoch): DispelVotes {
+    const decided = this.#options.epochs.durable;
+    return new DispelVotes({ epoch: seq, decided, again: outcome === null, votes: [...votes] });
   }
 
   /** Asks a peer for the epoch's certified batches that this replica lacks. */

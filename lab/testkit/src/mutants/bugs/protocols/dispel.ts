@@ -6,6 +6,7 @@ const TALLIES = "packages/core/src/ordering/tallies.ts";
 const BROADCAST_TEST = "packages/core/src/ordering/reliable-broadcast.test.ts";
 const CONSENSUS = `${FOLDER}/binary-consensus.ts`;
 const CONSENSUS_TEST = `${FOLDER}/binary-consensus.test.ts`;
+const REPAIR_TEST = "lab/testkit/src/dispel-repair.test.ts";
 
 export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
   "dispel-ready-alone": {
@@ -78,5 +79,83 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     find: "at.outcome = supported === BOTH ? parity : supported;",
     replace: "at.outcome = supported === BOTH ? ZERO : supported;",
     test: [CONSENSUS_TEST, "10 (S2, L1)"],
+  },
+  "dispel-assist-no-votes": {
+    title: "never repeats its votes to a peer that also knows the outcome",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/repair.ts`,
+    find: "port.send(peer, this.#votesIn(epoch));",
+    replace: "void port;",
+    test: [REPAIR_TEST, "6.1: a decided replica that restarts"],
+  },
+  "dispel-assist-no-timer": {
+    title: "stops ticking once every epoch has executed",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/dispel.ts`,
+    find: "!(isOpen || this.#repair.isAssisting)",
+    replace: "!isOpen",
+    test: [REPAIR_TEST, "6.1: a decided replica stops waiting"],
+  },
+  "dispel-assist-no-timeout": {
+    title: "waits for a coordinator for ever once it knows the outcome",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/epoch.ts`,
+    find: "this.#wait();\n    this.#giveUpLate();",
+    replace: "this.#giveUpLate();",
+    test: [REPAIR_TEST, "6.1: a decided replica stops waiting"],
+  },
+  "dispel-assist-no-giving-up": {
+    title: "waits for a late batch for ever once it knows the outcome",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/epoch.ts`,
+    find: "this.#wait();\n    this.#giveUpLate();",
+    replace: "this.#wait();",
+    test: [REPAIR_TEST, "6.1: a replica that was told the outcome"],
+  },
+  "dispel-assist-no-pull": {
+    title: "never fetches an excluded batch of an executed epoch",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/repair.ts`,
+    find: "if (epoch.seq <= epochs.executed) this.#ask(peer, epoch);",
+    replace: "void epochs;",
+    test: [REPAIR_TEST, "6.1: a replica that has executed the epoch"],
+  },
+  "dispel-assist-at-once": {
+    title: "repeats its votes to others when a peer is merely slow",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/repair.ts`,
+    find: "if (turn <= QUIET_TICKS) return;",
+    test: [REPAIR_TEST, "6.1: a few questions"],
+  },
+  "dispel-assist-for-ever": {
+    title: "keeps repeating its votes when nobody asks any more",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/repair.ts`,
+    find: "this.#questioned.clear();",
+    test: [REPAIR_TEST, "6.1: a few questions"],
+  },
+  "dispel-assist-broadcasts": {
+    title: "lets one question cause a message to every peer",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/repair.ts`,
+    find: "port.send(peer, this.#votesIn(epoch));",
+    replace: "port.broadcast(this.#votesIn(epoch));",
+    test: [REPAIR_TEST, "6.1: a few questions"],
+  },
+  "dispel-assist-settled": {
+    title: "repeats its votes although a quorum knows the outcome",
+    source: "dispel.md 6.1",
+    file: `${FOLDER}/repair.ts`,
+    find: "if (!epoch.isSettled) this.#questioned",
+    replace: "this.#questioned",
+    test: [REPAIR_TEST, "6.1: questions add nothing"],
+  },
+  "dispel-claim-not-durable": {
+    title: "claims an outcome that a restart may lose",
+    source: "dispel.md 5.2",
+    file: `${FOLDER}/repair.ts`,
+    find: "this.#options.epochs.durable;",
+    replace: "this.#options.epochs.decided;",
+    test: [REPAIR_TEST, "5.2: nobody stops voting"],
   },
 });
