@@ -104,6 +104,22 @@ describe("binary consensus", () => {
     expect(group.said.at(-1)?.vote).toEqual({ type: "support", round: 1, values: ZERO });
   });
 
+  test("after a restart, a replica keeps to its own support in a round that is far ahead", () => {
+    const group = new Group([1]);
+    const [, member] = group.members;
+    member?.onVote(1, { type: "support", round: 20, values: ZERO });
+    member?.giveUp();
+    for (let round = 1; round <= 21; round += 1) {
+      for (const from of [0, 2, 3]) {
+        for (const values of [ZERO, ONE] as const) member?.onVote(from, { type: "estimate", round, values });
+        member?.onVote(from, { type: "suggestion", round, values: ONE });
+        member?.onVote(from, { type: "support", round, values: BOTH });
+      }
+    }
+    const supported = group.said.flatMap(({ vote }) => (vote.type === "support" ? vote.round : []));
+    expect(supported.slice(-3)).toEqual([18, 19, 21]);
+  });
+
   test("10 (S2, L1): whatever the inputs, the order of messages and one faulty replica, all decide the same", () => {
     let state = 7;
     const random = (below: number): number => {

@@ -3,7 +3,7 @@ import type { ReplicaId } from "../../kernel/ids.ts";
 import { BOTH, ONE, type RoundVote, type Values, ZERO } from "./messages.ts";
 import type { RoundVotes, VotesOfRound } from "./round-votes.ts";
 
-/** Votes are kept for at most this many rounds beyond the current round. */
+/** Peers' votes are kept for at most this many rounds beyond the current round. */
 const ROUNDS_AHEAD = 16;
 /** Rounds in which a replica keeps voting after it decides. By then all correct replicas have decided. */
 const ROUNDS_AFTER = 2;
@@ -94,7 +94,7 @@ export class BinaryConsensus {
 
   /** Handles a peer's vote, or one of this replica's own votes replayed from the log. */
   onVote(from: ReplicaId, { type, round, values }: Omit<RoundVote, "proposer">): void {
-    if (round > this.#round + ROUNDS_AHEAD) return;
+    if (round > this.#round + ROUNDS_AHEAD && from !== this.#options.self) return;
     const at = this.#at(round);
     if (type === "estimate") this.#onEstimate(from, round, values);
     else if (type === "support") {
