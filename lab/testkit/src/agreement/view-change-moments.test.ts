@@ -51,6 +51,26 @@ test("f + 1 replicas that leave a view take its next primary along", () => {
   }
 });
 
+// Nobody would time the slot, and so nobody would complain about a primary that is down.
+test.each([
+  ["PBFT", pbft({ authentication: "mac" }), FaultModel.byzantine(4)],
+  ["SBFT", sbft, FaultModel.byzantine(4)],
+  ["Linear Hybster", linearHybster, FaultModel.hybrid(5)],
+] as const)("a restarted replica still knows the open slots of a later view: %s", (_, protocol, faults) => {
+  const cluster = new AgreementCluster(protocol, { faults, window: 16 });
+  suspect(cluster, 1, ...cluster.replicas);
+  cluster.run(SECOND);
+  cluster.drop(({ from }) => from !== 1);
+  propose(cluster, 1, "a");
+  cluster.run(SECOND);
+  for (const replica of [0, 1]) cluster.crash(replica);
+  for (const replica of [0, 1]) {
+    cluster.restart(replica);
+    const { view, decided, known } = cluster.agreement(replica);
+    assert.deepEqual({ view, decided, known }, { view: 1, decided: 0, known: 1 });
+  }
+});
+
 // Copies for all would grow with the cube of n, and fill thin links until the next view times out too.
 test("after a timeout, the ViewChanges of others go only to replicas that have sent none", () => {
   const cluster = hybster();

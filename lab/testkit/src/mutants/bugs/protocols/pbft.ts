@@ -134,6 +134,13 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     find: " else if (isRepeated) context.port.send(from, own);",
     test: [OWN_NEW_VIEW, "11: a peer that asks for an earlier view"],
   },
+  "pbft-restart-forgets-slots": {
+    title: "does not time the open slots of a later view after a restart",
+    source: "a real bug of this program",
+    file: `${SHARED}/untrusted-instance.ts`,
+    find: "this.#instance.known = Math.max(this.#instance.known, seq);",
+    test: [VIEW_CHANGE_MOMENTS, "a restarted replica still knows the open slots"],
+  },
   "pbft-late-unsigned": {
     title: "never signs its view change once it has entered the view",
     source: "a real bug of this program; pbft.md 11",

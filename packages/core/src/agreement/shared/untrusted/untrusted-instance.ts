@@ -214,6 +214,8 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
     const { context, standing, view } = this.#instance;
     const { proposal, seq } = slot;
     if (proposal !== null && proposal.view === view && seq > standing.maximum) {
+      // Installing the NewView again has lowered `known`, and only known slots are timed.
+      this.#instance.known = Math.max(this.#instance.known, seq);
       if (this.#instance.leads(seq)) this.#instance.proposed = Math.max(this.#instance.proposed, seq);
       if (proposal.certificate.length === 0) this.#hub.proposals.certifyDraft(slot);
       else context.superior.proposed(proposal);
