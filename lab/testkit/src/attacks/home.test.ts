@@ -1,8 +1,9 @@
+import { COMPOSITION } from "@destiny/core/ordering/orderer";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
-import { Complaint } from "@destiny/core/wire/peers/suspicion";
+import { Complaint, complaintClaim } from "@destiny/core/wire/peers/suspicion";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 import { Cluster, commandOf } from "../cluster.ts";
 import { Forger } from "../forger.ts";
 import {
@@ -31,6 +32,19 @@ function bereave(cluster: Cluster): void {
   cluster.run(3 * SECOND);
 }
 
+/** R2 gives one replica the complaints of R1 and R2 about a view of D-instance 0. */
+function relayComplaints(cluster: Cluster, view: number, to: number): void {
+  const { trust, network } = cluster.world;
+  const about = { instance: 0, view, decided: 0 };
+  for (const signer of [1, 2]) {
+    const result = trust.certify(signer, trust.createSubsystem(signer), complaintClaim(about));
+    assert(result.type === "certified");
+    const content = new Complaint({ ...about, signer, signature: result.certificate });
+    network.send({ from: 2, to, instance: COMPOSITION, content });
+  }
+  cluster.run(SECOND);
+}
+
 test("H25: a dead home whose clients do not move: its substitutes are left in peace, and no timer runs", () => {
   const cluster = openImpatient();
   bereave(cluster);
@@ -38,6 +52,30 @@ test("H25: a dead home whose clients do not move: its substitutes are left in pe
   expect(viewsOf(cluster, 3, [0, 1, 2, 4])).toEqual([1]);
   cluster.settle();
   expect(cluster.world.hosts.map((host) => host.timersRunning)).toEqual([0, 0, 0, 0, 0]);
+});
+
+test.each([
+  { alone: 0, view: 2 },
+  { alone: 0, view: 3 },
+  { alone: 1, view: 2 },
+  { alone: 1, view: 3 },
+])("6: a home returns although a replica has moved on alone: R$alone to view $view", ({ alone, view }) => {
+  const cluster = Cluster.of("destiny", { n: 3, seed: 1, parameters: { statusPeriod: SECOND } });
+  const running = [0, 1];
+  cluster.crash(2);
+  cluster.drop(({ message }) => message.kind === MessageKind.Rejoin);
+  for (const replica of running) relayComplaints(cluster, 0, replica);
+  cluster.drop(({ from }) => from === alone);
+  relayComplaints(cluster, view - 1, alone);
+  expect(instanceAt(cluster, alone, 0)).toMatchObject({ view, active: false });
+  expect(instanceAt(cluster, 1 - alone, 0)).toMatchObject({ view: 1, active: true });
+
+  for (const replica of running) cluster.crash(replica);
+  cluster.release();
+  for (const replica of running) cluster.restart(replica);
+  cluster.run(120 * SECOND);
+  for (const replica of running)
+    expect(instanceAt(cluster, replica, 0)).toMatchObject({ primary: 0, active: true });
 });
 
 test("H25: a substitute that proposes a command finds nobody to vote for it, and is replaced", () => {

@@ -154,6 +154,20 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace: "void Rejoin;",
     test: [VIEW_CHANGES, "a coordinator gets its D-instance back in a cluster where nobody asks anything"],
   },
+  "reinstatement-lacks-voters": {
+    title: "never joins the replicas that have left a substitute's view, and whose votes the home needs",
+    source: "a real bug of this program; dqbft.md 6",
+    file: REINSTATEMENT,
+    find: "if (this.#options.joinComplaints(instance)) this.#grant(instance).start();",
+    test: ["lab/testkit/src/attacks/home.test.ts", "6: a home returns although"],
+  },
+  "reinstatement-taken-for-granted": {
+    title: "stops asking for its D-instance before it has entered its own view",
+    source: "a real bug of this program; dqbft.md 6",
+    file: REINSTATEMENT,
+    find: " && !this.#isBetweenViews(self)",
+    test: ["lab/testkit/src/attacks/home.test.ts", "6: a home returns although"],
+  },
   "reinstated-by-one": {
     title: "gives a D-instance back on one replica's word",
     source: "dqbft.md 6; DQBFT 3.2.5",

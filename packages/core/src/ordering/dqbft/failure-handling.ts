@@ -110,5 +110,6 @@ function createReinstatement(
     delay: parameters.reinstatementDelay,
     instances,
     granted: (instance) => detector.reinstated(instance),
+    joinComplaints: (instance) => detector.joinComplaints(instance),
   });
 }

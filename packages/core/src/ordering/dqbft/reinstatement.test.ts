@@ -12,11 +12,13 @@ const GRANT = 16;
 const faults = FaultModel.hybrid(5);
 let around: FakeSurroundings;
 let granted: number[];
+let joined: number[];
 let reinstatement: Reinstatement;
 
 beforeEach(() => {
   around = new FakeSurroundings(faults);
   granted = [];
+  joined = [];
   reinstatement = new Reinstatement({
     ...around,
     self: SELF,
@@ -27,6 +29,7 @@ beforeEach(() => {
     delay: 100,
     members: GENESIS_MEMBERS,
     granted: (instance) => void granted.push(instance),
+    joinComplaints: (instance) => joined.push(instance) > 0,
   });
 });
 
@@ -85,6 +88,18 @@ test("a home that asks is challenged, and gets a signed confirmation for its nex
   sign();
   expect(around.sent()).toEqual([[-1, vote(SELF, 10)]]);
   expect(around.d(1).suspected).toEqual([]);
+});
+
+test("a home that keeps asking makes a voter join complaints once in each pause", () => {
+  around.d(1).enter(1, 2);
+  const ask = (nonce: number): void => {
+    reinstatement.onRejoin(1, new Rejoin({ nonce }));
+    reinstatement.onHealth(1, new Health({ nonce, executed: 0 }));
+  };
+  ask(1);
+  expect(joined).toEqual([]);
+  for (const nonce of [2, 3, 4]) ask(nonce);
+  expect([joined, timers(GRANT + 1)]).toEqual([[1], [100]]);
 });
 
 test("a D-instance between views is not given back until the next view has begun", () => {
@@ -243,7 +258,7 @@ test("in a large cluster, each replica passes confirmations on to a few others",
     faults: many,
     hash: (bytes) => hash("sha256", bytes, "binary"),
     ...{ rejoinTimer: REJOIN, grantTimer: GRANT, delay: 100 },
-    ...{ members: GENESIS_MEMBERS, granted: () => {} },
+    ...{ members: GENESIS_MEMBERS, granted: () => {}, joinComplaints: () => false },
   });
   for (let signer = 3; signer <= 53; signer += 1) reinstatement.onReinstate(vote(signer, 101));
   expect(around.d(1).suspected).toEqual([101]);

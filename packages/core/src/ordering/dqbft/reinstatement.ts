@@ -27,6 +27,8 @@ export interface ReinstatementOptions {
   readonly members: Pick<Members, "ownSince" | "configuration">;
   /** Called when a dissemination instance (D-instance) moves to a view of its home, to reset its timeouts. */
   readonly granted: (instance: ReplicaId) => void;
+  /** Joins the peers that complain about a D-instance's view. Returns false if there is nobody new to join. */
+  readonly joinComplaints: (instance: ReplicaId) => boolean;
 }
 
 /**
@@ -182,20 +184,24 @@ export class Reinstatement {
 
   /**
    * Broadcasts this replica's vote again. The home has repeated its request, so the vote may have been lost.
+   * Or the missing voters have left the view, and are too few to end it. So this replica joins their
+   * complaints, and the back-off limits the view changes that a faulty home can cause in this way.
    */
   #repeatVote(instance: ReplicaId, view: View): void {
     const own = this.#votes.get(instance)?.get(this.#options.self);
     if (own?.view === view) this.#options.port.broadcast(own);
+    if (this.#options.joinComplaints(instance)) this.#grant(instance).start();
   }
 
   /**
-   * Periodically requests this replica's D-instance while a substitute leads it. The replica also votes for
+   * Periodically requests this replica's D-instance until the replica leads it. The replica also votes for
    * itself, because with n = 2f + 1 and f silent replicas its peers alone are too few.
    */
   #rejoin(): void {
     const { self, port } = this.#options;
     const { ownSince, configuration } = this.#options.members;
-    if (!this.#hasSubstitute(self) || ownSince > configuration) return;
+    const leads = !this.#hasSubstitute(self) && !this.#isBetweenViews(self);
+    if (leads || ownSince > configuration) return;
     if (this.#rejoinBackOff.running) return;
     this.#nonce += 1;
     port.broadcast(new Rejoin({ nonce: this.#nonce }));

@@ -79,6 +79,11 @@ export class FailureDetector {
     this.#watch(instance).reinstated();
   }
 
+  /** Joins the peers that complain about an instance. Returns false if there is nobody new to join. */
+  joinComplaints(instance: ReplicaId): boolean {
+    return this.#watch(instance).joinComplaints();
+  }
+
   expect({ client, timestamp }: Request, coordinator: ReplicaId): void {
     const before = this.#coordinators.get(client);
     if (before !== undefined && before !== coordinator) this.served(client, COUNTER_MAX);

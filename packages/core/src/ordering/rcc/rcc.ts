@@ -96,6 +96,7 @@ class Rcc implements Orderer {
       grantTimer: Timer.Grant,
       delay: parameters.reinstatementDelay,
       granted: (instance) => this.#detector.reinstated(instance),
+      joinComplaints: (instance) => this.#detector.joinComplaints(instance),
     });
     const [proposing, detector] = [this.#proposing, this.#detector];
     this.routing = {

@@ -203,6 +203,14 @@ export class Watch {
     this.#context.arm();
   }
 
+  /** Complains until the view ends, if only peers complain so far. Returns whether that is the case. */
+  joinComplaints(): boolean {
+    const { complainers } = this.account;
+    if (complainers.length === 0 || complainers.includes(this.#context.self)) return false;
+    this.accuse(this.#options.agreement.view);
+    return true;
+  }
+
   /** Resets the timeouts. Called when the instance returns to its original primary. */
   reinstated(): void {
     this.#backOff.reset();
