@@ -71,6 +71,24 @@ describe("prime", () => {
     expect(load(cluster, 4, SECOND)).toBeLessThan(100 * MILLISECOND);
   });
 
+  test.each([4, 7])("6: a silent primary is replaced though a replica has left its view: n = %i", (n) => {
+    const cluster = start(n);
+    // Replica 0 loses view 0, never learns that view 1 has begun, and goes on to view 2 alone.
+    cluster.drop(({ from, message }) => from === 0 && message.kind === MessageKind.PrePrepare);
+    cluster.drop(({ to, message }) => to === 0 && message.kind === MessageKind.PbftNewView);
+    cluster.submit(2, "one");
+    cluster.run(20 * SECOND);
+    expect(cluster.replica(0).status().instances[0]).toMatchObject({ view: 2, entered: 0 });
+    expect(viewOf(cluster, 2)).toBe(1);
+    cluster.release();
+    // No connection closes, which would end the view at once.
+    cluster.drop(({ from }) => from === 1 || from > n - cluster.faults.f);
+    const submission = cluster.addClient(2).submit([commandOf("two")]);
+    cluster.run(10 * SECOND);
+    expect(submission.answeredAt).not.toBeNull();
+    expect(viewOf(cluster, 0)).toBe(2);
+  });
+
   test("6: a primary that is as slow as it may be costs no more than that", () => {
     const cluster = start(4);
     delayProposals(cluster, 0, 200 * MILLISECOND);

@@ -18,6 +18,8 @@ class Stage {
   readonly lateness: Lateness;
   isDue = true;
   multiplier = 1;
+  /** Whether the plain timeout runs, and how often it has begun. */
+  readonly timeout = { runs: false, starts: 0 };
   #number = 0;
 
   constructor() {
@@ -29,6 +31,15 @@ class Stage {
       position: () => ({ view: 0, active: true, primary: 0, isDue: this.isDue }),
       multiplier: () => this.multiplier,
       suspect: (view) => void this.suspected.push(view),
+      watch: {
+        start: () => {
+          if (!this.timeout.runs) this.timeout.starts += 1;
+          this.timeout.runs = true;
+        },
+        stop: () => {
+          this.timeout.runs = false;
+        },
+      },
     });
   }
 
@@ -41,9 +52,9 @@ class Stage {
     }
   }
 
-  /** The primary proposes all that was offered. */
-  propose(): void {
-    this.summaries.onProposed([0, 0, 0, this.#number]);
+  /** The primary proposes what was offered, up to this batch. */
+  propose(number = this.#number): void {
+    this.summaries.onProposed([0, 0, 0, number]);
     this.lateness.onProposed();
   }
 
@@ -120,6 +131,32 @@ test("prime.md 6: while the primary cannot propose, no time passes for it", () =
   stage.isDue = true;
   stage.pass(PATIENCE_MIN);
   expect(stage.suspected).toEqual([]);
+});
+
+test("prime.md 6: the plain timeout begins anew when the oldest wait ends, and only then", () => {
+  const stage = new Stage();
+  for (let i = 0; i < 3; i += 1) {
+    stage.offer();
+    stage.pass(PATIENCE_MIN);
+    stage.propose(0);
+  }
+  expect(stage.timeout).toEqual({ runs: true, starts: 1 });
+  stage.propose(1);
+  expect(stage.timeout).toEqual({ runs: true, starts: 2 });
+  stage.propose();
+  expect(stage.timeout.runs).toBe(false);
+});
+
+test("prime.md 6: the plain timeout ends with the view, and when the primary cannot propose", () => {
+  const [left, full] = [new Stage(), new Stage()];
+  for (const stage of [left, full]) {
+    stage.offer();
+    stage.pass(PATIENCE_MIN);
+  }
+  left.lateness.enter(1);
+  full.isDue = false;
+  full.pass(1);
+  for (const stage of [left, full]) expect(stage.timeout).toEqual({ runs: false, starts: 1 });
 });
 
 test("prime.md 6: half of its time is over: the primary gets the summaries that it may lack", () => {

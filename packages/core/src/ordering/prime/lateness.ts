@@ -1,6 +1,8 @@
 import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId, View } from "../../kernel/ids.ts";
+import { Duty } from "../suspicion/stopwatches.ts";
+import type { Watch } from "../suspicion/watch.ts";
 import { Bounds, PATIENCE_MIN } from "./bounds.ts";
 import { numberOf } from "./eligibility.ts";
 import { PrimePace, PrimeProbe, UNKNOWN } from "./messages.ts";
@@ -30,6 +32,8 @@ export interface LatenessOptions {
   /** Factor by which the acceptable turnaround has grown after failed views. */
   readonly multiplier: () => number;
   readonly suspect: (view: View) => void;
+  /** Runs the plain timeout on the wait for a proposal. */
+  readonly watch: Pick<Watch, "start" | "stop">;
 }
 
 /**
@@ -45,6 +49,8 @@ export class Lateness {
   /** Tick at which the clock last stopped. Pongs to earlier pings would understate the round trip. */
   #stoppedAt = 0;
   #view: View = 0;
+  /** Tick at which the wait began that the watch times; null if it times none. */
+  #timedSince: number | null = null;
 
   constructor(options: LatenessOptions) {
     this.#options = options;
@@ -65,21 +71,24 @@ export class Lateness {
       if (summaries.isAhead && this.#turnaround.mayBegin(this.#now)) {
         this.#turnaround.begin(summaries.eligible, this.#now);
       }
-      this.#help(primary);
+      this.#help();
       this.#compare(view);
     }
+    this.#timeOldestWait();
     if (!this.isBusy) this.#stoppedAt = this.#now;
   }
 
   /** Ends the waits that the proposals of this view now satisfy. */
   onProposed(): void {
     this.#turnaround.onProposed(this.#options.summaries.proposed, this.#now);
+    this.#timeOldestWait();
   }
 
   enter(view: View): void {
     this.#view = view;
     this.#turnaround.restart();
     this.#bounds.restart();
+    this.#timeOldestWait();
   }
 
   onProbe(from: ReplicaId, { step, ticks }: PrimeProbe): void {
@@ -96,6 +105,32 @@ export class Lateness {
     if (view === this.#view) this.#bounds.onPace(from, turnaround, bound);
   }
 
+  /** Sends the primary the summaries of batches not yet proposed. Their signers may not have done so. */
+  forwardSummaries(): void {
+    const { port, summaries, position } = this.#options;
+    const { primary } = position();
+    for (const row of summaries.rows) {
+      const isNews = row.reached.some((number, of) => number > numberOf(summaries.proposed, of));
+      if (isNews || row.start - 1 > numberOf(summaries.proposed, row.signer)) port.send(primary, row);
+    }
+  }
+
+  /**
+   * Keeps the plain timeout on the oldest wait (prime.md 6). The comparison needs reports of all but f
+   * replicas, and never gets them if f are silent and another one has left the view.
+   */
+  #timeOldestWait(): void {
+    const age = this.#turnaround.age(this.#now);
+    const since = age < NOTICED ? null : this.#now - age;
+    if (since === this.#timedSince) return;
+
+    const { watch } = this.#options;
+    this.#timedSince = since;
+    watch.stop(Duty.Order);
+    // Deviation: the paper judges a primary by the comparison alone (prime.md 11).
+    if (since !== null) watch.start(Duty.Order);
+  }
+
   #compare(view: View): void {
     const { self, port, multiplier, suspect } = this.#options;
     const turnaround = this.#turnaround.longest(this.#now);
@@ -109,19 +144,11 @@ export class Lateness {
     if (bounds.acceptable < UNKNOWN && bounds.turnaround > bounds.acceptable * multiplier()) suspect(view);
   }
 
-  /**
-   * Once half of the acceptable turnaround has passed, forwards the summaries that report batches not yet
-   * proposed. Their signers may not have sent them to the primary.
-   */
-  #help(primary: ReplicaId): void {
-    const { port, summaries } = this.#options;
+  /** Forwards summaries once half of the acceptable turnaround has passed. */
+  #help(): void {
     const { acceptable } = this.#bounds;
     const half = acceptable === UNKNOWN ? HELP_AFTER : Math.floor(acceptable / 2);
     const age = this.#turnaround.age(this.#now);
-    if (age < half || (age - half) % PERIOD !== 0) return;
-    for (const row of summaries.rows) {
-      const isNews = row.reached.some((number, of) => number > numberOf(summaries.proposed, of));
-      if (isNews || row.start - 1 > numberOf(summaries.proposed, row.signer)) port.send(primary, row);
-    }
+    if (age >= half && (age - half) % PERIOD === 0) this.forwardSummaries();
   }
 }

@@ -139,6 +139,7 @@ class Prime implements Orderer {
       period: parameters.checkpointPeriod,
       help: (duty) => {
         if (duty === Duty.Decision) this.#agreement.pursue(this.#agreement.known);
+        else this.#lateness.forwardSummaries();
       },
     });
     this.#checks = { protocol, address, summaries: this.#summaries };
@@ -146,7 +147,7 @@ class Prime implements Orderer {
     this.#ownSummary = new OwnSummary({ ...context, ...parts, ...driver, batches: this.#own });
     this.#repair = new Repair({ ...context, ...ways, ...parts, ordered: () => this.#execution.ordered });
     this.#lateness = new Lateness({
-      ...{ self, faults, port: this.#port, summaries: this.#summaries },
+      ...{ self, faults, port: this.#port, summaries: this.#summaries, watch: this.#watch },
       position: () => this.#position(),
       multiplier: () => this.#watch.multiplier,
       suspect: (view) => this.#watch.accuse(view),

@@ -85,6 +85,21 @@ export const PRIME_BUGS: readonly PlantedBug[] = plant("prime", 4, {
     replace: "if (!isDue) this.#turnaround.mayBegin(0);",
     test: [`${FOLDER}/lateness.test.ts`, "prime.md 6: while the primary cannot propose"],
   },
+  "prime-too-few-reports": {
+    title: "judges by reports alone: a silent primary stays for ever once a replica has left its view",
+    source: "prime.md 6 and 9",
+    file: `${FOLDER}/lateness.ts`,
+    find: "if (since !== null) watch.start(Duty.Order);",
+    test: [CLUSTER_TEST, "prime 6: a silent primary is replaced"],
+  },
+  "prime-one-long-wait": {
+    title: "times overlapping waits as one: a primary under steady load is replaced",
+    source: "prime.md 6",
+    file: `${FOLDER}/lateness.ts`,
+    find: "watch.stop(Duty.Order);",
+    replace: "if (since === null) watch.stop(Duty.Order);",
+    test: [`${FOLDER}/lateness.test.ts`, "prime.md 6: the plain timeout begins anew"],
+  },
   "prime-lost-matrix": {
     title: "counts proposals of a view that has ended: what they said is never proposed again",
     source: "prime.md 5",
