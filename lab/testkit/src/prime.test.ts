@@ -135,6 +135,18 @@ describe("prime", () => {
     expect(cluster.executed(3)).toEqual(["a"]);
   });
 
+  test.each([4, 7])("7: a batch that one replica has seen certified executes with f down: n = %i", (n) => {
+    const cluster = start(n);
+    for (const replica of cluster.replicas.slice(-cluster.faults.f)) cluster.crash(replica);
+    cluster.drop(({ from, message }) => from === 2 && message.kind === PrimeKind.Acks);
+    const submission = cluster.submit(1, "a");
+    cluster.run(50 * MILLISECOND);
+    expect(submission.answeredAt).toBeNull();
+    cluster.release();
+    cluster.run(4 * SECOND); // Later its client would move to another replica.
+    expect(submission.answeredAt).not.toBeNull();
+  });
+
   test("3: a batch that only one replica gets executes nowhere, and the others' do", () => {
     const cluster = start(4);
     cluster.drop(({ from, to, message }) => from === 3 && to !== 0 && message.kind === PrimeKind.Batch);

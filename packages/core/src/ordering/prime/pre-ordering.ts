@@ -90,7 +90,8 @@ export class PreOrdering {
       const slot = this.#cachedSlot(coordinator, number);
       if (slot === undefined || slot.certified !== null) continue;
       if (isCertified) slot.onClaim(from, digest, faults);
-      else slot.onAck(from, digest, faults);
+      // A claim replaces its sender's acknowledgement, which the quorum may need (prime.md 7).
+      slot.onAck(from, digest, faults);
       if (slot.certified !== null) isNew = this.#advance(coordinator) || isNew;
     }
     return isNew;

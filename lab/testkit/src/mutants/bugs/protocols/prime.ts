@@ -46,6 +46,14 @@ export const PRIME_BUGS: readonly PlantedBug[] = plant("prime", 4, {
     find: "    this.#options.ports[coordinator]?.persist(batch.number, batch);\n",
     test: [PRE_ORDERING_TEST, "prime.md 3: a batch is certified"],
   },
+  "prime-split-answers": {
+    title: "does not count who has seen a batch certified among those who acknowledge it",
+    source: "prime.md 7 and 9",
+    file: PRE_ORDERING,
+    find: "slot.onAck(from, digest, faults);",
+    replace: "if (!isCertified) slot.onAck(from, digest, faults);",
+    test: [CLUSTER_TEST, "prime 7: a batch that one replica has seen certified"],
+  },
   "prime-unsigned-rows": {
     title: "believes the primary what other replicas hold",
     source: "prime.md 5",
