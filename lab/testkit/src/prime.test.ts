@@ -1,5 +1,5 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { PrimeKind } from "@destiny/core/ordering/prime/messages";
+import { PrimeKind, PrimePull } from "@destiny/core/ordering/prime/messages";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
 import { uniformLatency } from "@destiny/simulator/network/latency";
 import { describe, expect, test } from "vitest";
@@ -147,6 +147,23 @@ describe("prime", () => {
     expect(submission.answeredAt).not.toBeNull();
   });
 
+  test("7: pulls for two coordinators that alternate each ask every peer for the batch", () => {
+    const cluster = start(7);
+    cluster.drop(({ to, message }) => to === 6 && message.kind !== PrimeKind.Summary);
+    for (const coordinator of [1, 2]) {
+      cluster.submit(coordinator, `${coordinator}`);
+      cluster.run(5 * SECOND);
+    }
+    cluster.sent.length = 0;
+    cluster.run(20 * SECOND);
+    const asked = cluster.sent.flatMap(({ to, message }) =>
+      message instanceof PrimePull && message.values
+        ? message.wanted.map(({ coordinator }) => `${coordinator} from ${to}`)
+        : [],
+    );
+    expect(new Set(asked).size).toBe(2 * 6);
+  });
+
   test("3: a batch that only one replica gets executes nowhere, and the others' do", () => {
     const cluster = start(4);
     cluster.drop(({ from, to, message }) => from === 3 && to !== 0 && message.kind === PrimeKind.Batch);
@@ -178,6 +195,20 @@ describe("prime", () => {
     cluster.restart(1);
     serve(cluster, cluster.replicas, "three");
     for (const replica of cluster.replicas) expect(cluster.executed(replica)).toEqual(cluster.executed(0));
+  });
+
+  test("8: replicas that restart before any checkpoint is stable still serve their batches", () => {
+    const cluster = start(4, { parameters: { checkpointPeriod: 2, orderWindow: 8, statusPeriod: SECOND } });
+    cluster.drop(({ to, message }) => to === 3 || message.kind === MessageKind.CheckpointSig);
+    for (const command of ["a", "b"]) {
+      cluster.submit(0, command);
+      cluster.run(SECOND);
+    }
+    for (const replica of [0, 1, 2]) cluster.crash(replica);
+    cluster.release();
+    for (const replica of [0, 1]) cluster.restart(replica);
+    cluster.run(10 * SECOND);
+    expect(cluster.executed(3)).toEqual(["a", "b"]);
   });
 
   test("8: long after, replicas that were away fetch the state", () => {

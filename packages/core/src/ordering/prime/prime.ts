@@ -159,13 +159,7 @@ class Prime implements Orderer {
   }
 
   start({ part, anchor, records }: Saved): void {
-    if (part !== null) {
-      const own = decodePart(part);
-      const stable = anchor === null ? null : decodePart(anchor.part);
-      this.#jumpTo(own);
-      this.#preOrdering.cover(stable !== null && stable.seq <= own.seq ? stable.eligible : own.eligible);
-      this.#agreement.startFrom(stable === null ? 0 : Math.min(stable.seq, own.seq), anchor, own.seq);
-    }
+    if (part !== null) this.#startFrom(decodePart(part), anchor);
     this.#recoverBatches(records);
     for (const record of records) if (record.instance === this.#instance) this.#agreement.recover(record);
     this.#agreement.resume();
@@ -332,6 +326,14 @@ class Prime implements Orderer {
     this.#agreement.propose(value, []);
     this.#timers.arm(Timer.Proposal);
     this.#onProposed(matrixOf(value, faults)?.eligible ?? []);
+  }
+
+  #startFrom(own: PrimePart, anchor: Anchor | null): void {
+    const stable = anchor === null ? null : decodePart(anchor.part);
+    this.#jumpTo(own);
+    // Peers cannot fetch a state that is not stable, so they may need its batches (prime.md 8).
+    if (stable !== null) this.#preOrdering.cover(stable.seq <= own.seq ? stable.eligible : own.eligible);
+    this.#agreement.startFrom(stable === null ? 0 : Math.min(stable.seq, own.seq), anchor, own.seq);
   }
 
   /** Resumes from a saved or a transferred state. */

@@ -49,7 +49,11 @@ export class Repair {
   readonly #ages: number[];
   #ordered: Numbers = [];
   #orderAge = 0;
-  #turn = 0;
+  /**
+   * By coordinator: which peers are asked for batches next. With one shared position, two pulls that
+   * alternate could each ask the same peers every time.
+   */
+  readonly #turns = new Map<ReplicaId, number>();
   readonly #postponement = new Postponement(SKIPPED_TICKS);
 
   constructor(options: RepairOptions) {
@@ -146,21 +150,22 @@ export class Repair {
   #ask(goal: Numbers): void {
     const { faults, port, preOrdering, ordered } = this.#options;
     const wanted: BatchName[] = [];
-    let longest = 0;
+    let oldest = { coordinator: 0, age: 0 };
     for (const [coordinator, age] of this.#ages.entries()) {
       const reached = preOrdering.streams[coordinator]?.reached ?? 0;
       const isNeeded = numberOf(ordered(), coordinator) > reached;
       if (numberOf(goal, coordinator) <= reached || !(isTurn(age) || (isNeeded && age > 1))) continue;
       wanted.push({ coordinator, number: reached + 1 });
-      longest = Math.max(longest, age);
+      if (age > oldest.age) oldest = { coordinator, age };
     }
     if (wanted.length === 0) return;
-    const sources = Math.min(longest - 1, faults.oneCorrect);
+    const sources = Math.min(oldest.age - 1, faults.oneCorrect);
+    const turn = this.#turns.get(oldest.coordinator) ?? 0;
     for (const [i, peer] of this.#peers.entries()) {
-      const rank = (i + this.#turn) % this.#peers.length;
+      const rank = (i + turn) % this.#peers.length;
       port.send(peer, new PrimePull({ wanted, values: rank < sources }));
     }
-    this.#turn += sources;
+    this.#turns.set(oldest.coordinator, turn + sources);
   }
 
   /** Rebroadcasts this replica's summary while ordering makes no progress, in case the summary was lost. */

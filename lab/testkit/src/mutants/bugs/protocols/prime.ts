@@ -54,6 +54,22 @@ export const PRIME_BUGS: readonly PlantedBug[] = plant("prime", 4, {
     replace: "if (!isCertified) slot.onAck(from, digest, faults);",
     test: [CLUSTER_TEST, "prime 7: a batch that one replica has seen certified"],
   },
+  "prime-same-sources": {
+    title: "takes one turn of peers for all coordinators: a batch is always asked of the same ones",
+    source: "prime.md 7",
+    file: `${FOLDER}/repair.ts`,
+    find: "oldest = { coordinator, age };",
+    replace: "oldest = { coordinator: 0, age };",
+    test: [CLUSTER_TEST, "prime 7: pulls for two coordinators"],
+  },
+  "prime-unstable-cover": {
+    title: "forgets at a restart the batches below a checkpoint that is not stable",
+    source: "prime.md 8",
+    file: `${FOLDER}/prime.ts`,
+    find: "if (stable !== null) this.#preOrdering.cover(",
+    replace: "this.#preOrdering.cover(stable !== null && ",
+    test: [CLUSTER_TEST, "prime 8: replicas that restart before any checkpoint"],
+  },
   "prime-unsigned-rows": {
     title: "believes the primary what other replicas hold",
     source: "prime.md 5",
