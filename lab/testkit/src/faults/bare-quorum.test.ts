@@ -2,13 +2,20 @@
 // lose what they had not logged. Every running replica is now needed, whatever view it is in.
 import { Random } from "@destiny/core/kernel/random";
 import { expect, test } from "vitest";
-import { SECOND } from "../attacks/helpers.ts";
+import { instanceAt, SECOND } from "../attacks/helpers.ts";
 import { Cluster } from "../cluster.ts";
 import { IS_FULL_RUN, TESTED_PROTOCOLS } from "../test-scope.ts";
 
 const FIRST_SEED = Number(process.env["DESTINY_FIRST_SEED"] ?? 1);
 const SEEDS = Number(process.env["DESTINY_SEEDS"] ?? (IS_FULL_RUN ? 40 : 8));
 const PATIENCE = 600 * SECOND;
+const DQBFT = ["destiny", "dqhybster", "dqpbft", "dqsbft"];
+
+/** Clients move away from a replica that has lost its D-instance, so their answers do not show this. */
+function leads(cluster: Cluster, home: number): boolean {
+  const { primary, active } = instanceAt(cluster, home, home);
+  return active && primary === home;
+}
 
 function cutLinks(cluster: Cluster, random: Random): void {
   const { n } = cluster.faults;
@@ -35,7 +42,9 @@ function recovers(protocol: string, n: number, seed: number): boolean {
   for (const replica of restarted) cluster.restart(replica);
 
   const submissions = running.map((replica) => cluster.submit(replica, `last of ${replica}`));
-  const isDone = () => submissions.every(({ answeredAt }) => answeredAt !== null);
+  const homes = DQBFT.includes(protocol) ? running : [];
+  const isDone = () =>
+    submissions.every(({ answeredAt }) => answeredAt !== null) && homes.every((home) => leads(cluster, home));
   while (!isDone() && cluster.now < PATIENCE) {
     cluster.sent.length = 0;
     cluster.run(2 * SECOND);

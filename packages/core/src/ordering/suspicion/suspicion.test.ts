@@ -563,3 +563,13 @@ test("timeouts halve after each calm timeout without any decision, and not while
   calm.pass(2 * TICKS_PER_DELAY);
   expect([calm.watch.multiplier, calm.timing]).toEqual([1, false]);
 });
+
+test("a coordinator that has left its own view complains anew after each decision", () => {
+  const stage = new Stage();
+  Object.assign(stage.agreement, { view: 1, primary: 1, active: false });
+  stage.watch.follow();
+  stage.pass(2);
+  stage.agreement.decided = 1;
+  stage.pass(2);
+  expect(stage.said.at(-1)).toMatchObject({ view: 0, decided: 1 });
+});

@@ -287,11 +287,12 @@ export class Watch {
    * that view and need this complaint to reach f + 1.
    */
   #complain(): void {
-    const { agreement, period } = this.#options;
+    const { instance, agreement, period } = this.#options;
     const view = this.#lastFailedView;
     const own = this.#ownComplaint;
     // Peers join a primary's complaint about itself only if it names the last slot that they know.
-    const lagMax = agreement.active && agreement.primary === this.#context.self ? 0 : period / 2;
+    // That also holds for a coordinator that has left the view of its own instance.
+    const lagMax = (agreement.active ? agreement.primary : instance) === this.#context.self ? 0 : period / 2;
     const stale = own === null || own.view !== view || agreement.decided - own.decided > lagMax;
     if (stale) return this.#sign(view, agreement.decided);
     this.#ticksUntilRepeat -= 1;
