@@ -1,4 +1,5 @@
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
+import { ackClaim } from "@destiny/core/agreement/shared/trusted/claims";
 import {
   FIRST_VIEW_DIGEST,
   NewView,
@@ -7,7 +8,7 @@ import {
   ViewState,
 } from "@destiny/core/agreement/shared/trusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 import { type Dialect, FaultyHybster, LINEAR, sentBy, TWO_PHASE } from "./faulty-hybster.ts";
 
 const SECOND = 1_000_000;
@@ -149,3 +150,33 @@ test.each([LINEAR, TWO_PHASE])(
     expect(voted).toBeGreaterThan(10);
   },
 );
+
+test.each([
+  { lie: "none", views: [] },
+  { lie: "acks of later views", views: [101, 102, 103, 104] },
+  { lie: "an ack of another digest", views: [2] },
+])("hybster.md 6.2: a replica gets the acks of a NewView whose base nobody keeps; lie: $lie", ({ views }) => {
+  const cluster = new AgreementCluster(LINEAR.protocol, { faults: FaultModel.hybrid(3) });
+  cluster.drop(({ from, to, message }) => {
+    const isSecond = isNewView(message) && message.view === 2;
+    return from === 0 || (to === 0 && !isSecond);
+  });
+  for (const view of [1, 2]) {
+    cluster.suspect(view, 1, 2);
+    cluster.run(SECOND);
+  }
+  cluster.crash(1);
+  cluster.heal();
+  const { trust, network } = cluster.world;
+  for (const view of views) {
+    const about = { view, digest: FIRST_VIEW_DIGEST };
+    const result = trust.certify(1, trust.createSubsystem(1), ackClaim(0, about));
+    assert(result.type === "certified");
+    const content = new NewViewAck({ ...about, sender: 1, certificate: result.certificate });
+    for (const to of [0, 2]) network.send({ from: 1, to, instance: 0, content });
+  }
+  cluster.run(SECOND / 10);
+  cluster.proposeAt(2, "a");
+  cluster.run(60 * SECOND);
+  expect([0, 2].map((each) => cluster.log(each))).toEqual([["a"], ["a"]]);
+});

@@ -109,14 +109,20 @@ export class Fetcher {
   /**
    * Retries the requests, first at the source and then at all replicas. Gives up after 2n ticks: the source
    * lied, or no replica has the item any more.
+   *
+   * `waiting` are the views of received NewViews that cannot be validated yet. Peers drop the NewViews on which
+   * an established one depends, so these views are requested too: the answers have their acks (hybster.md 6.2).
    */
-  tick(transit?: Transit): void {
+  tick(transit?: Transit, waiting: readonly View[] = []): void {
+    const overdue: View[] = [];
     for (const [view, want] of this.#missingViews) {
       want.tries += 1;
       if (want.tries > this.#triesMax) this.#missingViews.delete(view);
       else if (want.tries <= 2) this.#send(want.source, new FetchNewView({ view }));
-      else this.#port.broadcast(new FetchNewView({ view }));
+      else overdue.push(view);
     }
+    const dependants = waiting.filter((view) => overdue.some((missing) => missing < view));
+    for (const view of [...overdue, ...dependants]) this.#port.broadcast(new FetchNewView({ view }));
     this.#retryValues(transit);
   }
 

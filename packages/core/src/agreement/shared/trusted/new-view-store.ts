@@ -18,7 +18,7 @@ const AHEAD_MAX = 32;
 const DEPENDENCIES_MAX = 16;
 /** Maximum number of NewViews of one instance in memory, not counting established dependencies. */
 export const NEW_VIEWS_MAX: number = CANDIDATES_MAX + AHEAD_MAX + DEPENDENCIES_MAX + 1;
-/** Maximum number of acks kept per sender. */
+/** Maximum number of acks kept per sender, besides those of stored NewViews. */
 const ACKS_MAX = 4;
 
 /** A NewView that this replica has found valid. */
@@ -103,10 +103,17 @@ export class NewViewStore {
     if (this.#candidates.size > CANDIDATES_MAX && lowest !== undefined) this.#candidates.delete(lowest);
   }
 
+  /** Later acks never displace the ack of a stored NewView, which may have no other proof left. */
   onAck(ack: NewViewAck): void {
-    const others = (this.#acks.get(ack.sender) ?? []).filter(({ view }) => view !== ack.view);
-    const acks = [...others, ack].sort((a, b) => b.view - a.view);
-    this.#acks.set(ack.sender, acks.slice(0, ACKS_MAX));
+    const before = this.#acks.get(ack.sender) ?? [];
+    if (before.some((each) => each.view === ack.view && this.#isOfStored(each))) return;
+    const acks = [...before.filter(({ view }) => view !== ack.view), ack].sort((a, b) => b.view - a.view);
+    const kept = acks.filter((each, index) => index < ACKS_MAX || this.#isOfStored(each));
+    this.#acks.set(ack.sender, kept);
+  }
+
+  #isOfStored({ view, digest }: NewViewAck): boolean {
+    return (this.#validNewViews.get(view) ?? this.#candidates.get(view))?.newView.digest === digest;
   }
 
   onCommit(commit: Certificate): void {

@@ -299,7 +299,7 @@ export class ViewChanger {
     const isDue = current !== null && (current.prepares.length < LONG_HEADERS || !this.#resends.isEarly);
     if (!this.#position.active && isDue) this.#context.port.broadcast(current);
     this.#acker.repeat();
-    this.#views.fetcher.tick(this.#context.transit);
+    this.#views.fetcher.tick(this.#context.transit, this.#views.newViews.candidates);
     this.pump();
   }
 
