@@ -1,8 +1,10 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { PrimeKind, PrimePull } from "@destiny/core/ordering/prime/messages";
+import { COMPOSITION } from "@destiny/core/ordering/orderer";
+import { PrimeKind, PrimePull, PrimeSummary, summaryClaim } from "@destiny/core/ordering/prime/messages";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { uniformLatency } from "@destiny/simulator/network/latency";
-import { describe, expect, test } from "vitest";
+import { assert, describe, expect, test } from "vitest";
 import { expectClientMoves, expectOneOrder, serve } from "./all-coordinators.ts";
 import { Cluster, type ClusterOptions, commandOf } from "./cluster.ts";
 
@@ -236,4 +238,24 @@ describe("prime", () => {
   test("a client whose replica has crashed moves to another one", () => {
     expectClientMoves(start(4));
   });
+});
+
+test("prime 6: a report that its signer takes back causes no complaint", () => {
+  const cluster = start(4);
+  const { trust, network } = cluster.world;
+  cluster.crash(3);
+  for (const [index, first] of [1000, 1].entries()) {
+    const report = { signer: 3, start: first, reached: [0, 0, 0, index + 1] };
+    const result = trust.certify(3, trust.createSubsystem(3), summaryClaim(report, digestOf));
+    assert(result.type === "certified");
+    const content = new PrimeSummary({ ...report, signature: result.certificate });
+    for (const to of [1, 2]) network.send({ from: 3, to, instance: COMPOSITION, content });
+    cluster.run(50 * MILLISECOND);
+  }
+  cluster.run(20 * SECOND);
+  expect(cluster.count(MessageKind.Complaint)).toBe(0);
+  // Only the search for the batches that the signer claims to have goes on.
+  cluster.sent.length = 0;
+  cluster.run(60 * SECOND);
+  expect(new Set(cluster.sent.map(({ message }) => message.kind))).toEqual(new Set([PrimeKind.Pull]));
 });

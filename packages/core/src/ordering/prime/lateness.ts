@@ -71,6 +71,10 @@ export class Lateness {
       if (summaries.isAhead && this.#turnaround.mayBegin(this.#now)) {
         this.#turnaround.begin(summaries.eligible, this.#now);
       }
+      if (this.#turnaround.age(this.#now) >= NOTICED) {
+        this.#turnaround.limit(summaries.eligible);
+        this.#turnaround.onProposed(summaries.proposed, this.#now);
+      }
       this.#help();
       this.#compare(view);
     }

@@ -72,8 +72,6 @@ export class Summaries {
     const isOld = held !== undefined && summary.start <= held.start && covers(held.reached, summary.reached);
     if (isOld) return false;
     this.#newest.set(summary.signer, summary);
-    // Summaries that are ahead stay so until `#proposed` changes, which also discards `#lead`.
-    if (this.#isAhead === true) return true;
     this.#lead?.replace(held, summary);
     this.#isAhead = null;
     return true;

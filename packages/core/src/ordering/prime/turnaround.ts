@@ -62,6 +62,14 @@ export class Turnaround {
     }
   }
 
+  /** Lowers the waits to what the summaries still make eligible. A faulty signer can take a report back. */
+  limit(limit: Numbers): void {
+    this.#waits = this.#waits.map(({ eligible, since }) => ({
+      eligible: eligible.map((number, of) => Math.min(number, limit[of] ?? 0)),
+      since,
+    }));
+  }
+
   /** Discards the waits in progress, for periods in which a delay is not the primary's fault. */
   abandon(): void {
     this.#waits = [];

@@ -139,6 +139,13 @@ export const PRIME_BUGS: readonly PlantedBug[] = plant("prime", 4, {
     find: "if (this.#repair.isDisputed(this.#own.start)) this.#own.restart();",
     test: [CLUSTER_TEST, "prime 8: a replica that has lost its disk"],
   },
+  "prime-withdrawn-report": {
+    title: "waits for the proposal of a report that its signer has taken back",
+    source: "prime.md 6",
+    file: `${FOLDER}/lateness.ts`,
+    find: "this.#turnaround.limit(summaries.eligible);",
+    test: [CLUSTER_TEST, "prime 6: a report that its signer takes back"],
+  },
   "prime-used-window": {
     title: "takes checkpoints by slots alone: a coordinator that has used up its window waits for ever",
     source: "prime.md 8",
