@@ -71,6 +71,24 @@ test.each([
   }
 });
 
+test("a replica that asks for an earlier view does not pass a view that decides", () => {
+  const protocol = pbft({ authentication: "mac" });
+  const cluster = new AgreementCluster(protocol, { faults: FaultModel.byzantine(4), window: 16 });
+  cluster.drop(({ from, to }) => from === 3 || to === 3);
+  suspect(cluster, 1, 3);
+  suspect(cluster, 2, 0, 1, 2);
+  cluster.run(SECOND / 5);
+  propose(cluster, 2, "a");
+  cluster.run(SECOND / 5);
+  cluster.heal();
+  cluster.drop(({ message }) => message instanceof PbftNewView);
+  cluster.run(20 * SECOND);
+  cluster.heal();
+  cluster.run(60 * SECOND);
+  const { view, active } = cluster.agreement(3);
+  assert.deepEqual({ view, active }, { view: 2, active: true });
+});
+
 // Copies for all would grow with the cube of n, and fill thin links until the next view times out too.
 test("after a timeout, the ViewChanges of others go only to replicas that have sent none", () => {
   const cluster = hybster();

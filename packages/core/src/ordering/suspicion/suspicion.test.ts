@@ -573,3 +573,16 @@ test("a coordinator that has left its own view complains anew after each decisio
   stage.pass(2);
   expect(stage.said.at(-1)).toMatchObject({ view: 0, decided: 1 });
 });
+
+test("a replica joins a complaint of its view once, even after the complaint has expired", () => {
+  const stage = new Stage();
+  expect(stage.watch.joinComplaints()).toBe(false);
+  stage.watch.receive(
+    new Complaint({ instance: 0, view: 0, decided: 0, signer: 1, signature: Uint8Array.of(1) }),
+  );
+  stage.pass(100);
+  expect(stage.watch.account.complainers).toEqual([]);
+  expect([stage.watch.joinComplaints(), stage.watch.joinComplaints()]).toEqual([true, false]);
+  stage.pass(100);
+  expect(stage.watch.account.complainers).toEqual([0]);
+});

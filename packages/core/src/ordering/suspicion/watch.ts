@@ -50,6 +50,8 @@ export class Watch {
   #awaitedSlot = 0;
   /** The latest view whose primary was seen to violate the protocol; -1 if none. */
   #accusedView: View = -1;
+  /** The latest view in which a replica complained, even if the complaint has expired; -1 if none. */
+  #disputedView: View = -1;
   /** The view that {@link complainOnce} reported as slow, for the next tick; -1 if there is none. */
   #slowView: View = -1;
   /**
@@ -203,11 +205,11 @@ export class Watch {
     this.#context.arm();
   }
 
-  /** Complains until the view ends, if only peers complain so far. Returns whether that is the case. */
+  /** Complains until the view ends if anybody has complained in it. Returns whether this call began that. */
   joinComplaints(): boolean {
-    const { complainers } = this.account;
-    if (complainers.length === 0 || complainers.includes(this.#context.self)) return false;
-    this.accuse(this.#options.agreement.view);
+    const { view } = this.#options.agreement;
+    if (this.#disputedView !== view || this.#accusedView >= view) return false;
+    this.accuse(view);
     return true;
   }
 
@@ -235,6 +237,7 @@ export class Watch {
   receive(complaint: Complaint): void {
     const { agreement, period } = this.#options;
     if (complaint.view < agreement.view || agreement.decided - complaint.decided > period) return;
+    this.#disputedView = agreement.view;
     this.#complaints.store(complaint, this.#complaintLifetime);
     this.#leaveIfEnoughComplain();
     this.#context.arm();

@@ -131,7 +131,7 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     title: "does not show its view change to a peer that asks for an earlier view",
     source: "a real bug of this program; pbft.md 11",
     file: CHANGER,
-    find: " else if (isRepeated) context.port.send(from, own);",
+    find: " else if (isRepeated && decided <= standing.maximum) context.port.send(from, own);",
     test: [OWN_NEW_VIEW, "11: a peer that asks for an earlier view"],
   },
   "pbft-restart-forgets-slots": {
@@ -140,6 +140,13 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     file: `${SHARED}/untrusted-instance.ts`,
     find: "this.#instance.known = Math.max(this.#instance.known, seq);",
     test: [VIEW_CHANGE_MOMENTS, "a restarted replica still knows the open slots"],
+  },
+  "pbft-late-passes-view": {
+    title: "starts the timer of a late peer although the view decides",
+    source: "pbft.md 11",
+    file: CHANGER,
+    find: " && decided <= standing.maximum",
+    test: [VIEW_CHANGE_MOMENTS, "a replica that asks for an earlier view does not pass"],
   },
   "pbft-late-unsigned": {
     title: "never signs its view change once it has entered the view",

@@ -138,14 +138,14 @@ export class ViewChanger<C extends Change> {
    */
   #answerLate(from: ReplicaId, view: View): void {
     const isRepeated = this.#help.answerLate(from, view);
-    const [own, { active, context }] = [this.#ownChange, this.#instance];
+    const [own, { active, context, decided, standing }] = [this.#ownChange, this.#instance];
     if (own === null || !active) return;
     if (this.#isDraft) {
       if (isRepeated) this.#sign(own);
     } else if (own.view === view) {
       // If the peer has entered the view by now, a plain view change would be answered in turn, without end.
       context.port.send(from, this.#rules.forward(own));
-    } else if (isRepeated) context.port.send(from, own);
+    } else if (isRepeated && decided <= standing.maximum) context.port.send(from, own);
   }
 
   onAck(from: ReplicaId, ack: PbftViewChangeAck): void {
