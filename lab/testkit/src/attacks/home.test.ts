@@ -32,11 +32,11 @@ function bereave(cluster: Cluster): void {
   cluster.run(3 * SECOND);
 }
 
-/** R2 gives one replica the complaints of R1 and R2 about a view of D-instance 0. */
-function relayComplaints(cluster: Cluster, view: number, to: number): void {
+/** R2 gives one replica its own complaint and another replica's about a view of D-instance 0. */
+function relayComplaints(cluster: Cluster, view: number, to: number, other = 1): void {
   const { trust, network } = cluster.world;
   const about = { instance: 0, view, decided: 0 };
-  for (const signer of [1, 2]) {
+  for (const signer of [other, 2]) {
     const result = trust.certify(signer, trust.createSubsystem(signer), complaintClaim(about));
     assert(result.type === "certified");
     const content = new Complaint({ ...about, signer, signature: result.certificate });
@@ -75,6 +75,25 @@ test.each([
   for (const replica of running) cluster.restart(replica);
   cluster.run(120 * SECOND);
   for (const replica of running)
+    expect(instanceAt(cluster, replica, 0)).toMatchObject({ primary: 0, active: true });
+});
+
+// The complaints skipped R1, which was cut off. The home now skips R2 too, and so names view 2.
+test.each([
+  { name: "destiny", n: 3, complainer: 0 },
+  { name: "dqpbft", n: 4, complainer: 3 },
+])("8: a home returns that is alone and more than f views ahead: $name", ({ name, n, complainer }) => {
+  const cluster = Cluster.of(name, { n, seed: 1, parameters: { statusPeriod: SECOND } });
+  cluster.crash(2);
+  cluster.run(4 * SECOND);
+  cluster.drop(({ from, message }) => from === 0 && message.kind === MessageKind.Complaint);
+  relayComplaints(cluster, 1, 0, complainer);
+  expect(instanceAt(cluster, 0, 0)).toMatchObject({ view: 2, active: false });
+  expect(viewsOf(cluster, 0, cluster.others(0, 2))).toEqual([0]);
+
+  cluster.release();
+  cluster.run(120 * SECOND);
+  for (const replica of cluster.others(2))
     expect(instanceAt(cluster, replica, 0)).toMatchObject({ primary: 0, active: true });
 });
 
