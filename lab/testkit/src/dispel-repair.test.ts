@@ -170,3 +170,21 @@ describe("dispel, when a peer asks about an epoch that has ended", () => {
     expect(question(cluster, 12, 1)).toBe(0);
   });
 });
+
+test("dispel, 8: a repetition holds no vote that the log lacks", () => {
+  const cluster = start(4);
+  const { disk } = cluster.world.host(0);
+  const votesIn = (message: unknown): readonly DispelVote[] =>
+    message instanceof DispelVotes ? message.votes : [];
+  cluster.drop(({ from }) => from === 3);
+  cluster.submit(0, "a");
+  cluster.run(TICK / 2);
+  // The tick that gives up on the last batch also repeats the votes.
+  disk.stall();
+  cluster.run(2 * SECOND);
+  cluster.crash(0);
+  const logged = [...disk.records()].flatMap(({ message }) => votesIn(message));
+  const sent = cluster.sent.flatMap(({ from, message }) => (from === 0 ? votesIn(message) : []));
+  expect(sent).not.toEqual([]);
+  for (const vote of sent) expect(logged).toContainEqual(vote);
+});

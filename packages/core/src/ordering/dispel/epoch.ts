@@ -111,6 +111,11 @@ export class Epoch {
     return this.#votes;
   }
 
+  /** The votes that {@link takeVotes} has returned or the log has restored. Only these may be repeated. */
+  get loggedVotes(): readonly DispelVote[] {
+    return this.#votes.slice(0, this.#sentVotes);
+  }
+
   get hasUnsentVotes(): boolean {
     return this.#sentVotes < this.#votes.length;
   }

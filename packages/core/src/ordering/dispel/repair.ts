@@ -123,9 +123,9 @@ export class Repair {
   }
 
   /** This replica's votes. They ask for an answer only while it lacks the outcome, so answers cause none. */
-  #votesIn({ seq, votes, outcome }: Epoch): DispelVotes {
+  #votesIn({ seq, loggedVotes, outcome }: Epoch): DispelVotes {
     const decided = this.#options.epochs.durable;
-    return new DispelVotes({ epoch: seq, decided, again: outcome === null, votes: [...votes] });
+    return new DispelVotes({ epoch: seq, decided, again: outcome === null, votes: loggedVotes });
   }
 
   /** Asks a peer for the epoch's certified batches that this replica lacks. */
