@@ -35,6 +35,10 @@ function loseVotes(cluster: Cluster, isLost: (...given: Parameters<Edit>) => boo
   editVotes(cluster, (vote, from, to) => (isLost(vote, from, to) ? [] : [vote]));
 }
 
+function votesIn(message: unknown): readonly DispelVote[] {
+  return message instanceof DispelVotes ? message.votes : [];
+}
+
 function roundOf(vote: DispelVote): number {
   return "round" in vote ? vote.round : 0;
 }
@@ -174,8 +178,6 @@ describe("dispel, when a peer asks about an epoch that has ended", () => {
 test("dispel, 8: a repetition holds no vote that the log lacks", () => {
   const cluster = start(4);
   const { disk } = cluster.world.host(0);
-  const votesIn = (message: unknown): readonly DispelVote[] =>
-    message instanceof DispelVotes ? message.votes : [];
   cluster.drop(({ from }) => from === 3);
   cluster.submit(0, "a");
   cluster.run(TICK / 2);
@@ -187,4 +189,31 @@ test("dispel, 8: a repetition holds no vote that the log lacks", () => {
   const sent = cluster.sent.flatMap(({ from, message }) => (from === 0 ? votesIn(message) : []));
   expect(sent).not.toEqual([]);
   for (const vote of sent) expect(logged).toContainEqual(vote);
+});
+
+test("dispel, 8: an answer holds no outcome that needs a vote which the log lacks", () => {
+  const cluster = start(4);
+  const { disk } = cluster.world.host(0);
+  cluster.drop(({ to, message }) => to === 0 && !(message instanceof DispelBatch));
+  cluster.submit(0, "a");
+  cluster.run(TICK / 2);
+  expect(finished(cluster)).toEqual([1, 2, 3]);
+  cluster.release();
+  cluster.drop(({ to, message }) => to === 0 && message instanceof DispelDecided);
+  const repeat = (peer: ReplicaId): number => {
+    const votes = cluster.sent.flatMap(({ from, to, message }) =>
+      from === peer && to === 3 ? votesIn(message) : [],
+    );
+    const content = new DispelVotes({ epoch: 1, decided: 0, again: true, votes });
+    cluster.world.network.replay({ from: peer, to: 0, instance: 0, content }, 0);
+    cluster.run(TICK / 10);
+    return cluster.sent.filter(({ from, message }) => from === 0 && message instanceof DispelDecided).length;
+  };
+
+  // The votes of the second peer make replica 0 vote, and its own votes complete each quorum.
+  repeat(1);
+  disk.stall();
+  expect(repeat(2)).toBe(0);
+  disk.resume();
+  expect(repeat(2)).toBeGreaterThan(0);
 });

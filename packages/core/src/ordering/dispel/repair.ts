@@ -58,7 +58,8 @@ export class Repair {
     if (epoch.outcome === null) return;
     const { port } = this.#options;
     port.send(to, this.#votesIn(epoch));
-    port.send(to, epoch.outcome);
+    // The outcome may depend on one of this replica's votes that is not logged yet. The peer will ask again.
+    if (!epoch.hasUnsentVotes) port.send(to, epoch.outcome);
     if (!epoch.isSettled) this.#questioned.add(epoch);
   }
 

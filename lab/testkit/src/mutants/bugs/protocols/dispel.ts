@@ -158,4 +158,20 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     replace: "this.#options.epochs.decided;",
     test: [REPAIR_TEST, "5.2: nobody stops voting"],
   },
+  "dispel-repeats-unlogged-votes": {
+    title: "repeats votes that a restart may lose",
+    source: "dispel.md 8",
+    file: `${FOLDER}/epoch.ts`,
+    find: "this.#votes.slice(0, this.#sentVotes)",
+    replace: "[...this.#votes]",
+    test: [REPAIR_TEST, "8: a repetition holds no vote"],
+  },
+  "dispel-answers-unlogged-outcome": {
+    title: "reports an outcome that depends on a vote which a restart may lose",
+    source: "dispel.md 8",
+    file: `${FOLDER}/repair.ts`,
+    find: "if (!epoch.hasUnsentVotes) port.send",
+    replace: "port.send",
+    test: [REPAIR_TEST, "8: an answer holds no outcome"],
+  },
 });
