@@ -168,6 +168,14 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: " && !this.#isBetweenViews(self)",
     test: ["lab/testkit/src/attacks/home.test.ts", "6: a home returns although"],
   },
+  "own-complaint-too-far-ahead": {
+    title: "ignores the complaint of a coordinator that is alone and more than f views ahead",
+    source: "a real bug of this program; dqbft.md 8",
+    file: FAILURE_DETECTOR,
+    find: "configurationOf(view, n) > configurationOf(agreement.view, n)",
+    replace: "view > agreement.view + context.faults.f",
+    test: ["lab/testkit/src/attacks/home.test.ts", "8: a home returns that is alone"],
+  },
   "reinstated-by-one": {
     title: "gives a D-instance back on one replica's word",
     source: "dqbft.md 6; DQBFT 3.2.5",
