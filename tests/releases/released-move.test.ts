@@ -118,10 +118,34 @@ async function beginLoad(directory: string, program: string) {
   };
 }
 
-async function expectMidMove(local: LocalCluster, id: number): Promise<true> {
-  const move = (await local.status(id)).conversions?.find((each) => each.collection === "accounts")?.move;
-  expect(move === undefined ? 1 : move.remaining / move.total).toBeLessThan(0.8);
-  return true;
+type Status = Awaited<ReturnType<LocalCluster["status"]>>;
+
+function isMidMove({ conversions }: Status): boolean {
+  const move = conversions?.find((each) => each.collection === "accounts")?.move;
+  return move !== undefined && move.remaining / move.total < 0.8;
+}
+
+function hasMoved({ epoch, conversions }: Status): boolean {
+  return epoch?.service?.version === "2" && conversions?.length === 0;
+}
+
+/** Waits until one of the replicas has reached a stage of the upgrade. Only the time without progress is limited. */
+async function waitForStage(
+  { cluster, local }: { cluster: MixedCluster; local: LocalCluster },
+  ids: readonly number[],
+  isReached: (status: Status) => boolean,
+): Promise<void> {
+  const seen = new Set<string>();
+  let isOver = false;
+  const expectProgress = async (id: number): Promise<true> => {
+    const status = await local.status(id);
+    const progress = JSON.stringify([id, status.change, status.conversions]);
+    isOver ||= isReached(status);
+    if (!isOver && seen.has(progress)) throw new Error(`no progress since ${progress}`);
+    seen.add(progress);
+    return true;
+  };
+  while (!isOver) await cluster.waitUntil("the upgrade advances", () => Promise.any(ids.map(expectProgress)));
 }
 
 test(
@@ -137,18 +161,12 @@ test(
     await done("upgrade", "--dir", directory);
     const killInMove = async (): Promise<void> => {
       // A replica that lags may execute all steps between two looks at its status.
-      await cluster.waitUntil("a part of the accounts has moved", () =>
-        Promise.any(IDS.map((id) => expectMidMove(local, id))),
-      );
+      await waitForStage({ cluster, local }, IDS, isMidMove);
       await Promise.all(IDS.map((id) => cluster.stopReplica(id, "SIGKILL")));
       await start(IDS);
     };
     await Promise.all([done("upgrade", "--dir", directory, "--program", program), killInMove()]);
-    await cluster.waitUntil("the move has ended", async () =>
-      (await Promise.all(IDS.map((id) => local.status(id)))).every(
-        ({ conversions }) => conversions?.length === 0,
-      ),
-    );
+    for (const id of IDS) await waitForStage({ cluster, local }, [id], hasMoved);
     if (IS_FULL_RUN) await followAndAudit(directory, "--program", program);
 
     // An export takes a checkpoint, so the wiped replica can fetch the ordered tree.
