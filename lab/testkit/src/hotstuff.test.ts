@@ -1,4 +1,4 @@
-import { HotStuffBlock, HotStuffKind } from "@destiny/core/ordering/hotstuff/messages";
+import { HotStuffBlock, HotStuffKind, HotStuffTimeout } from "@destiny/core/ordering/hotstuff/messages";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { describe, expect, test } from "vitest";
 import { expectCatchUp, expectClientMoves, expectOneOrder, serve } from "./all-coordinators.ts";
@@ -13,6 +13,39 @@ function start(n: number): Cluster {
 
 function isBlock(message: Message): message is HotStuffBlock {
   return message instanceof HotStuffBlock;
+}
+
+function isTimeout(message: Message, view: number): boolean {
+  return message instanceof HotStuffTimeout && message.view === view;
+}
+
+/**
+ * The leader of view 1 is `down`. Only the replicas `ahead` get a quorum's time-outs, and they give up view 2
+ * too. Then the network heals, and some replicas restart.
+ */
+function startApart(roles: { n: number; down: number[]; ahead: number[]; restarted: number[] }): Cluster {
+  const { n, down, ahead, restarted } = roles;
+  const cluster = Cluster.of("chained-hotstuff", { n, seed: 1, retryMicros: null });
+  for (const replica of down) cluster.crash(replica);
+  cluster.drop(({ from, to }) => ahead.includes(from) && !ahead.includes(to));
+  cluster.addClient(0).submit([new TextEncoder().encode("before the restart")]);
+  cluster.run(10 * SECOND);
+  const secondTimeouts = cluster.sent.filter(({ message }) => isTimeout(message, 2));
+  expect(new Set(secondTimeouts.map(({ from }) => from))).toEqual(new Set(ahead));
+  for (const replica of restarted) cluster.crash(replica);
+  cluster.release();
+  for (const replica of restarted) cluster.restart(replica);
+  return cluster;
+}
+
+/** Submits a command whose first wish is lost, and expects an answer. */
+function expectAnswer(cluster: Cluster, coordinator: number, patience = 120 * SECOND): void {
+  const loss = cluster.drop(({ message }) => message.kind === Wish);
+  const submission = cluster.submit(coordinator, "command");
+  cluster.run(SECOND / 2);
+  loss.lift();
+  cluster.run(patience);
+  expect(submission.answeredAt).not.toBeNull();
 }
 
 describe("chained-hotstuff", () => {
@@ -63,28 +96,28 @@ describe("chained-hotstuff", () => {
   test.each([0, 2, 3])(
     "7: commands commit after a restart has lost the only proof of a view's end, with coordinator %i",
     (coordinator) => {
-      const cluster = Cluster.of("chained-hotstuff", { n: 4, seed: 1, retryMicros: null });
-      const running = [0, 2, 3];
-      // The leader of view 1 is down. Only replica 3 gets a quorum's time-outs, and it gives up view 2 too.
-      cluster.crash(1);
-      cluster.drop(({ from }) => from === 3);
-      cluster.addClient(0).submit([new TextEncoder().encode("lost in the restart")]);
-      cluster.run(10 * SECOND);
-      const lastTimeoutOf = (replica: number) =>
-        cluster.sent.findLast(({ from, message }) => from === replica && message.kind === Timeout)?.message;
-      expect(running.map(lastTimeoutOf)).toMatchObject([{ view: 1 }, { view: 1 }, { view: 2 }]);
-
-      for (const replica of running) cluster.crash(replica);
-      cluster.release();
-      for (const replica of running) cluster.restart(replica);
-      const loss = cluster.drop(({ message }) => message.kind === Wish);
-      const submission = cluster.submit(coordinator, "after the restart");
-      cluster.run(SECOND / 2);
-      loss.lift();
-      cluster.run(120 * SECOND);
-      expect(submission.answeredAt).not.toBeNull();
+      const cluster = startApart({ n: 4, down: [1], ahead: [3], restarted: [0, 2, 3] });
+      expectAnswer(cluster, coordinator);
     },
   );
+
+  test.each([
+    { n: 4, down: [1], ahead: [3] },
+    { n: 7, down: [1, 4], ahead: [5, 6] },
+  ])(
+    "7: of $n replicas, those ahead prove a view's end for peers that keep one time-out each, as 0.7.0 does",
+    ({ n, down, ahead }) => {
+      const cluster = startApart({ n, down, ahead, restarted: ahead });
+      cluster.drop(
+        ({ from, to, message }) => ahead.includes(from) && !ahead.includes(to) && isTimeout(message, 1),
+      );
+      expectAnswer(cluster, 0);
+    },
+  );
+
+  test("6: a lost wish costs one time-out, however far away the coordinator's view is", () => {
+    expectAnswer(Cluster.of("chained-hotstuff", { n: 10, seed: 1, retryMicros: null }), 0, 2 * SECOND);
+  });
 
   test("a client whose coordinator has crashed moves to another one", () => {
     expectClientMoves(start(4));

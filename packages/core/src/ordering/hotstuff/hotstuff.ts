@@ -354,8 +354,7 @@ class HotStuff implements Orderer {
   #onTimeout(from: ReplicaId, timeout: HotStuffTimeout): void {
     this.#onCertificate(timeout.high, from);
     if (timeout.vote !== null) this.#onVote(from, timeout.vote);
-    const { view, end } = this.#pacemaker;
-    this.#demand.onTimeout(timeout.view, Math.max(this.#chain.highView, end?.view ?? 0), view);
+    this.#demand.onTimeout(timeout.view, this.#pacemaker.provenView, this.#pacemaker.view);
     if (this.#pacemaker.onTimeout(from, timeout)) this.#sync.sendNewest(from);
   }
 

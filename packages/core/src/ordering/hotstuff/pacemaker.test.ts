@@ -58,18 +58,41 @@ test("7: a replica joins f + 1 others that have given up a later view, and no fe
   expect(pacemaker.view).toBe(5);
 });
 
-test("7: without a proof, a replica leaves a view only a whole time-out after a quorum has given it up", () => {
-  const { pacemaker } = setUp();
-  const viewsAfter = (expiries: number): number[] =>
-    Array.from({ length: expiries }, () => {
-      pacemaker.onTimer();
-      return pacemaker.view;
-    });
-  pacemaker.onTimeout(0, timeoutOf(1));
-  pacemaker.onTimeout(1, timeoutOf(1_000_000));
-  expect(viewsAfter(3)).toEqual([1, 1, 1]);
-  pacemaker.onTimeout(2, timeoutOf(1));
-  expect(viewsAfter(5)).toEqual([1, 2, 2, 2, 2]);
+test.each([
+  { isProven: false, shares: 2 },
+  { isProven: true, shares: 1 },
+])(
+  "7: a time-out has $shares shares signed if the previous view's proof is $isProven",
+  ({ isProven, shares }) => {
+    const { pacemaker, effects } = setUp();
+    pacemaker.recover(5);
+    if (isProven) pacemaker.onEnd({ view: 4, aggregate: NOTHING });
+    pacemaker.onTimer();
+    expect(effects.filter((effect) => effect.type === "certify")).toHaveLength(shares);
+  },
+);
+
+test.each([
+  { views: [4, 5], counts: true },
+  { views: [5, 4], counts: true },
+  { views: [3, 5, 4, 3], counts: true },
+  { views: [4, 5, 6, 4], counts: false },
+])(
+  "9: after a peer's time-outs for views $views, its share for view 4 counts: $counts",
+  ({ views, counts }) => {
+    const { pacemaker, effects } = setUp();
+    pacemaker.recover(5);
+    for (const view of views) pacemaker.onTimeout(1, timeoutOf(view));
+    for (const replica of [2, 2, 3]) pacemaker.onTimeout(replica, timeoutOf(4));
+    expect(effects.filter((effect) => effect.type === "combine")).toHaveLength(counts ? 1 : 0);
+  },
+);
+
+test("9: the shares of one view at a time are combined", () => {
+  const { pacemaker, effects } = setUp();
+  pacemaker.recover(5);
+  for (const view of [4, 5]) for (const replica of [1, 2, 3]) pacemaker.onTimeout(replica, timeoutOf(view));
+  expect(effects.filter((effect) => effect.type === "combine")).toHaveLength(1);
 });
 
 test("7: the time doubles with each view that fails, halves with each that does not, and starts anew with a commit", () => {

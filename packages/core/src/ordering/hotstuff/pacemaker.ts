@@ -45,12 +45,12 @@ export class Pacemaker {
   #viewEnd: ViewEnd | null = null;
   /** The newest time-out message of each replica, including this one. */
   readonly #timeouts = new Map<ReplicaId, HotStuffTimeout>();
+  /** The second newest time-out message of each replica, whose share a proof may still need. */
+  readonly #earlierTimeouts = new Map<ReplicaId, HotStuffTimeout>();
   /** The last view in which this replica timed out. */
   #timedOutView: View = 0;
-  /** The view whose time-out shares are being combined; 0 if there is none. */
-  #combiningView: View = 0;
-  /** The last view that a quorum had given up, with no proof of its end, when the timer expired. */
-  #abandonedView: View = 0;
+  /** Shares are combined for one view at a time, so that invalid shares cannot make such jobs pile up. */
+  #isCombining = false;
   #failedViews = 0;
   #isTimerSet = false;
   /** Whether the timer was set for a leader that is down. */
@@ -70,6 +70,11 @@ export class Pacemaker {
     return this.#viewEnd;
   }
 
+  /** The last view whose end this replica can prove, by a quorum certificate or a quorum's time-outs. */
+  get provenView(): View {
+    return Math.max(this.#options.known().high?.view ?? 0, this.#viewEnd?.view ?? 0);
+  }
+
   /**
    * Whether the previous view timed out and a quorum's time-out messages, with their highest certificates,
    * have arrived. A leader that proposes earlier may omit a block on which correct replicas are locked
@@ -78,7 +83,7 @@ export class Pacemaker {
   get hasTimeoutQuorum(): boolean {
     const ended = this.#view - 1;
     if (this.#viewEnd?.view !== ended) return false;
-    return this.#hasQuorumGivenUp(ended);
+    return this.#countTimeouts((view) => view >= ended) >= this.#options.faults.quorum;
   }
 
   /** Starts or cancels the view timer, which runs only while this replica is `waiting` for progress. */
@@ -127,16 +132,9 @@ export class Pacemaker {
     return true;
   }
 
-  /**
-   * Handles expiry of the view timer: this replica gives up the current view. If a quorum did so a whole
-   * time-out ago, the proof may be lost for good, and this replica gives up the next view (hotstuff.md 7).
-   */
+  /** Handles expiry of the view timer: this replica gives up the current view. */
   onTimer(): void {
     this.#isTimerSet = false;
-    if (this.#abandonedView === this.#view) {
-      this.#enter(this.#view + 1);
-      this.#failedViews += 1;
-    } else if (this.#hasQuorumGivenUp(this.#view)) this.#abandonedView = this.#view;
     this.#timeOut();
   }
 
@@ -145,10 +143,9 @@ export class Pacemaker {
    * the sender is in an older view.
    */
   onTimeout(from: ReplicaId, timeout: HotStuffTimeout): boolean {
-    if (timeout.view <= (this.#timeouts.get(from)?.view ?? 0)) return timeout.view < this.#view;
-    this.#timeouts.set(from, timeout);
+    if (!this.#keep(from, timeout)) return timeout.view < this.#view;
     if (timeout.view > this.#timedOutView) this.#joinTimeouts();
-    this.#combineTimeouts(timeout.view);
+    this.#combineTimeouts();
     return timeout.view < this.#view;
   }
 
@@ -169,6 +166,16 @@ export class Pacemaker {
     return true;
   }
 
+  /** Keeps the two newest time-outs of each replica, and returns whether `timeout` was added. */
+  #keep(from: ReplicaId, timeout: HotStuffTimeout): boolean {
+    const newest = this.#timeouts.get(from);
+    const earlierView = this.#earlierTimeouts.get(from)?.view ?? 0;
+    if (timeout.view === newest?.view || timeout.view <= earlierView) return false;
+    if (newest !== undefined) this.#earlierTimeouts.set(from, timeout.view < newest.view ? timeout : newest);
+    if (timeout.view > (newest?.view ?? 0)) this.#timeouts.set(from, timeout);
+    return true;
+  }
+
   /**
    * If f + 1 replicas, and so a correct one, have timed out in the current view or a later one, moves to the
    * highest such view and times out there too.
@@ -186,45 +193,63 @@ export class Pacemaker {
     this.#timeOut();
   }
 
+  /**
+   * Gives up the current view, and the previous view too if this replica cannot prove its end. A restart may
+   * have lost the only proof, and a new proof may need this replica's share (hotstuff.md 7).
+   */
   #timeOut(): void {
-    const { self, instance, jobs, port, onOwnTimeout, known } = this.#options;
     const view = this.#view;
     this.#timedOutView = view;
-    onOwnTimeout(view);
+    this.#options.onOwnTimeout(view);
+    if (this.provenView < view - 1) this.#sendTimeout(view - 1);
+    this.#sendTimeout(view);
+  }
+
+  #sendTimeout(view: View): void {
+    const { self, instance, jobs, port, known } = this.#options;
+    const current = this.#view;
     jobs.certify(timeoutClaim(instance, view), (result) => {
-      if (result.type !== "certified" || view < this.#view) return;
+      if (result.type !== "certified" || current < this.#view) return;
       const timeout = new HotStuffTimeout({ view, ...known(), share: result.share });
       port.broadcast(timeout);
       this.onTimeout(self, timeout);
     });
   }
 
-  #combineTimeouts(view: View): void {
-    const { instance, faults, jobs } = this.#options;
-    if (view < this.#view || this.#combiningView === view) return;
-    if (this.#countTimeouts((each) => each === view) < faults.quorum) return;
-    this.#combiningView = view;
-    const shares = [...this.#timeouts]
+  /** Makes the missing proof for the current view, or else for the previous view, from a quorum's shares. */
+  #combineTimeouts(): void {
+    if (this.#isCombining) return;
+    const { instance, jobs } = this.#options;
+    const view = [this.#view, this.#view - 1].find((each) => each > this.provenView && this.#hasShares(each));
+    if (view === undefined) return;
+    this.#isCombining = true;
+    const shares = [...this.#timeouts, ...this.#earlierTimeouts]
       .filter(([, timeout]) => timeout.view === view)
       .map(([signer, { share }]) => ({ signer, share }))
       .sort((a, b) => a.signer - b.signer);
     const release = (culprits: readonly ReplicaId[]): void => {
-      this.#combiningView = 0;
-      for (const culprit of culprits) this.#timeouts.delete(culprit);
+      for (const culprit of culprits) {
+        this.#timeouts.delete(culprit);
+        this.#earlierTimeouts.delete(culprit);
+      }
     };
     jobs.combineFrom({ release }, timeoutClaim(instance, view), shares, (aggregate) => {
+      this.#isCombining = false;
       if (aggregate !== null) this.onEnd({ view, aggregate });
-      else this.#combineTimeouts(view);
+      this.#combineTimeouts();
     });
   }
 
-  #hasQuorumGivenUp(view: View): boolean {
-    return this.#countTimeouts((each) => each >= view) >= this.#options.faults.quorum;
+  /** Whether this replica holds a quorum's time-outs for exactly this view. */
+  #hasShares(view: View): boolean {
+    const isFor = (each: View): boolean => each === view;
+    const count = this.#countTimeouts(isFor) + this.#countTimeouts(isFor, this.#earlierTimeouts);
+    return count >= this.#options.faults.quorum;
   }
 
-  #countTimeouts(matches: (view: View) => boolean): number {
+  #countTimeouts(matches: (view: View) => boolean, timeouts = this.#timeouts): number {
     let count = 0;
-    for (const { view } of this.#timeouts.values()) if (matches(view)) count += 1;
+    for (const { view } of timeouts.values()) if (matches(view)) count += 1;
     return count;
   }
 }
