@@ -16,15 +16,17 @@ function setUp(
 ): {
   readonly pacemaker: Pacemaker;
   readonly effects: Effect[];
+  readonly jobs: Jobs;
 } {
   const effects: Effect[] = [];
   const port = new Port({ push: (effect) => void effects.push(effect) }, 0);
+  const jobs = new Jobs(port);
   const pacemaker = new Pacemaker({
     self: 0,
     instance: 0,
     faults: FaultModel.byzantine(4),
     port,
-    jobs: new Jobs(port),
+    jobs,
     unheard: new Set(unheard),
     transit,
     timer: 1,
@@ -33,7 +35,7 @@ function setUp(
     known: () => ({ high: null, vote: null }),
     onViewTimedOut: () => {},
   });
-  return { pacemaker, effects };
+  return { pacemaker, effects, jobs };
 }
 
 function timeoutOf(view: number): HotStuffTimeout {
@@ -58,19 +60,18 @@ test("7: a replica joins f + 1 others that have given up a later view, and no fe
   expect(pacemaker.view).toBe(5);
 });
 
-test.each([
-  { isProven: false, shares: 2 },
-  { isProven: true, shares: 1 },
-])(
-  "7: a time-out has $shares shares signed if the previous view's proof is $isProven",
-  ({ isProven, shares }) => {
-    const { pacemaker, effects } = setUp();
-    pacemaker.recover(5);
-    if (isProven) pacemaker.onEnd({ view: 4, aggregate: NOTHING });
+test("7: a replica gives up the previous view too, until it can prove that view's end", () => {
+  const { pacemaker, effects } = setUp();
+  const sharesOfTimeout = (): number => {
+    effects.length = 0;
     pacemaker.onTimer();
-    expect(effects.filter((effect) => effect.type === "certify")).toHaveLength(shares);
-  },
-);
+    return effects.filter((effect) => effect.type === "certify").length;
+  };
+  pacemaker.recover(5);
+  expect(sharesOfTimeout()).toBe(2);
+  pacemaker.onEnd({ view: 4, aggregate: NOTHING });
+  expect(sharesOfTimeout()).toBe(1);
+});
 
 test.each([
   { views: [4, 5], counts: true },
@@ -93,6 +94,20 @@ test("9: the shares of one view at a time are combined", () => {
   pacemaker.recover(5);
   for (const view of [4, 5]) for (const replica of [1, 2, 3]) pacemaker.onTimeout(replica, timeoutOf(view));
   expect(effects.filter((effect) => effect.type === "combine")).toHaveLength(1);
+});
+
+test("7: after an invalid share, the shares that arrived meanwhile are combined without it", () => {
+  const { pacemaker, effects, jobs } = setUp();
+  const combinations = () => effects.filter((effect) => effect.type === "combine");
+  pacemaker.recover(5);
+  pacemaker.onTimeout(1, timeoutOf(5));
+  for (const replica of [1, 2, 3, 0]) pacemaker.onTimeout(replica, timeoutOf(4));
+  for (const { job } of combinations())
+    jobs.complete(job.ticket, { type: "combined", aggregate: null, culprits: [1] });
+  expect(combinations().map(({ shares }) => shares.map(({ signer }) => signer))).toEqual([
+    [1, 2, 3],
+    [0, 2, 3],
+  ]);
 });
 
 test("7: the time doubles with each view that fails, halves with each that does not, and starts anew with a commit", () => {

@@ -45,7 +45,7 @@ export class Pacemaker {
   #viewEnd: ViewEnd | null = null;
   /** The newest time-out message of each replica, including this one. */
   readonly #timeouts = new Map<ReplicaId, HotStuffTimeout>();
-  /** The second newest time-out message of each replica, whose share a proof may still need. */
+  /** Each replica's time-out message for its second highest view, whose share a proof may still need. */
   readonly #earlierTimeouts = new Map<ReplicaId, HotStuffTimeout>();
   /** The last view in which this replica timed out. */
   #timedOutView: View = 0;
@@ -166,7 +166,7 @@ export class Pacemaker {
     return true;
   }
 
-  /** Keeps the two newest time-outs of each replica, and returns whether `timeout` was added. */
+  /** Keeps the time-outs of each replica's two highest views, and returns whether `timeout` was added. */
   #keep(from: ReplicaId, timeout: HotStuffTimeout): boolean {
     const newest = this.#timeouts.get(from);
     const earlierView = this.#earlierTimeouts.get(from)?.view ?? 0;
