@@ -113,3 +113,15 @@ test("blocks that were left out are forgotten before they are as many as the oth
   expect(chain.size).toBeLessThanOrEqual(257);
   expect(chain.includes(second)).toBe(true);
 });
+
+test("hotstuff.md 8: logged blocks up to the root are served until they are pruned", () => {
+  const chain = new Chain();
+  const first = blockOn(null, 1);
+  const second = blockOn(first, 2);
+  const served = () => [first, second].map((block) => chain.contentsOf(block.digest));
+  chain.restart(second);
+  for (const block of [first, second]) chain.keepBelowRoot(block);
+  expect(served()).toEqual([first, second]);
+  chain.prune(2);
+  expect(served()).toEqual([undefined, second]);
+});

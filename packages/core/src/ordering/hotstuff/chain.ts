@@ -48,6 +48,8 @@ export const GENESIS: BlockPosition = { view: 0, seq: 0, digest: GENESIS_BLOCK }
  */
 export class Chain {
   readonly #blocks = new Map<Digest, ChainedBlock>();
+  /** Logged blocks at or below the checkpoint that a restart has made the root. Only peers need them. */
+  readonly #belowRoot = new Map<Digest, HotStuffBlock>();
   /** Blocks below this height are pruned. A peer that lacks them needs a state transfer. */
   #lowestHeight: SequenceNumber = 0;
   /** Number of blocks above which abandoned forks are pruned. */
@@ -106,6 +108,16 @@ export class Chain {
     return this.#blocks.get(digest);
   }
 
+  /** The contents of a block that a peer asks for; undefined if this replica does not have them. */
+  contentsOf(digest: Digest): HotStuffBlock | undefined {
+    return this.#blocks.get(digest)?.block ?? this.#belowRoot.get(digest);
+  }
+
+  /** Keeps a logged block at or below the root until it is pruned. */
+  keepBelowRoot(block: HotStuffBlock): void {
+    this.#belowRoot.set(block.digest, block);
+  }
+
   /** Adds a block to the tree. Returns null if its parent is missing. */
   add(block: HotStuffBlock): ChainedBlock | null {
     const known = this.#blocks.get(block.digest);
@@ -146,6 +158,7 @@ export class Chain {
   /** Prunes the blocks below height `low`, and abandoned forks. */
   prune(low: SequenceNumber): void {
     this.#lowestHeight = low;
+    for (const [digest, { seq }] of this.#belowRoot) if (seq < low) this.#belowRoot.delete(digest);
     this.#dropUnneededBlocks();
   }
 

@@ -9,7 +9,7 @@ import {
 } from "../../kernel/ids.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import { Postponement } from "../../kernel/transit-waits.ts";
-import type { Chain, ChainedBlock } from "./chain.ts";
+import type { Chain } from "./chain.ts";
 import { answerWith, type HotStuffBlock, type HotStuffBlocks, HotStuffFetch } from "./messages.ts";
 
 /** While blocks wait for links, a request is put off this many times. */
@@ -108,7 +108,7 @@ export class Fetching {
   /** Answers a fetch request with the requested block and its ancestors above the given height. */
   serve(to: ReplicaId, { digest, above }: HotStuffFetch): void {
     const { chain, port } = this.#options;
-    const answer = answerWith(blockAndAncestors(chain.get(digest) ?? null, above));
+    const answer = answerWith(blockAndAncestors(chain, digest, above));
     if (answer !== null) port.send(to, answer);
   }
 
@@ -130,9 +130,10 @@ export class Fetching {
   }
 }
 
-function* blockAndAncestors(link: ChainedBlock | null, above: SequenceNumber): Iterable<HotStuffBlock> {
-  for (let each = link; each !== null && each.seq > above; each = each.parent) {
-    if (each.block === null) return;
-    yield each.block;
+function* blockAndAncestors(chain: Chain, digest: Digest, above: SequenceNumber): Iterable<HotStuffBlock> {
+  let block = chain.contentsOf(digest);
+  while (block !== undefined && block.seq > above) {
+    yield block;
+    block = chain.contentsOf(block.parent);
   }
 }

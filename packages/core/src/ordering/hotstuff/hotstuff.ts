@@ -132,13 +132,17 @@ class HotStuff implements Orderer {
         this.#orphanHigh = message.high;
       }
     }
-    for (const block of blocks.sort((a, b) => a.seq - b.seq || a.view - b.view)) {
-      const link = this.#addBlock(block);
-      if (link !== null) link.isDurable = true;
-    }
+    for (const block of blocks.sort((a, b) => a.seq - b.seq || a.view - b.view)) this.#recoverBlock(block);
     if (this.#orphanHigh !== null) this.#onCertificate(this.#orphanHigh, this.#context.self);
     this.#voter.resume();
     this.#settle();
+  }
+
+  /** Peers cannot fetch the state of a checkpoint that is not stable, so the blocks up to it are kept too. */
+  #recoverBlock(block: HotStuffBlock): void {
+    if (block.seq > this.#low && block.seq <= this.executed) this.#chain.keepBelowRoot(block);
+    const link = this.#addBlock(block);
+    if (link !== null) link.isDurable = true;
   }
 
   /** Proposes batches. Without one, a leader proposes an empty block if the chain must advance. */
