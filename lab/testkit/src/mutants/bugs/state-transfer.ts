@@ -21,6 +21,15 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "if (newest === null || newest.seq <= executed) return false;",
     replace: "if (newest === null || newest.seq >= 0) return false;",
   },
+  "unstable-state-dropped": {
+    title:
+      "keeps only the newest states that are not stable, although a late proof can make an older one stable",
+    source: "dqbft.md 5",
+    file: `${TRANSFER}/snapshots.ts`,
+    find: "seqs.filter((seq) => seq > stable)",
+    replace: "seqs.filter((seq) => seq > stable).slice(-4)",
+    test: ["lab/testkit/src/faults/unstable-checkpoint.test.ts", "after a late proof"],
+  },
   "page-unchecked": {
     title: "installs pages that it has not compared with their digests",
     source: "S10, installed state = certified state",

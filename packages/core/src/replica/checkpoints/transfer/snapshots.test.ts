@@ -108,7 +108,10 @@ test("the newest stable checkpoint and those that may become stable are kept unt
   expect(stage.save(32)).toEqual([16, 24]);
   expect([8, 16, 24, 32].map((seq) => stage.serves(1, seq))).toEqual([false, true, true, true]);
   for (let seq = 40; seq <= 80; seq += 8) stage.save(seq);
-  expect(stage.save(88).length).toBeLessThanOrEqual(6); // However long none is stable.
+  expect(stage.save(88)).toEqual([16, 24, 32, 40, 48, 56, 64, 72, 80]);
+  stage.stabilise(80);
+  stage.periods(6); // The requests above have pinned a checkpoint.
+  expect(stage.save(96)).toEqual([80, 88]);
 });
 
 test("the one that is being fetched stays for as long as somebody asks for it", () => {

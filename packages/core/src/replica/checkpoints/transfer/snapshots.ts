@@ -25,9 +25,6 @@ const PINNED_PERIODS = 60;
  */
 const BYTES_PER_PERIOD = 1_048_576;
 
-/** Maximum number of earlier checkpoints that are kept on the disk while they are not stable. */
-const UNSTABLE_MAX = 4;
-
 /** A peer's request for a part of a state. */
 export type Request = FetchState | FetchNodes;
 
@@ -160,13 +157,14 @@ export class Snapshots {
   }
 
   /**
-   * The checkpoints to keep: the pinned one, the newest stable one, and later ones that may become stable.
+   * The checkpoints to keep: the pinned one, the newest stable one, and all later ones. Any of the later
+   * ones may become stable through a late proof, and the ordering's window limits their number.
    */
   #worthKeeping(): Set<SequenceNumber> {
     const stable = this.#options.newest()?.seq ?? 0;
     const seqs = [...this.#saved.keys()].sort((a, b) => a - b);
     const covered = seqs.filter((seq) => seq <= stable).slice(-1);
-    const kept = new Set([...covered, ...seqs.filter((seq) => seq > stable).slice(-UNSTABLE_MAX)]);
+    const kept = new Set([...covered, ...seqs.filter((seq) => seq > stable)]);
     if (this.#pin !== null && this.#saved.has(this.#pin.seq)) kept.add(this.#pin.seq);
     return kept;
   }
