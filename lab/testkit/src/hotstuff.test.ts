@@ -1,10 +1,12 @@
 import { HotStuffBlock, HotStuffKind, HotStuffTimeout } from "@destiny/core/ordering/hotstuff/messages";
 import type { Message } from "@destiny/core/wire/peers/messages";
+import { CheckpointSig } from "@destiny/core/wire/peers/progress";
 import { describe, expect, test } from "vitest";
 import { expectCatchUp, expectClientMoves, expectOneOrder, serve } from "./all-coordinators.ts";
 import { Cluster } from "./cluster.ts";
 
 const SECOND = 1_000_000;
+const WINDOW = 8;
 const { Block, Vote, Timeout, Wish, Fetch } = HotStuffKind;
 
 function start(n: number): Cluster {
@@ -46,6 +48,27 @@ function expectAnswer(cluster: Cluster, coordinator: number, patience = 120 * SE
   loss.lift();
   cluster.run(patience);
   expect(submission.answeredAt).not.toBeNull();
+}
+
+/** A cluster with a window of {@link WINDOW} blocks, in which replica 2 is down. */
+function startWithSmallWindow(): Cluster {
+  const parameters = { statusPeriod: SECOND, checkpointPeriod: 4, orderWindow: WINDOW };
+  const cluster = Cluster.of("chained-hotstuff", { n: 4, seed: 1, retryMicros: 2 * SECOND, parameters });
+  cluster.crash(2);
+  return cluster;
+}
+
+function highestBlock(cluster: Cluster): number {
+  return Math.max(0, ...cluster.sent.flatMap(({ message }) => (isBlock(message) ? message.seq : [])));
+}
+
+/** Replica 2 returns and replica 1 stops for good, so that replica 2 must catch up for any progress. */
+function expectProgressWithReturner(cluster: Cluster): void {
+  cluster.crash(1);
+  cluster.release();
+  cluster.restart(2);
+  serve(cluster, [0, 2, 3], "after the return");
+  expect(cluster.executed(2)).toEqual(cluster.executed(0));
 }
 
 describe("chained-hotstuff", () => {
@@ -131,6 +154,30 @@ describe("chained-hotstuff", () => {
     serve(cluster, [0, 1, 2], "two");
     expect(cluster.count(Fetch)).toBeGreaterThan(0);
     expect(cluster.executed(3)).toEqual(cluster.executed(0));
+  });
+
+  test("6: the chain waits while no checkpoint becomes stable, and continues afterwards", () => {
+    const cluster = startWithSmallWindow();
+    cluster.drop(({ message }) => message instanceof CheckpointSig);
+    for (let count = 0; count < 10; count += 1) {
+      cluster.submit(0, `command ${count}`);
+      cluster.run(3 * SECOND);
+    }
+    expect(highestBlock(cluster)).toBeLessThanOrEqual(4 * WINDOW);
+    cluster.sent.length = 0;
+    cluster.run(60 * SECOND);
+    expect(cluster.count(Timeout)).toBe(0);
+    expectProgressWithReturner(cluster);
+  });
+
+  test("8: a long chain without a stable checkpoint is fetched whole", () => {
+    const cluster = startWithSmallWindow();
+    cluster.drop(({ message }) => isBlock(message) && message.view % 4 === 1);
+    const submission = cluster.submit(0, "never in three consecutive views");
+    while (highestBlock(cluster) < 5 * WINDOW && cluster.now < 600 * SECOND) cluster.run(SECOND);
+    expect(highestBlock(cluster)).toBeGreaterThanOrEqual(5 * WINDOW);
+    expect(submission.answeredAt).toBeNull();
+    expectProgressWithReturner(cluster);
   });
 
   test("answered commands survive a crash of all replicas at once", () => {

@@ -26,8 +26,10 @@ export interface FetchingOptions {
   readonly delay: Micros;
   /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
   readonly transit?: Transit | undefined;
-  /** Maximum distance above the last committed block to fetch. Larger gaps need a state transfer. */
+  /** The largest gap that is fetched if a state could be, and the most blocks with commands in one fetch. */
   readonly heightsMax: number;
+  /** Whether a stable checkpoint above the executed blocks is known. */
+  readonly canFetchState: () => boolean;
   /** Called with the fetched blocks, oldest first, once they connect to the local chain. */
   readonly fetched: (blocks: readonly HotStuffBlock[]) => void;
 }
@@ -55,8 +57,7 @@ export class Fetching {
 
   /** Starts fetching a certified block. `from`, the peer that referred to the block, is asked first. */
   want(wanted: WantedBlock, from: ReplicaId): void {
-    const { chain, heightsMax } = this.#options;
-    if (wanted.seq <= chain.committed.seq || wanted.seq > chain.committed.seq + heightsMax) return;
+    if (wanted.seq <= this.#options.chain.committed.seq || this.#isLeftToTransfer(wanted)) return;
     if (this.#target !== null && this.#target.seq >= wanted.seq) return;
     this.#target = wanted;
     this.#blocks = [];
@@ -81,6 +82,11 @@ export class Fetching {
     else if (!this.#waitsForLinks()) this.#askNext();
   }
 
+  #isLeftToTransfer({ seq }: WantedBlock): boolean {
+    const { chain, heightsMax, canFetchState } = this.#options;
+    return seq > chain.committed.seq + heightsMax && canFetchState();
+  }
+
   /** Sets the timer and returns true if the block can still be on its way: certificates overtake blocks. */
   #waitsForLinks(): boolean {
     const { transit, port, timer, delay } = this.#options;
@@ -92,6 +98,8 @@ export class Fetching {
   /** Asks the next peer, after a time-out or an incomplete answer. */
   #askNext(): void {
     if (this.#target === null) return;
+    const withCommands = this.#blocks.filter(({ value }) => value.bytes.length > 0).length;
+    if (withCommands > this.#options.heightsMax || this.#isLeftToTransfer(this.#target)) return this.stop();
     this.#peerIndex += 1;
     this.#ask(this.#peers[this.#peerIndex % this.#peers.length] as ReplicaId);
   }

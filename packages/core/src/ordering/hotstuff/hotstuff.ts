@@ -1,7 +1,6 @@
 import type { Job, JobResult, Watermark } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
-import { proposalWindowOf } from "../../kernel/containers/slot-ring.ts";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import type { Check } from "../../wire/check.ts";
@@ -10,6 +9,7 @@ import { noop } from "../../wire/peers/batch.ts";
 import { type Certificate, type Message, Vote } from "../../wire/peers/messages.ts";
 import type { Status } from "../../wire/peers/progress.ts";
 import type { Value } from "../../wire/value.ts";
+import { isValidWithMoves } from "../batch-gate.ts";
 import type {
   Batches,
   InstanceStatus,
@@ -36,10 +36,11 @@ import {
   leaderOf,
 } from "./messages.ts";
 import { Pacemaker } from "./pacemaker.ts";
-import { isAcceptable, Proposals, WINDOWS_MAX } from "./proposals.ts";
+import { Proposals } from "./proposals.ts";
 import { ChainRules } from "./rulebook.ts";
 import { SyncSender } from "./sync-sender.ts";
 import { Voter } from "./voter.ts";
+import { WINDOWS_MAX, Window } from "./window.ts";
 
 const INSTANCE: InstanceId = 0;
 const [VIEW_TIMER, FETCH_TIMER]: readonly [TimerId, TimerId] = [1, 2];
@@ -70,7 +71,7 @@ class HotStuff implements Orderer {
   readonly #ownBlocks = new Map<Digest, ChainedBlock>();
   /** The last block that is executed. */
   #executed: BlockPosition = GENESIS;
-  #low: SequenceNumber = 0;
+  readonly #window: Window;
   #checkpoint: SequenceNumber = 0;
   #viewChanges = 0;
   /** Whether commands wait for a view that this replica leads. */
@@ -83,6 +84,7 @@ class HotStuff implements Orderer {
     this.#port = new Port(outbox, INSTANCE);
     this.#jobs = new Jobs(this.#port);
     this.#demand = new Demand(n);
+    this.#window = new Window(parameters.orderWindow);
     this.routing = new ReassignmentRouting(context.superior);
     const place = { ...context, n, instance: INSTANCE, port: this.#port, jobs: this.#jobs };
     const chain = this.#chain;
@@ -106,6 +108,7 @@ class HotStuff implements Orderer {
       timer: FETCH_TIMER,
       delay: parameters.pullDelay,
       heightsMax: WINDOWS_MAX * parameters.orderWindow,
+      canFetchState: () => context.superior.behind,
       fetched: (blocks) => {
         for (const block of blocks) this.#addBlock(block);
       },
@@ -120,7 +123,7 @@ class HotStuff implements Orderer {
     if (part !== null) {
       const place = decodePart(part);
       this.#restartAt(place);
-      this.#low = anchor === null ? 0 : Math.min(place.seq, decodePart(anchor.part).seq);
+      this.#window.low = anchor === null ? 0 : Math.min(place.seq, decodePart(anchor.part).seq);
     }
     const blocks: HotStuffBlock[] = [];
     for (const { message } of records) {
@@ -140,7 +143,7 @@ class HotStuff implements Orderer {
 
   /** Peers cannot fetch the state of a checkpoint that is not stable, so the blocks up to it are kept too. */
   #recoverBlock(block: HotStuffBlock): void {
-    if (block.seq > this.#low && block.seq <= this.executed) this.#chain.keepBelowRoot(block);
+    if (block.seq > this.#window.low && block.seq <= this.executed) this.#chain.keepBelowRoot(block);
     const link = this.#addBlock(block);
     if (link !== null) link.isDurable = true;
   }
@@ -205,15 +208,15 @@ class HotStuff implements Orderer {
     const place = decodePart(own ?? anchor.part);
     if (own === null) this.#continueFromTransferredState(place);
     // Keep the blocks since the previous stable checkpoint. Peers further behind need a state transfer.
-    else this.#chain.prune(this.#low);
-    this.#low = place.seq;
+    else this.#chain.prune(this.#window.low);
+    this.#window.low = place.seq;
     return [{ instance: INSTANCE, seq: place.view }];
   }
 
   #continueFromTransferredState(place: BlockPosition): void {
     invariant(place.seq > this.executed, "a transferred state must be newer than this one");
     this.#restartAt(place);
-    this.#low = place.seq;
+    this.#window.low = place.seq;
     this.#fetching.stop();
     this.#settle();
   }
@@ -223,13 +226,12 @@ class HotStuff implements Orderer {
     const primary = leaderOf(view, this.#context.faults.n);
     const account = { viewChanges: this.#viewChanges, reinstatements: 0, complaints: 0, complainers: [] };
     const place = { instance: INSTANCE, view, entered: view, primary, active: true, probation: 0 };
-    return [{ ...place, low: this.#low, decided: this.executed, known: this.#height, ...account }];
+    return [{ ...place, low: this.#window.low, decided: this.executed, known: this.#height, ...account }];
   }
 
   /** Whether this replica may propose a batch now. */
   get #mayPropose(): boolean {
-    const { orderWindow } = this.#context.parameters;
-    return this.#mustLeadView && this.#height < this.#low + proposalWindowOf(orderWindow);
+    return this.#mustLeadView && this.#window.allowsCommandsAfter(this.#height);
   }
 
   get #isIdle(): boolean {
@@ -286,7 +288,8 @@ class HotStuff implements Orderer {
       const link = present(this.#addBlock(block), "the parent must be in the tree");
       if (
         block.view === this.#pacemaker.view &&
-        isAcceptable(block, this.#low, this.#context) &&
+        this.#window.allowsVote(block, this.executed) &&
+        isValidWithMoves(block, this.#context) &&
         this.#voter.allows(link)
       )
         this.#voter.cast(link);
@@ -385,7 +388,7 @@ class HotStuff implements Orderer {
       if (link.block !== null) this.#context.superior.dropped(link.block.value);
     }
     const waiting = !this.#isIdle || this.routing.any || this.#demand.isNeeded(this.#pacemaker.view);
-    this.#pacemaker.pace(waiting || this.#orphanHigh !== null);
+    this.#pacemaker.pace((waiting || this.#orphanHigh !== null) && !this.#window.isFull(this.executed));
     this.#chain.pruneForks();
   }
 }

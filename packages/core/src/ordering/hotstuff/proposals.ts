@@ -1,8 +1,6 @@
 import type { Port } from "../../effects/port.ts";
-import type { ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
+import type { ReplicaId, View } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { isValidWithMoves } from "../batch-gate.ts";
-import type { OrdererContext } from "../orderer.ts";
 import type { Chain } from "./chain.ts";
 import { type HotStuffBlock, leaderOf } from "./messages.ts";
 
@@ -50,19 +48,4 @@ export class Proposals {
       if (hasParent) yield block;
     }
   }
-}
-
-/** Non-empty blocks get no vote if they are more than this many windows above the last stable checkpoint. */
-const WINDOWS_AHEAD = 2;
-/** Maximum number of windows above the last committed block to fetch. Larger gaps need a state transfer. */
-export const WINDOWS_MAX = 4;
-
-/** Whether the block's contents permit a vote; `low` is the height of the last stable checkpoint. */
-export function isAcceptable(
-  block: HotStuffBlock,
-  low: SequenceNumber,
-  { hash, parameters }: Pick<OrdererContext, "hash" | "parameters">,
-): boolean {
-  const hasRoom = block.value.bytes.length === 0 || block.seq <= low + WINDOWS_AHEAD * parameters.orderWindow;
-  return hasRoom && isValidWithMoves(block, { hash, parameters });
 }
