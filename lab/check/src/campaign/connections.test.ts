@@ -33,3 +33,12 @@ test("plans with connections stay within f, and have a line for each decision", 
     expect(decisions.map(describeDecision).join("\n")).not.toMatch(/undefined|NaN|\[object/);
   }
 });
+
+test("plans with applications keep the newest feature level, whose leases the model describes", () => {
+  const seeds = Array.from({ length: 50 }, (_, index) => index + 1);
+  const plans = seeds.map((seed) => planOf({ ...DESTINY, changes: true }, seed));
+  const levels = plans
+    .filter((plan) => plan.applications === true)
+    .map((plan) => plan.parameters.featureLevel);
+  expect(new Set(levels)).toEqual(new Set([undefined]));
+});
