@@ -26,11 +26,20 @@ export class RefusedError extends Error {
   readonly code: RefusalCode;
   /** The replicas that refused; empty if this client refused the request before sending it. */
   readonly replicas: readonly ReplicaId[];
+  /** Whether the request may have executed, or may still execute. If false, it never executes. */
+  readonly mayHaveExecuted: boolean;
 
-  constructor(code: RefusalCode, replicas: readonly ReplicaId[], detail: string = describeRefusal(code)) {
-    super(replicas.length === 0 ? detail : `${detail}, say replicas ${replicas.join(", ")}`);
+  constructor(
+    code: RefusalCode,
+    replicas: readonly ReplicaId[],
+    detail: string = describeRefusal(code),
+    mayHaveExecuted = false,
+  ) {
+    const reason = replicas.length === 0 ? detail : `${detail}, say replicas ${replicas.join(", ")}`;
+    super(mayHaveExecuted ? `${reason}. The request may have executed, or may yet` : reason);
     this.code = code;
     this.replicas = replicas;
+    this.mayHaveExecuted = mayHaveExecuted;
   }
 }
 
@@ -73,7 +82,7 @@ export class UnlistedError extends ConnectError {
 
 /**
  * f + 1 replicas refuse the client's key while a request has no reply. The request may have executed before
- * the key was removed.
+ * the key was removed, or may execute if the key is added again.
  */
 export class RemovedError extends DeadlineError {
   constructor() {

@@ -238,8 +238,8 @@ function describe(error: unknown): Described | undefined {
   if (error instanceof AttachmentError) return [ATTACHMENT_CODES[error.reason], ""];
   if (error instanceof RemovedError) return ["NOT_ADMITTED", "", true];
   if (error instanceof DeadlineError) return describeLate(error);
-  if (error instanceof RefusedError) return describeRefused(error);
-  if (error instanceof UnlistedError) return describeRefused({ code: RefusalCode.NotAdmitted });
+  if (error instanceof RefusedError) return describeRefused(error.code, error.mayHaveExecuted);
+  if (error instanceof UnlistedError) return describeRefused(RefusalCode.NotAdmitted, false);
   if (error instanceof ReadRefusedError) return [READ_CODES.get(error.code) ?? "REFUSED", ""];
   if (error instanceof OperationFailedError) return describeFailed(error);
   if (error instanceof SealedError) return [SEALED_CODES[error.reason], ""];
@@ -262,16 +262,13 @@ function describeFailed({ code }: OperationFailedError): Described {
     : ["SERVICE_FAILED", "", code !== OutcomeCode.ServiceFailed];
 }
 
-/**
- * `Malformed`, `NotAdmitted` and `TooManyClients` hold for the whole epoch. After any other refusal the
- * request might still execute.
- */
-function describeRefused({ code }: Pick<RefusedError, "code">): Described {
+function describeRefused(code: RefusalCode, mayHaveExecuted: boolean): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
-  if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", code !== RefusalCode.TooManyClients];
+  if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", mayHaveExecuted];
   return [
     "NOT_ADMITTED",
     '. Connect with a key that `destiny clients list` shows: { key: "client.key" } is the one that `destiny init` wrote beside client.json',
+    mayHaveExecuted,
   ];
 }
 

@@ -18,6 +18,7 @@ function failing(error: unknown): Connection {
 
 const done = (...bytes: number[]): Connection => answering({ ok: true, result: Uint8Array.from(bytes) });
 const failed = (code: OutcomeCode): Connection => answering({ ok: false, code });
+const refusing = (code: RefusalCode): Connection => failing(errorOfRefusal(code, [0, 1]));
 const put = (db: Connection): Promise<unknown> => db.put("k", "v");
 const unreadable = {
   encoding: "bytes",
@@ -39,11 +40,9 @@ test.each<[string, string, () => Promise<unknown>]>([
   ["a result of another service", "UNKNOWN_OPERATION", () => put(done(7, 7, 7))],
   ["the removal of the key", "NOT_ADMITTED", () => put(failing(new RemovedError()))],
   ["an expired request", "TIMEOUT", () => put(failing(errorOfRefusal(RefusalCode.Expired, [0, 1])))],
-  [
-    "a refusal of a later version",
-    "REFUSED",
-    () => put(failing(new RefusedError(99 as RefusalCode, [0, 1]))),
-  ],
+  ["a refusal of the key of a sent request", "NOT_ADMITTED", () => put(refusing(RefusalCode.NotAdmitted))],
+  ["a refusal by a full table of clients", "REFUSED", () => put(refusing(RefusalCode.TooManyClients))],
+  ["a refusal of a later version", "REFUSED", () => put(refusing(99 as RefusalCode))],
   [
     "an abort with another call's error",
     "OVERLOADED",
@@ -57,6 +56,7 @@ test.each<[string, Connection]>([
   ["a service that threw", failed(OutcomeCode.ServiceFailed)],
   ["an unknown operation", failed(OutcomeCode.Malformed)],
   ["a request that was never sent", failing(new DeadlineError("late", false))],
+  ["a request above a limit", refusing(RefusalCode.Malformed)],
   ["a key that is not admitted", failing(new RefusedError(RefusalCode.NotAdmitted, [0, 1]))],
 ])("mayHaveExecuted is false after %s", async (_, db) => {
   await expect(put(db)).rejects.toMatchObject({ mayHaveExecuted: false });

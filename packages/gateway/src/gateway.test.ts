@@ -3,6 +3,7 @@ import { request as httpRequest, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { ClosedError, DeadlineError, OverloadedError, RefusedError } from "@destiny/client/client-errors";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { errorOfRefusal } from "@destiny/client/session/replies/refusal-error";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { KeyValue, VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
@@ -303,6 +304,9 @@ test.each([
   [new RefusedError(RefusalCode.NotAdmitted, [1, 2]), 403, "not-admitted"],
   [new RefusedError(RefusalCode.Malformed, []), 413, "too-large"],
   [new RefusedError(RefusalCode.Busy, [1]), 503, "busy"],
+  [errorOfRefusal(RefusalCode.NotAdmitted, [1, 2]), 504, "unknown-outcome"],
+  [errorOfRefusal(RefusalCode.TooManyClients, [1, 2]), 504, "unknown-outcome"],
+  [errorOfRefusal(RefusalCode.TooFarAhead, [1, 2]), 504, "unknown-outcome"],
   [new Error("secret particulars"), 500, "internal"],
 ])("%s is answered with %i %s", async (error, status, code) => {
   const backend = Object.assign(new LocalBackend(), { execute: () => Promise.reject(error) });

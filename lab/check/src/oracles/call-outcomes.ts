@@ -70,5 +70,6 @@ export class CallOutcomes {
 /** Whether the error tells the caller that the call has had no effect. */
 function deniesExecution(error: Error | null): boolean {
   if (error instanceof DeadlineError) return !error.sent;
-  return error instanceof RefusedError || error instanceof OverloadedError;
+  if (error instanceof RefusedError) return !error.mayHaveExecuted;
+  return error instanceof OverloadedError;
 }

@@ -91,7 +91,7 @@ test("a client whose key is removed fails its requests at once, and is served ag
   [joiner.admits, b.admits] = [false, false];
   await Promise.all([joiner.serve(0), b.serve(1)]);
   expect(await sent).toBeInstanceOf(RemovedError);
-  const refused = { name: "RefusedError", code: RefusalCode.NotAdmitted };
+  const refused = { name: "RefusedError", code: RefusalCode.NotAdmitted, mayHaveExecuted: false };
   expect(await queued).toMatchObject(refused);
   await expect(client.submit(OPERATION)).rejects.toMatchObject(refused);
 

@@ -108,5 +108,6 @@ describe("below feature level 5", () => {
     const { stage, ticket } = calling(reserving(1));
     refuse(stage, stage.takeRequest(), RefusalCode.TooManyClients);
     expect(stage.error(ticket)).toBeInstanceOf(RefusedError);
+    expect(stage.error(ticket)).toMatchObject({ mayHaveExecuted: false });
   });
 });

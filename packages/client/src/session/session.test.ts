@@ -330,9 +330,14 @@ test("an expired request is never signed again, and its outcome is unknown", () 
   expect(stage.error(ticket)).toMatchObject({ name: "DeadlineError", sent: true });
 });
 
-test.each([RefusalCode.NotAdmitted, RefusalCode.Malformed, RefusalCode.TooManyClients])(
+test.each([
+  [RefusalCode.NotAdmitted, true],
+  [RefusalCode.Malformed, false],
+  [RefusalCode.TooManyClients, true],
+  [RefusalCode.TooFarAhead, true],
+])(
   "refusal %d: one replica's word makes us ask the others, and enough settle it",
-  (code) => {
+  (code, mayHaveExecuted) => {
     const stage = new SessionStage(5);
     stage.begin(0);
     const ticket = stage.submit(1);
@@ -345,7 +350,7 @@ test.each([RefusalCode.NotAdmitted, RefusalCode.Malformed, RefusalCode.TooManyCl
     expect(stage.outcome(ticket)).toBeUndefined();
     refuse(4);
     expect(stage.error(ticket)).toBeInstanceOf(RefusedError);
-    expect(stage.error(ticket)).toMatchObject({ code, replicas: [0, 3, 4] });
+    expect(stage.error(ticket)).toMatchObject({ code, replicas: [0, 3, 4], mayHaveExecuted });
   },
 );
 

@@ -128,6 +128,8 @@ export function toSentence(message: string): string {
 }
 
 function httpErrorOfRefusal(error: RefusedError): HttpError {
+  if (error.mayHaveExecuted)
+    return new HttpError(504, "unknown-outcome", toSentence(error.message), RETRY_HEADERS);
   switch (error.code) {
     case RefusalCode.NotAdmitted:
       return new HttpError(403, "not-admitted", "The cluster does not admit this gateway's key.");

@@ -33,7 +33,7 @@ export class Refusals {
     if (isStale(code) && submission.isClaim) return this.leapOver(submission.timestamp);
     if (this.#neverExecutes(submission, code)) return submissions.skip(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
-    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
+    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing, !submission.isClaim) });
   }
 
   /**

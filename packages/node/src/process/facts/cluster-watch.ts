@@ -50,7 +50,9 @@ export class ClusterWatch {
   /** As {@link facts}, and throws an {@link HttpError} if there are none. */
   readonly service = (): ServiceFacts => {
     if (this.#facts !== undefined) return this.#facts;
-    if (this.#trouble instanceof RefusedError) throw this.#trouble;
+    // The refused request was the gateway's own question. The caller's request was not sent.
+    if (this.#trouble instanceof RefusedError)
+      throw new RefusedError(this.#trouble.code, this.#trouble.replicas);
     const message = `The gateway waits for the cluster, and has executed nothing: ${this.#trouble?.message ?? "no answer yet"}.`;
     throw new HttpError(503, "starting", message, { "Retry-After": "1" });
   };
