@@ -156,17 +156,16 @@ describe("chained-hotstuff", () => {
     expect(cluster.executed(3)).toEqual(cluster.executed(0));
   });
 
-  test("6: the chain waits while no checkpoint becomes stable, and continues afterwards", () => {
+  test("6: restarted replicas far above the stable checkpoint prove their commits by further blocks", () => {
     const cluster = startWithSmallWindow();
     cluster.drop(({ message }) => message instanceof CheckpointSig);
-    for (let count = 0; count < 10; count += 1) {
+    for (let count = 0; count < 40 && highestBlock(cluster) < 5 * WINDOW; count += 1) {
       cluster.submit(0, `command ${count}`);
-      cluster.run(3 * SECOND);
+      cluster.run(SECOND / 2);
     }
-    expect(highestBlock(cluster)).toBeLessThanOrEqual(4 * WINDOW);
-    cluster.sent.length = 0;
-    cluster.run(60 * SECOND);
-    expect(cluster.count(Timeout)).toBe(0);
+    expect(highestBlock(cluster)).toBeGreaterThanOrEqual(5 * WINDOW);
+    for (const replica of [0, 3]) cluster.crash(replica);
+    for (const replica of [0, 3]) cluster.restart(replica);
     expectProgressWithReturner(cluster);
   });
 

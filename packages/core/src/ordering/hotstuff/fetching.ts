@@ -62,6 +62,8 @@ export class Fetching {
     this.#target = wanted;
     this.#blocks = [];
     if (this.#waitsForLinks()) return;
+    // While the chain advances, each new target restarts this timer, and an anchor has time to arrive.
+    if (this.#isFar(wanted)) return this.#options.port.setTimer(this.#options.timer, this.#options.delay);
     // `from` is this replica itself if it formed the certificate or recovered it from the log.
     if (this.#peers.includes(from)) this.#ask(from);
     else this.#askNext();
@@ -82,9 +84,12 @@ export class Fetching {
     else if (!this.#waitsForLinks()) this.#askNext();
   }
 
-  #isLeftToTransfer({ seq }: WantedBlock): boolean {
-    const { chain, heightsMax, canFetchState } = this.#options;
-    return seq > chain.committed.seq + heightsMax && canFetchState();
+  #isFar({ seq }: WantedBlock): boolean {
+    return seq > this.#options.chain.committed.seq + this.#options.heightsMax;
+  }
+
+  #isLeftToTransfer(wanted: WantedBlock): boolean {
+    return this.#isFar(wanted) && this.#options.canFetchState();
   }
 
   /** Sets the timer and returns true if the block can still be on its way: certificates overtake blocks. */

@@ -288,7 +288,7 @@ class HotStuff implements Orderer {
       const link = present(this.#addBlock(block), "the parent must be in the tree");
       if (
         block.view === this.#pacemaker.view &&
-        this.#window.allowsVote(block, this.executed) &&
+        this.#window.allowsVote(block) &&
         isValidWithMoves(block, this.#context) &&
         this.#voter.allows(link)
       )
@@ -388,7 +388,7 @@ class HotStuff implements Orderer {
       if (link.block !== null) this.#context.superior.dropped(link.block.value);
     }
     const waiting = !this.#isIdle || this.routing.any || this.#demand.isNeeded(this.#pacemaker.view);
-    this.#pacemaker.pace((waiting || this.#orphanHigh !== null) && !this.#window.isFull(this.executed));
+    this.#pacemaker.pace(waiting || this.#orphanHigh !== null);
     this.#chain.pruneForks();
   }
 }

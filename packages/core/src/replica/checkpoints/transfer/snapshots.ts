@@ -158,7 +158,7 @@ export class Snapshots {
 
   /**
    * The checkpoints to keep: the pinned one, the newest stable one, and all later ones. Any of the later
-   * ones may become stable through a late proof, and the ordering's window limits their number.
+   * ones may become stable through a late proof (dqbft.md 5).
    */
   #worthKeeping(): Set<SequenceNumber> {
     const stable = this.#options.newest()?.seq ?? 0;
