@@ -156,6 +156,16 @@ describe("chained-hotstuff", () => {
     expect(cluster.executed(3)).toEqual(cluster.executed(0));
   });
 
+  test.each([2, 5])("6: every coordinator is served with an orderWindow of %i", (orderWindow) => {
+    const parameters = { orderWindow, checkpointPeriod: Math.floor(orderWindow / 2) };
+    const cluster = Cluster.of("chained-hotstuff", { n: 4, seed: 1, retryMicros: null, parameters });
+    for (const coordinator of [...cluster.replicas, ...cluster.replicas]) {
+      const submission = cluster.submit(coordinator, `at ${cluster.now}`);
+      cluster.run(2 * SECOND);
+      expect(submission.answeredAt).not.toBeNull();
+    }
+  });
+
   test("6: restarted replicas far above the stable checkpoint prove their commits by further blocks", () => {
     const cluster = startWithSmallWindow();
     cluster.drop(({ message }) => message instanceof CheckpointSig);

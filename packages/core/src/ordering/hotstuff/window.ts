@@ -2,6 +2,8 @@ import { proposalWindowOf } from "../../kernel/containers/slot-ring.ts";
 import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { HotStuffBlock } from "./messages.ts";
 
+/** A smaller window would be full of the blocks that a commit and the proof of a checkpoint take. */
+const SIZE_MIN = 8;
 /** Blocks with commands get no vote if they are more than this many windows above the stable checkpoint. */
 const WINDOWS_WITH_COMMANDS = 2;
 /** A gap of more than this many windows is left to a state transfer, if there is a state to fetch. */
@@ -14,7 +16,7 @@ export class Window {
   readonly #size: number;
 
   constructor(size: number) {
-    this.#size = size;
+    this.#size = Math.max(size, SIZE_MIN);
   }
 
   /** Whether a leader may propose commands on top of the block at this height. */
