@@ -191,6 +191,25 @@ describe.each([3, 4])("jumps of all clocks at feature level %i", (featureLevel) 
     world.run(5 * SECOND);
     expect(Math.abs(Number(textsOf(waiting.results)[0]) - world.wallTime - lasting)).toBeLessThan(7_000);
   });
+
+  test("a jump between the first readings after a start and the end of their round is ignored", () => {
+    const cluster = start("destiny", { parameters: { featureLevel }, retryMicros: SECOND });
+    const { world } = cluster;
+    readTime(cluster, 0);
+    for (const self of [0, 1, 2]) cluster.crash(self);
+    for (const self of [0, 1, 2]) cluster.restart(self);
+    world.run(SECOND);
+    const waiting = cluster.addClient(0).submit(diaryCommands("now b"));
+    // A replica reads its clock as soon as it has deferred the request.
+    world.engine.run(world.engine.now + SECOND, () =>
+      statuses(cluster).every(({ time }) => time.deferred > 0),
+    );
+    expect(waiting.results).toBeNull();
+    setAll(cluster, DAY_MILLIS);
+    world.run(2 * SECOND);
+    readTime(cluster, 1);
+    for (const { time } of statuses(cluster)) expect(time.jumpMillis).toBe(DAY_MILLIS);
+  });
 });
 
 describe("readings", () => {

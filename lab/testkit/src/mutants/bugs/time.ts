@@ -108,6 +108,15 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     applications: true,
     oracle: "S15 agreed time",
   },
+  "time-jump-after-reading-believed": {
+    title:
+      "trusts the clock as it is at the end of the first round, although it has jumped since the reading",
+    source: SOURCE,
+    file: CLOCK_READER,
+    find: "clock.confirm(reading.lead);",
+    replace: "clock.confirm(clock.lead);",
+    test: [CLUSTERS, "a jump between the first readings"],
+  },
   "time-offset-of-one-replica": {
     title:
       "takes the lowest of the agreeing offsets: a faulty replica ends leases early, a little more in each round",

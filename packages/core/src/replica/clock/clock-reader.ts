@@ -137,7 +137,7 @@ export class ClockReader {
    */
   #offset: number | null = null;
   /** The newest reading, until its round has ended. */
-  #lastReading: (CountedReading & { readonly round: number }) | null = null;
+  #lastReading: (CountedReading & { readonly round: number; readonly lead: number | null }) | null = null;
   #aheadMillis = 0;
   #jumpMillis = 0;
   /** The lease time's pauses at the last tick. Those from before the first tick are not reported. */
@@ -278,7 +278,7 @@ export class ClockReader {
     this.#lastReading = null;
     if (Math.abs(reading.clock - lastAgreement.clock) > toleranceMillis) return;
     this.#offset = elapsed.offset + ((this.#offset ?? reading.offset) - reading.offset);
-    clock.confirm();
+    clock.confirm(reading.lead);
   }
 
   /** Milliseconds between two readings. Doubles with each reading of a round. */
@@ -335,7 +335,7 @@ export class ClockReader {
     const givesUp = this.#readingCount > OFFSET_READINGS_MAX && this.#offsetsDifferedRound === round;
     if (this.#offset === null || givesUp || !time.hasElapsedTime) this.#offset = elapsed.offset;
     const offset = this.#offset;
-    this.#lastReading = { round, clock, offset };
+    this.#lastReading = { round, clock, offset, lead: this.#clock?.lead ?? null };
     return { round, clock, elapsed: offset === elapsed.offset ? undefined : withinRange(clock - offset) };
   }
 

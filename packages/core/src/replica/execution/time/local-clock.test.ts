@@ -27,7 +27,7 @@ class Machine {
 function settled(): Machine {
   const machine = new Machine();
   machine.run(0);
-  machine.clock.confirm();
+  machine.clock.confirm(machine.clock.lead);
   return machine;
 }
 

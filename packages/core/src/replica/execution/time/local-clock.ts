@@ -27,7 +27,6 @@ const STEP_MILLIS_MIN = 250;
 export class LocalClock {
   readonly #clock: () => number;
   readonly #monotonic: (() => number) | undefined;
-  /** The lead at the last sample; null before the first. */
   #lead: number | null = null;
   /** The monotonic time of the last step, or of the first sample. */
   #leadSince = 0;
@@ -60,9 +59,17 @@ export class LocalClock {
     return this.#isUsable;
   }
 
-  /** Notes that enough replicas have agreed with this clock. */
-  confirm(): void {
-    this.#trustedLead ??= this.#lead;
+  /** The lead at the last sample; null before the first, and without a monotonic clock. */
+  get lead(): number | null {
+    return this.#lead;
+  }
+
+  /**
+   * Notes that enough replicas have agreed with a reading that was taken at this lead. The clock may have
+   * jumped since, and nobody has agreed with that.
+   */
+  confirm(lead: number | null): void {
+    this.#trustedLead ??= lead;
     this.#unconfirmedSteps = null;
     this.#isUsable = true;
   }
