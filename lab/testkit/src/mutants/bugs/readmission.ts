@@ -19,6 +19,14 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
       "return this.#baseConfiguration >= 0 && this.address.members.configuration >= this.address.members.ownSince;",
     test: [RULES, "a subsystem may not vote before"],
   },
+  "readmission-older-roster-logged": {
+    title: "a restart logs the roster of its checkpoint over a newer one",
+    source: "hybster.md 10.1",
+    file: MEMBERSHIP,
+    find: "if (this.#isStarted) this.#adoptRoster(this.#executedRoster);",
+    replace: "if (this.#isStarted || this.#dirty) this.#adoptRoster(this.#executedRoster);",
+    test: [MEMBERSHIP_TEST, "a restart does not replace the logged roster"],
+  },
   "readmission-base-before": {
     title: "a new identity departs on a base of the configuration before its admission",
     source: "hybster.md 14, re-admission with a base in g",

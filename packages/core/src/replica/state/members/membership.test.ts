@@ -104,3 +104,18 @@ test("the table of a configuration that is not known yet has no digest, and aski
   expect(members.table(1)).not.toBeNull();
   expect(members.table(1)).toBe(unasked.table(1));
 });
+
+test("a restart does not replace the logged roster by the older one of its checkpoint", () => {
+  const { members } = membership();
+  const [older, newer] = [1, 2].map((replica) => {
+    members.admit(admission(replica, 1, identity(6 + replica)), hostKey(replica), 5);
+    return members.page(0);
+  }) as [Uint8Array, Uint8Array];
+  const { members: again, effects } = membership();
+  again.load([older]);
+  again.start();
+  expect(effects.map(({ type }) => type)).toEqual(["configure"]);
+  effects.length = 0;
+  again.load([newer]); // A state transfer.
+  expect(effects.map(({ type }) => type)).toEqual(["persist", "configure"]);
+});

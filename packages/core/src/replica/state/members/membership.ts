@@ -56,6 +56,7 @@ export class Membership implements Members, PagedState {
   /** The newest roster that this replica ever executed. After a restart, `#executedRoster` can be older. */
   #newestRoster: Roster = GENESIS_ROSTER;
   #dirty = true;
+  #isStarted = false;
   readonly #tables = new Map<Configuration, Digest>();
   /** Follows from the newest roster, and changes only with that roster. */
   ownSince: Configuration;
@@ -141,7 +142,7 @@ export class Membership implements Members, PagedState {
     return true;
   }
 
-  /** Restores a roster from this replica's log. */
+  /** Restores a roster from this replica's disk. */
   recover(roster: Roster): void {
     if (roster.configuration > this.configuration) this.#setNewestRoster(roster);
   }
@@ -153,6 +154,7 @@ export class Membership implements Members, PagedState {
 
   /** After a restart, gives the driver the known keys, which it needs to verify the first message. */
   start(): void {
+    this.#isStarted = true;
     if (this.configuration > 0) this.#options.push({ type: "configure", roster: this.#newestRoster });
   }
 
@@ -171,7 +173,9 @@ export class Membership implements Members, PagedState {
     if (page === undefined || pages.length !== 1) throw new DecodeError("a roster of another shape");
     this.#executedRoster = decodeRoster(page);
     this.#dirty = true;
-    this.#adoptRoster(this.#executedRoster);
+    // The log is read after the checkpoint. Persisting the checkpoint's roster would replace a newer one there.
+    if (this.#isStarted) this.#adoptRoster(this.#executedRoster);
+    else this.recover(this.#executedRoster);
   }
 
   /** Adopts a newer roster, and persists it before any message certified in the new configuration is sent. */
