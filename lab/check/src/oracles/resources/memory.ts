@@ -15,7 +15,10 @@ export interface Holdings {
     readonly low: number;
     readonly decided: number;
   }[];
-  /** By the same index: records of its log above the watermark. */
+  /**
+   * By the same index: records of its log above the watermark. Empty while the disk has pending writes, which
+   * may include the new watermarks for the records that are already written.
+   */
   readonly records: readonly number[];
 }
 
