@@ -270,8 +270,9 @@ export class Harness extends ReplicaCluster<Service> {
   holdings(self: ReplicaId): Holdings {
     const { disk, timersRunning } = this.world.host(self);
     const status = this.status(self);
-    const isWriting = disk.durablePosition < disk.barrier();
-    const records = isWriting ? [] : status.instances.map(({ instance }) => disk.recordsAbove(instance));
+    const records = disk.isRetiring
+      ? []
+      : status.instances.map(({ instance }) => disk.recordsAbove(instance));
     return { ...status, timers: timersRunning, records };
   }
 

@@ -45,6 +45,8 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   abstract append(record: LogRecord, isUrgent: boolean): void;
   abstract saveCheckpoint(checkpoint: SavedCheckpoint): void;
   abstract retire(watermarks: readonly Watermark[]): void;
+  /** Whether watermarks wait behind earlier writes. */
+  abstract get isRetiring(): boolean;
   /** Nothing becomes durable until {@link resume}. */
   abstract stall(): void;
   abstract resume(): void;

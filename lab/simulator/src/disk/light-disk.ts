@@ -86,6 +86,10 @@ export class LightDisk extends SimulatedDisk<Log> {
     this.#write({ type: "retire", watermarks });
   }
 
+  get isRetiring(): boolean {
+    return this.#pending.some(({ type }) => type === "retire");
+  }
+
   stall(): void {
     this.#stalled = true;
   }

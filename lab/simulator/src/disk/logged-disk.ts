@@ -62,6 +62,8 @@ export class LoggedDisk extends SimulatedDisk<Log> {
   #base = 0;
   /** Records up to this position of the log are written without delay, although they were not urgent. */
   #wanted = 0;
+  /** The position in the log of the newest watermarks. */
+  #lastRetirement = 0;
   #queue: Queued[] = [];
   /**
    * The kinds of work for which an event is scheduled. A crash replaces the set, and so cancels the events.
@@ -131,8 +133,18 @@ export class LoggedDisk extends SimulatedDisk<Log> {
   }
 
   retire(watermarks: readonly Watermark[]): void {
-    this.#queue.push({ after: null, finish: () => this.#log.retire(watermarks) });
+    const finish = (): void => {
+      this.#log.retire(watermarks);
+      this.#lastRetirement = this.#log.barrier();
+    };
+    this.#queue.push({ after: null, finish });
     this.#proceed();
+  }
+
+  get isRetiring(): boolean {
+    return (
+      this.#queue.some(({ after }) => after === null) || this.#lastRetirement > this.#log.durablePosition
+    );
   }
 
   stall(): void {
@@ -219,6 +231,7 @@ export class LoggedDisk extends SimulatedDisk<Log> {
     this.#log = this.#recovered();
     this.#base = position - this.#log.barrier();
     this.#wanted = 0;
+    this.#lastRetirement = 0;
     this.#queue = [];
     this.#scheduled = new Set();
   }

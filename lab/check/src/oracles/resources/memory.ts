@@ -15,10 +15,7 @@ export interface Holdings {
     readonly low: number;
     readonly decided: number;
   }[];
-  /**
-   * By the same index: records of its log above the watermark. Empty while the disk has pending writes, which
-   * may include the new watermarks for the records that are already written.
-   */
+  /** By the same index: records of its log above the watermark. Empty while new watermarks wait for the disk. */
   readonly records: readonly number[];
 }
 
