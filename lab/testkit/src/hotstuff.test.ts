@@ -7,7 +7,7 @@ import { Cluster } from "./cluster.ts";
 
 const SECOND = 1_000_000;
 const WINDOW = 8;
-const { Block, Vote, Timeout, Wish, Fetch } = HotStuffKind;
+const { Block, Blocks, Vote, Timeout, Wish, Fetch } = HotStuffKind;
 
 function start(n: number): Cluster {
   return Cluster.of("chained-hotstuff", { n, seed: 1, retryMicros: SECOND });
@@ -187,6 +187,23 @@ describe("chained-hotstuff", () => {
     expect(highestBlock(cluster)).toBeGreaterThanOrEqual(5 * WINDOW);
     expect(submission.answeredAt).toBeNull();
     expectProgressWithReturner(cluster);
+  });
+
+  test("8: a long gap is fetched over slow links while the chain grows", () => {
+    const cluster = startWithSmallWindow();
+    cluster.drop(({ from, to, message }) => message instanceof CheckpointSig && (from === 1 || to === 1));
+    let waiting = cluster.submit(0, "first");
+    while (highestBlock(cluster) < 1_000 && cluster.now < 600 * SECOND) {
+      cluster.run(SECOND);
+      if (waiting.answeredAt !== null) waiting = cluster.submit(0, `at ${cluster.now}`);
+    }
+    cluster.restart(2);
+    for (let count = 0; count < 100 && waiting.answeredAt === null; count += 1) {
+      const answers = cluster.hold(({ message }) => message.kind === Blocks);
+      cluster.run(SECOND / 2);
+      answers.lift();
+    }
+    expect(waiting.answeredAt).not.toBeNull();
   });
 
   test("answered commands survive a crash of all replicas at once", () => {

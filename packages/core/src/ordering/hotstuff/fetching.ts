@@ -14,6 +14,8 @@ import { answerWith, type HotStuffBlock, type HotStuffBlocks, HotStuffFetch } fr
 
 /** While blocks wait for links, a request is put off this many times. */
 const POSTPONED_MAX = 20;
+/** A long fetch gives way to a newer target after this many time-outs in a row, or one for each peer. */
+const TIMEOUTS_MAX = 50;
 
 export interface FetchingOptions {
   readonly self: ReplicaId;
@@ -48,6 +50,8 @@ export class Fetching {
   /** The target and its ancestors received so far, newest first. */
   #blocks: HotStuffBlock[] = [];
   #peerIndex = 0;
+  /** Time-outs since the last block was received. */
+  #timeouts = 0;
   readonly #postponement = new Postponement(POSTPONED_MAX);
 
   constructor(options: FetchingOptions) {
@@ -58,7 +62,7 @@ export class Fetching {
   /** Starts fetching a certified block. `from`, the peer that referred to the block, is asked first. */
   want(wanted: WantedBlock, from: ReplicaId): void {
     if (wanted.seq <= this.#options.chain.committed.seq || this.#isLeftToTransfer(wanted)) return;
-    if (this.#target !== null && this.#target.seq >= wanted.seq) return;
+    if (this.#target !== null && (this.#target.seq >= wanted.seq || this.#mustFinish(this.#target))) return;
     this.#target = wanted;
     this.#blocks = [];
     if (this.#waitsForLinks()) return;
@@ -70,9 +74,11 @@ export class Fetching {
   }
 
   onBlocks({ blocks }: HotStuffBlocks): void {
+    if (blocks.length === 0) return;
     for (const block of blocks) {
       if (this.#target === null || block.digest !== this.#nextDigest) return;
       this.#blocks.push(block);
+      this.#timeouts = 0;
       if (this.#options.chain.get(block.parent) !== undefined) return this.#finish();
       if (block.seq <= this.#options.chain.committed.seq + 1) return this.stop();
     }
@@ -80,8 +86,15 @@ export class Fetching {
   }
 
   onTimer(): void {
+    this.#timeouts += 1;
     if (this.#target === null || this.#options.chain.get(this.#target.digest) !== undefined) this.stop();
     else if (!this.#waitsForLinks()) this.#askNext();
+  }
+
+  /** A long fetch that began anew with each certificate would never end while the chain grows. */
+  #mustFinish(target: WantedBlock): boolean {
+    const isMoving = this.#blocks.length > 0 && this.#timeouts < Math.max(TIMEOUTS_MAX, this.#peers.length);
+    return isMoving && this.#isFar(target);
   }
 
   #isFar({ seq }: WantedBlock): boolean {

@@ -107,7 +107,7 @@ class HotStuff implements Orderer {
       chain,
       timer: FETCH_TIMER,
       delay: parameters.pullDelay,
-      heightsMax: WINDOWS_MAX * parameters.orderWindow,
+      heightsMax: WINDOWS_MAX * this.#window.size,
       canFetchState: () => context.superior.behind,
       fetched: (blocks) => {
         for (const block of blocks) this.#addBlock(block);

@@ -13,19 +13,19 @@ export const WINDOWS_MAX = 4;
 export class Window {
   /** Height of the last stable checkpoint. */
   low: SequenceNumber = 0;
-  readonly #size: number;
+  readonly size: number;
 
   constructor(size: number) {
-    this.#size = Math.max(size, SIZE_MIN);
+    this.size = Math.max(size, SIZE_MIN);
   }
 
   /** Whether a leader may propose commands on top of the block at this height. */
   allowsCommandsAfter(height: SequenceNumber): boolean {
-    return height < this.low + proposalWindowOf(this.#size);
+    return height < this.low + proposalWindowOf(this.size);
   }
 
   /** Empty blocks have no limit, as they may be needed to prove a commit to a replica that lags. */
   allowsVote({ seq, value }: HotStuffBlock): boolean {
-    return value.bytes.length === 0 || seq <= this.low + WINDOWS_WITH_COMMANDS * this.#size;
+    return value.bytes.length === 0 || seq <= this.low + WINDOWS_WITH_COMMANDS * this.size;
   }
 }
