@@ -113,8 +113,8 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
       "trusts the clock as it is at the end of the first round, although it has jumped since the reading",
     source: SOURCE,
     file: CLOCK_READER,
-    find: "clock.confirm(reading.lead);",
-    replace: "clock.confirm(clock.lead);",
+    find: "clock.confirm(reading.mark ?? clock.mark);",
+    replace: "clock.confirm(clock.mark);",
     test: [CLUSTERS, "a jump between the first readings"],
   },
   "time-offset-of-one-replica": {

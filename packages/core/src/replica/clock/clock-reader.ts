@@ -8,7 +8,7 @@ import { TIME_TIMER } from "../base/root-timers.ts";
 import { signHostRequest } from "../base/sign-host-request.ts";
 import type { AgreedTime } from "../execution/time/agreed-time.ts";
 import type { CountedReading } from "../execution/time/agreement.ts";
-import { LocalClock, withinRange } from "../execution/time/local-clock.ts";
+import { type ClockMark, LocalClock, withinRange } from "../execution/time/local-clock.ts";
 import type { Rounds } from "../execution/time/rounds.ts";
 import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import type { StateQuota } from "../state/quota/state-quota.ts";
@@ -137,7 +137,8 @@ export class ClockReader {
    */
   #offset: number | null = null;
   /** The newest reading, until its round has ended. */
-  #lastReading: (CountedReading & { readonly round: number; readonly lead: number | null }) | null = null;
+  #lastReading: (CountedReading & { readonly round: number; readonly mark: ClockMark | undefined }) | null =
+    null;
   #aheadMillis = 0;
   #jumpMillis = 0;
   /** The lease time's pauses at the last tick. Those from before the first tick are not reported. */
@@ -278,7 +279,7 @@ export class ClockReader {
     this.#lastReading = null;
     if (Math.abs(reading.clock - lastAgreement.clock) > toleranceMillis) return;
     this.#offset = elapsed.offset + ((this.#offset ?? reading.offset) - reading.offset);
-    clock.confirm(reading.lead);
+    clock.confirm(reading.mark ?? clock.mark);
   }
 
   /** Milliseconds between two readings. Doubles with each reading of a round. */
@@ -335,7 +336,7 @@ export class ClockReader {
     const givesUp = this.#readingCount > OFFSET_READINGS_MAX && this.#offsetsDifferedRound === round;
     if (this.#offset === null || givesUp || !time.hasElapsedTime) this.#offset = elapsed.offset;
     const offset = this.#offset;
-    this.#lastReading = { round, clock, offset, lead: this.#clock?.lead ?? null };
+    this.#lastReading = { round, clock, offset, mark: this.#clock?.mark };
     return { round, clock, elapsed: offset === elapsed.offset ? undefined : withinRange(clock - offset) };
   }
 

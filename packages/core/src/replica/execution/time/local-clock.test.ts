@@ -27,7 +27,7 @@ class Machine {
 function settled(): Machine {
   const machine = new Machine();
   machine.run(0);
-  machine.clock.confirm(machine.clock.lead);
+  machine.clock.confirm(machine.clock.mark);
   return machine;
 }
 
@@ -75,3 +75,23 @@ test("after a start, a clock far ahead of the agreed time is used only after it 
   expect(machine.clock.isUsable).toBe(false);
   expect([machine.run(1_000), machine.clock.isUsable]).toEqual([0, true]);
 });
+
+test.each([
+  [1_800_000, 1_800_000],
+  [0, -1_800_000],
+])(
+  "steps after the first agreed reading are reported: errors of %i before and %i after it",
+  (before, after) => {
+    const machine = new Machine();
+    machine.error = before;
+    machine.run(1_000);
+    machine.error = 0;
+    machine.run(1_000);
+    const { mark } = machine.clock;
+    machine.error = after;
+    machine.run(1_000);
+    machine.clock.confirm(mark);
+    const error = machine.run(1_000);
+    expect(machine.steps).toBe(error);
+  },
+);

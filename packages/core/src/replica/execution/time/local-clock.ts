@@ -19,6 +19,14 @@ export const CLOCK_LIMITS = {
 /** A smaller change between two samples is drift, or the delay between reading the two clocks. */
 const STEP_MILLIS_MIN = 250;
 
+/** What a {@link LocalClock} knew when a reading was taken. */
+export interface ClockMark {
+  /** Null before the first sample, and without a monotonic clock. */
+  readonly lead: number | null;
+  /** The sum of the steps that have not been reported because no round had agreed yet. */
+  readonly withheldSteps: number;
+}
+
 /**
  * The clock from which a replica takes its readings. It compares the machine's clock with a monotonic clock,
  * which nobody sets, and so notices steps. It follows every step at once, except for a large jump ahead: the
@@ -37,6 +45,8 @@ export class LocalClock {
   #isUsable = true;
   /** The sum of the steps since the start; null once a round has agreed with this clock. */
   #unconfirmedSteps: number | null = 0;
+  /** The withheld steps that followed the first agreed reading. The next sample reports them. */
+  #stepsSinceReading = 0;
 
   /** Without a monotonic clock, no step is noticed. */
   constructor(clock: () => number, monotonic: (() => number) | undefined) {
@@ -59,17 +69,18 @@ export class LocalClock {
     return this.#isUsable;
   }
 
-  /** The lead at the last sample; null before the first, and without a monotonic clock. */
-  get lead(): number | null {
-    return this.#lead;
+  /** The state at the last sample, for {@link confirm}. */
+  get mark(): ClockMark {
+    return { lead: this.#lead, withheldSteps: Math.min(0, this.#unconfirmedSteps ?? 0) };
   }
 
   /**
-   * Notes that enough replicas have agreed with a reading that was taken at this lead. The clock may have
+   * Notes that enough replicas have agreed with a reading that was taken at this mark. The clock may have
    * jumped since, and nobody has agreed with that.
    */
-  confirm(lead: number | null): void {
+  confirm({ lead, withheldSteps }: ClockMark): void {
     this.#trustedLead ??= lead;
+    if (this.#unconfirmedSteps !== null) this.#stepsSinceReading = this.mark.withheldSteps - withheldSteps;
     this.#unconfirmedSteps = null;
     this.#isUsable = true;
   }
@@ -94,7 +105,8 @@ export class LocalClock {
     this.#now = withinRange(shown - this.#ignoredMillis);
     const isFarAhead = agreed > 0 && shown - agreed > CLOCK_LIMITS.startLeadMillisMax;
     this.#isUsable = this.#trustedLead !== null || !isFarAhead;
-    const step = lead - this.#ignoredMillis - believedBefore;
+    const step = lead - this.#ignoredMillis - believedBefore + this.#stepsSinceReading;
+    this.#stepsSinceReading = 0;
     return Math.abs(step) < STEP_MILLIS_MIN ? 0 : this.#reportable(step);
   }
 
